@@ -21,7 +21,7 @@ FUZZTIME ?= 10s
 
 GOTEST = -p $(JOBS) -timeout $(TIMEOUT) $(TESTFLAGS)
 
-# These suites of examples run without the race detector. It makes SQLite, which is C in the form of Go, ten times as
+# These integration suites run without the race detector. It makes SQLite, which is C in the form of Go, ten times as
 # slow, and whole installations as well (GOFLAGS=-race turns it on all the same).
 SLOW := ./sqlite ./faults
 
@@ -49,13 +49,13 @@ test: lint testdeps test-modules ## lint, then run every test of every module on
 .PHONY: test-modules
 test-modules:
 	@[ -n "$(RACE)" ] || echo "The tests run without the race detector: RACE is empty, or there is no C compiler."
-	$(call each-module,go test,go test $(RACE) $(GOTEST) $$(echo "$$packages" | grep -vE '/examples/(sqlite|faults)$$'))
-	@echo "./examples, $(SLOW): go test" && cd examples && go test $(GOTEST) $(SLOW)
+	$(call each-module,go test,go test $(RACE) $(GOTEST) $$(echo "$$packages" | grep -vE '/integration/(sqlite|faults)$$'))
+	@echo "./internal/integration, $(SLOW): go test" && cd internal/integration && go test $(GOTEST) $(SLOW)
 
 # A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
 test-faults: testdeps ## break whole installations at random, with a million events (RUN=TestFaults/NATS SEED=1 EVENTS=9000)
-	@cd examples && go test -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
+	@cd internal/integration && go test -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
 .PHONY: versions

@@ -26,12 +26,12 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/conformance/plain/events/outboxdb/schema.sql
-    queries: examples/conformance/plain/events/outboxdb/queries.sql
+    schema: internal/fixtures/postgresql/plain/events/outboxdb/schema.sql
+    queries: internal/fixtures/postgresql/plain/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/conformance/plain/events/outboxdb
+        out: internal/fixtures/postgresql/plain/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true
@@ -39,12 +39,12 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/conformance/prefixed/events/outboxdb/schema.sql
-    queries: examples/conformance/prefixed/events/outboxdb/queries.sql
+    schema: internal/fixtures/postgresql/prefixed/events/outboxdb/schema.sql
+    queries: internal/fixtures/postgresql/prefixed/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/conformance/prefixed/events/outboxdb
+        out: internal/fixtures/postgresql/prefixed/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true
@@ -52,22 +52,22 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: sqlite
-    schema: examples/sqlite/plain/events/outboxdb/schema.sql
-    queries: examples/sqlite/plain/events/outboxdb/queries.sql
+    schema: internal/fixtures/sqlite/plain/events/outboxdb/schema.sql
+    queries: internal/fixtures/sqlite/plain/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/sqlite/plain/events/outboxdb
+        out: internal/fixtures/sqlite/plain/events/outboxdb
         omit_sqlc_version: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: sqlite
-    schema: examples/sqlite/prefixed/events/outboxdb/schema.sql
-    queries: examples/sqlite/prefixed/events/outboxdb/queries.sql
+    schema: internal/fixtures/sqlite/prefixed/events/outboxdb/schema.sql
+    queries: internal/fixtures/sqlite/prefixed/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/sqlite/prefixed/events/outboxdb
+        out: internal/fixtures/sqlite/prefixed/events/outboxdb
         omit_sqlc_version: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
@@ -98,12 +98,12 @@ sql:
           - {db_type: uuid, go_type: github.com/google/uuid.UUID}
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/versions/new/events/outboxdb/schema.sql
-    queries: examples/versions/new/events/outboxdb/queries.sql
+    schema: internal/integration/versions/new/events/outboxdb/schema.sql
+    queries: internal/integration/versions/new/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/versions/new/events/outboxdb
+        out: internal/integration/versions/new/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true
@@ -111,12 +111,12 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/versions/old/events/outboxdb/schema.sql
-    queries: examples/versions/old/events/outboxdb/queries.sql
+    schema: internal/integration/versions/old/events/outboxdb/schema.sql
+    queries: internal/integration/versions/old/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/versions/old/events/outboxdb
+        out: internal/integration/versions/old/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true
@@ -124,12 +124,12 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/upgrade/events/outboxdb/schema.sql
-    queries: examples/upgrade/events/outboxdb/queries.sql
+    schema: internal/integration/upgrade/events/outboxdb/schema.sql
+    queries: internal/integration/upgrade/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/upgrade/events/outboxdb
+        out: internal/integration/upgrade/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true
@@ -137,12 +137,12 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: examples/upgrade/release1/events/outboxdb/schema.sql
-    queries: examples/upgrade/release1/events/outboxdb/queries.sql
+    schema: internal/integration/upgrade/release1/events/outboxdb/schema.sql
+    queries: internal/integration/upgrade/release1/events/outboxdb/queries.sql
     gen:
       go:
         package: outboxdb
-        out: examples/upgrade/release1/events/outboxdb
+        out: internal/integration/upgrade/release1/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
         emit_exported_queries: true

@@ -10,18 +10,13 @@ require (
 	github.com/nats-io/nats.go v1.53.1
 	github.com/ncruces/go-sqlite3 v0.37.0
 	github.com/outboxgen/outboxgen v0.0.0
-	github.com/outboxgen/outboxgen/internal/skew v0.0.0
 	github.com/outboxgen/outboxgen/internal/testenv v0.0.0
 	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0
 	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0
-	github.com/pressly/goose/v3 v3.26.0
-	github.com/rogpeppe/go-internal v1.14.1
+	github.com/pressly/goose/v3 v3.26.0 // indirect
 	github.com/twmb/franz-go v1.22.3
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
-	modernc.org/sqlite v1.62.0
 )
-
-require github.com/santhosh-tekuri/jsonschema/v6 v6.0.3
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
@@ -39,7 +34,6 @@ require (
 	github.com/distribution/reference v0.6.0 // indirect
 	github.com/docker/go-connections v0.8.2 // indirect
 	github.com/docker/go-units v0.5.0 // indirect
-	github.com/dustin/go-humanize v1.1.0 // indirect
 	github.com/ebitengine/purego v0.10.1 // indirect
 	github.com/felixge/httpsnoop v1.1.0 // indirect
 	github.com/go-logr/logr v1.4.3 // indirect
@@ -52,7 +46,6 @@ require (
 	github.com/klauspost/compress v1.20.4 // indirect
 	github.com/lufia/plan9stats v0.0.0-20260330125221-c963978e514e // indirect
 	github.com/magiconair/properties v1.18.12 // indirect
-	github.com/mattn/go-isatty v0.0.24 // indirect
 	github.com/mfridman/interpolate v0.0.2 // indirect
 	github.com/minio/highwayhash v1.0.4 // indirect
 	github.com/moby/docker-image-spec v1.3.1 // indirect
@@ -69,14 +62,13 @@ require (
 	github.com/nats-io/nkeys v0.4.17 // indirect
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-sqlite3-wasm/v6 v6.5.35401 // indirect
-	github.com/ncruces/go-strftime v1.1.0 // indirect
 	github.com/ncruces/julianday v1.0.0 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
 	github.com/outboxgen/outboxgen/examples/demo v0.0.0
+	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0
 	github.com/pierrec/lz4/v4 v4.1.33 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
-	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
 	github.com/sethvargo/go-retry v0.3.0 // indirect
 	github.com/shirou/gopsutil/v4 v4.26.6 // indirect
 	github.com/sirupsen/logrus v1.9.4 // indirect
@@ -98,18 +90,16 @@ require (
 	golang.org/x/sys v0.50.0 // indirect
 	golang.org/x/text v0.43.0 // indirect
 	golang.org/x/time v0.16.0 // indirect
-	golang.org/x/tools v0.52.0 // indirect
-	gopkg.in/yaml.v3 v3.0.1
+	gopkg.in/yaml.v3 v3.0.1 // indirect
 	modernc.org/libc v1.80.1 // indirect
-	modernc.org/mathutil v1.7.1 // indirect
-	modernc.org/memory v1.12.1 // indirect
 )
 
 replace (
 	github.com/outboxgen/outboxgen => ../
 	github.com/outboxgen/outboxgen/examples/demo => ./demo
-	github.com/outboxgen/outboxgen/internal/skew => ../internal/skew
 	github.com/outboxgen/outboxgen/internal/testenv => ../internal/testenv
 	github.com/outboxgen/outboxgen/runtime/publish/kafka => ../runtime/publish/kafka
 	github.com/outboxgen/outboxgen/runtime/publish/nats => ../runtime/publish/nats
 )
+
+replace github.com/outboxgen/outboxgen/internal/fixtures => ../internal/fixtures

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Keeps the code that today's outboxgen generates, so that later runtimes are tested with it: it copies the catalogues
-# of examples/conformance and the code generated from them to internal/skew/NAME, with tests. The tests may be changed
+# of internal/integration/conformance and the code generated from them to internal/skew/NAME, with tests. The tests may be changed
 # later; the generated code may not.
 #
 #   scripts/freeze.sh generated2
@@ -19,8 +19,8 @@ if [ -e "$to/SHA256SUMS" ]; then
 fi
 
 mkdir -p "$to"
-cp -R examples/conformance/plain examples/conformance/prefixed "$to"
-find "$to" -name '*.go' -exec sed -i "s#outboxgen/examples/conformance/#outboxgen/internal/skew/$name/#" {} +
+cp -R internal/fixtures/postgresql/plain internal/fixtures/postgresql/prefixed "$to"
+find "$to" -name '*.go' -exec sed -i "s#outboxgen/internal/integration/conformance/#outboxgen/internal/skew/$name/#" {} +
 if [ ! -e "$to/conformance_test.go" ]; then
 	from=$(find internal/skew -mindepth 2 -maxdepth 2 -name conformance_test.go | sort | tail -n 1)
 	sed "s#internal/skew/$(basename "$(dirname "$from")")/#internal/skew/$name/#; s#^package .*#package ${name}_test#" \

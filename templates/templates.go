@@ -7,5 +7,5 @@ import "embed"
 // FS has a folder per database engine, and scaffold for what a team begins with. In an engine's
 // migrations there is a folder per feature: NNNN_what.up.sql.tmpl and the way down, by version.
 //
-//go:embed */*.tmpl */migrations/*/*.tmpl
+//go:embed */*.tmpl */queries/*.tmpl */migrations/*/*.tmpl
 var FS embed.FS

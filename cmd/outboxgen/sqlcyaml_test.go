@@ -43,7 +43,11 @@ func TestSQLCCompilesEveryExample(t *testing.T) {
 func outboxdbDirs(t *testing.T, top string) []string {
 	t.Helper()
 	var dirs []string
-	err := fs.WalkDir(os.DirFS(top), "examples", func(path string, d fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(top), ".", func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.IsDir() && (d.Name() == "testdata" || path == "internal/skew" ||
+			path == "bench" || len(path) > 1 && path[0] == '.') {
+			return fs.SkipDir
+		}
 		if err == nil && d.IsDir() && d.Name() == sql.Package {
 			dirs = append(dirs, path)
 		}

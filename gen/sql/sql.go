@@ -60,7 +60,7 @@ func Render(db catalogue.Database, service string) (Files, error) {
 	if err != nil {
 		return Files{}, err
 	}
-	queries, err := render(db, "queries.sql.tmpl", functions(db, service, Statement{}))
+	queries, err := renderQueries(db, functions(db, service, Statement{}))
 	if err != nil {
 		return Files{}, err
 	}
@@ -91,6 +91,29 @@ func Copy(table string, from, to catalogue.Database) string {
 // Channel returns the channel on which NOTIFY announces a commit.
 func Channel(db catalogue.Database) string {
 	return strings.TrimPrefix(db.Schema+".", ".") + db.Prefix + "outbox"
+}
+
+// queryFiles lists each engine's query templates in the order in which they are written.
+var queryFiles = []string{"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox"}
+
+// renderQueries joins the query templates, which may use each other's definitions.
+func renderQueries(db catalogue.Database, f template.FuncMap) ([]byte, error) {
+	t, err := template.New("").Option("missingkey=error").Funcs(f).
+		ParseFS(templates.FS, db.Engine+"/queries/*.sql.tmpl")
+	if err != nil {
+		return nil, fmt.Errorf("sql: %w", err)
+	}
+	var parts [][]byte
+	for _, name := range queryFiles {
+		var out bytes.Buffer
+		if err := t.ExecuteTemplate(&out, name+".sql.tmpl", db); err != nil {
+			return nil, fmt.Errorf("sql: %w", err)
+		}
+		if part := bytes.Trim(out.Bytes(), "\n"); len(part) > 0 {
+			parts = append(parts, part)
+		}
+	}
+	return append(bytes.Join(parts, []byte("\n\n")), '\n'), nil
 }
 
 func render(db catalogue.Database, name string, f template.FuncMap) ([]byte, error) {

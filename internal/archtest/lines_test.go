@@ -19,7 +19,7 @@ const (
 )
 
 // longLines are the files that are not checked yet.
-var longLines = []string{"runtime/publish/nats/internal/servertest/publisher_test.go"}
+var longLines = []string{"internal/integration/nats/publisher_test.go"}
 
 // TestGoLinesEndAtAHundredColumns checks the Go files that are tracked, not generated and not below
 // a folder testdata. A tab counts as four columns.

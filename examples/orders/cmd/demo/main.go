@@ -16,10 +16,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/examples/demo/play"
 	"github.com/outboxgen/outboxgen/examples/demo/shop"
-	"github.com/outboxgen/outboxgen/examples/internal/migrate"
 	"github.com/outboxgen/outboxgen/examples/orders"
 	"github.com/outboxgen/outboxgen/examples/orders/db"
 	"github.com/outboxgen/outboxgen/examples/orders/internal/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

@@ -687,6 +687,30 @@ WHERE NOT a.begun OR a.attempts < @below::integer;
 UPDATE "inbox_attempt" SET attempts = attempts - 1, begun = false
 WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND begun;
 
+-- name: EndOfChunk :many
+-- Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
+SELECT i.event_id FROM "inbox" i
+WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid
+ORDER BY i.consumer, i.event_id LIMIT 1 OFFSET @count::integer;
+
+-- name: CountHandled :many
+SELECT i.consumer, count(*) FILTER (WHERE i.handled_at < now() - (@retention_us::bigint) * interval '1 microsecond') AS events
+FROM "inbox" i GROUP BY i.consumer ORDER BY i.consumer;
+
+-- name: ForgetEvents :execrows
+-- While another process is forgetting, this one leaves its chunk alone until it comes by again.
+DELETE FROM "inbox" i
+WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid AND i.event_id <= @up_to::uuid
+  AND i.handled_at < now() - (@retention_us::bigint) * interval '1 microsecond'
+  AND EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
+  AND (SELECT pg_try_advisory_xact_lock(1692120368402489961));
+
+-- name: ForgetAttempts :exec
+-- Nobody fails on these any more: they were applied, or never came again.
+DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
+    SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
+    WHERE o.failed_at < now() - interval '7 days' ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);
+
 -- name: AddDeadMessage :exec
 INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
@@ -751,27 +775,3 @@ WITH discarded AS (
     SELECT DISTINCT g.consumer, COALESCE(g.replay_id, g.event_id) FROM discarded g ON CONFLICT DO NOTHING
 )
 SELECT discarded.event_id FROM discarded;
-
--- name: EndOfChunk :many
--- Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
-SELECT i.event_id FROM "inbox" i
-WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid
-ORDER BY i.consumer, i.event_id LIMIT 1 OFFSET @count::integer;
-
--- name: CountHandled :many
-SELECT i.consumer, count(*) FILTER (WHERE i.handled_at < now() - (@retention_us::bigint) * interval '1 microsecond') AS events
-FROM "inbox" i GROUP BY i.consumer ORDER BY i.consumer;
-
--- name: ForgetEvents :execrows
--- While another process is forgetting, this one leaves its chunk alone until it comes by again.
-DELETE FROM "inbox" i
-WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid AND i.event_id <= @up_to::uuid
-  AND i.handled_at < now() - (@retention_us::bigint) * interval '1 microsecond'
-  AND EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
-  AND (SELECT pg_try_advisory_xact_lock(1692120368402489961));
-
--- name: ForgetAttempts :exec
--- Nobody fails on these any more: they were applied, or never came again.
-DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
-    SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
-    WHERE o.failed_at < now() - interval '7 days' ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);

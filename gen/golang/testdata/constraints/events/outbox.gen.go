@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/constraints/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/constraints/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )

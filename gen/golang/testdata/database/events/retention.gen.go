@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/database/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/database/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 

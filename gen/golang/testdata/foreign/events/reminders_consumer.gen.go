@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/foreign/events/payments"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/foreign/events/payments"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/minimal/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/minimal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"

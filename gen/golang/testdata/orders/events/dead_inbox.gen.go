@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/orders/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/orders/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/orders/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/orders/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/scalars/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/scalars/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 

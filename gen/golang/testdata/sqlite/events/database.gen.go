@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/sqlite/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/sqlite/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

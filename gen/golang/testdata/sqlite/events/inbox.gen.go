@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/sqlite/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/sqlite/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/sqlite/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/sqlite/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sort"
 
-	"github.com/outboxgen/outboxgen/examples/internal/goldens/sqlite/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/sqlite/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 

@@ -539,6 +539,25 @@ ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts + 1,
 UPDATE "inbox_attempt" SET attempts = attempts - 1, begun = 0
 WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND begun = 1;
 
+-- name: CountHandled :many
+SELECT consumer, CAST(sum(handled_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(@retention_us AS INTEGER)) AS INTEGER) AS events
+FROM "inbox" GROUP BY consumer ORDER BY consumer;
+
+-- name: EndOfChunk :one
+-- Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
+SELECT event_id FROM "inbox" WHERE consumer = @consumer AND event_id > @after ORDER BY event_id LIMIT 1 OFFSET @count;
+
+-- name: ForgetEvents :execrows
+DELETE FROM "inbox"
+WHERE consumer = @consumer AND event_id > @after AND event_id <= @up_to AND handled_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(@retention_us AS INTEGER)
+  AND EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS TEXT));
+
+-- name: ForgetAttempts :exec
+-- Nobody fails on these any more: they were applied, or never came again.
+DELETE FROM "inbox_attempt"
+WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
+  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
+
 -- name: AddDeadMessage :exec
 INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
@@ -650,22 +669,3 @@ DELETE FROM "inbox_dead" WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(@consumer AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
     UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
-
--- name: CountHandled :many
-SELECT consumer, CAST(sum(handled_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(@retention_us AS INTEGER)) AS INTEGER) AS events
-FROM "inbox" GROUP BY consumer ORDER BY consumer;
-
--- name: EndOfChunk :one
--- Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
-SELECT event_id FROM "inbox" WHERE consumer = @consumer AND event_id > @after ORDER BY event_id LIMIT 1 OFFSET @count;
-
--- name: ForgetEvents :execrows
-DELETE FROM "inbox"
-WHERE consumer = @consumer AND event_id > @after AND event_id <= @up_to AND handled_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(@retention_us AS INTEGER)
-  AND EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS TEXT));
-
--- name: ForgetAttempts :exec
--- Nobody fails on these any more: they were applied, or never came again.
-DELETE FROM "inbox_attempt"
-WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
-  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));

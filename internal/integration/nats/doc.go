@@ -1,0 +1,2 @@
+// Package servertest tests outboxnats on a real server.
+package servertest

@@ -1,0 +1,60 @@
+package operate_test
+
+import (
+	"encoding/json"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/gen"
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+)
+
+// TestWrittenProgramsCompile checks what outboxgen init --relay writes, for every engine and every
+// broker, as if it stood in this module.
+func TestWrittenProgramsCompile(t *testing.T) {
+	t.Parallel()
+	overlay := struct{ Replace map[string]string }{map[string]string{}}
+	args := []string{"list", "-export", "-overlay", filepath.Join(t.TempDir(), "overlay.json")}
+	for engine, example := range map[string]string{
+		"postgresql": "postgresql/plain", "sqlite": "sqlite/plain",
+	} {
+		dir := filepath.Join("../../fixtures", example)
+		data, err := os.ReadFile(filepath.Join(dir, "outbox.yaml"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s, err := gen.ScaffoldOf(catalogue.Read("outbox.yaml", data, os.DirFS(dir)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.Import = "github.com/outboxgen/outboxgen/internal/fixtures/" + example + "/events"
+		for _, broker := range gen.Brokers {
+			program, err := s.Relay("written/"+engine+"/"+broker, broker)
+			if err != nil {
+				t.Fatal(err)
+			}
+			file := filepath.Join(t.TempDir(), "main.go")
+			if err := os.WriteFile(file, program.Data, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			place, err := filepath.Abs(program.Path)
+			if err != nil {
+				t.Fatal(err)
+			}
+			overlay.Replace[place] = file
+			args = append(args, "./"+filepath.Dir(program.Path))
+		}
+	}
+	data, err := json.Marshal(overlay)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(args[3], data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

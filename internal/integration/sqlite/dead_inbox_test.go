@@ -1,0 +1,35 @@
+package sqlite_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/pressly/goose/v3"
+)
+
+// TestDeadMessagesAreNotMigratedAway: the broker does not have them any more.
+func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
+	eachDriver(t, func(t *testing.T, driver string) {
+		w := &world{T: t, pool: open(t, driver, "prefixed")}
+		provider, err := goose.NewProvider(goose.DialectSQLite3, w.pool,
+			os.DirFS(fixtures+"prefixed/migrations"))
+		w.must(err)
+		w.exec(`INSERT INTO app_inbox_dead (consumer, event_id, type, version, source, topic, key,
+			payload, content_type, created_at, attempts, last_error, blocking)
+			VALUES ('c', randomblob(16), 'x', 1, '', '', '', x'', '', 0, 1, '', 0)`)
+		version, err := provider.GetDBVersion(t.Context())
+		w.must(err)
+		_, err = provider.Down(t.Context())
+		if err == nil ||
+			!strings.Contains(err.Error(), "replay_or_discard_the_dead_messages_first") {
+			t.Errorf("got %v, want a refusal", err)
+		}
+		w.exec(`DELETE FROM app_inbox_dead`)
+		_, err = provider.Down(t.Context())
+		w.must(err)
+		now, err := provider.GetDBVersion(t.Context())
+		w.must(err)
+		w.equal("version", now, version-1)
+	})
+}
