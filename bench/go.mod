@@ -11,10 +11,10 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/jackc/pgx/v5 v5.11.0
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0
-	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0
+	github.com/outboxgen/outboxgen v0.1.0
+	github.com/outboxgen/outboxgen/internal/testenv v0.1.0
+	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.1.0
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.1.0
 	github.com/riverqueue/river v0.51.2
 	github.com/riverqueue/river/riverdriver/riverpgxv5 v0.51.2
 	github.com/riverqueue/river/riverdriver/riversqlite v0.51.2

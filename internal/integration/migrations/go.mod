@@ -8,8 +8,8 @@ require (
 	github.com/golang-migrate/migrate/v4 v4.20.1
 	github.com/jackc/pgx/v5 v5.9.2
 	github.com/jackc/tern/v2 v2.3.4
-	github.com/outboxgen/outboxgen v0.0.0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0
+	github.com/outboxgen/outboxgen v0.1.0
+	github.com/outboxgen/outboxgen/internal/testenv v0.1.0
 )
 
 require (

@@ -5,9 +5,9 @@ go 1.26.0
 require (
 	github.com/google/go-cmp v0.7.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0
-	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0
+	github.com/outboxgen/outboxgen v0.1.0
+	github.com/outboxgen/outboxgen/internal/testenv v0.1.0
+	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.1.0
 	github.com/twmb/franz-go v1.22.3
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/kmsg v1.15.1
