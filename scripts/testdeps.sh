@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Installs PostgreSQL servers for the tests into .testdeps/, in fixed versions from conda-forge. It needs micromamba,
-# mamba or conda, which keeps the packages in its own cache, and does nothing if the version is already there.
+# Installs fixed versions of the test servers into .testdeps/, unless they are already there. PostgreSQL comes from
+# conda-forge and needs micromamba, mamba or conda. Apache Kafka needs Maven and Java 17 or later.
 #
 #   scripts/testdeps.sh pg17             one major version
 #   scripts/testdeps.sh pg14 pg18        several
 #   scripts/testdeps.sh all              14 to 18
 #   scripts/testdeps.sh --if-needed      17, if the tests find no other server on this machine
+#   scripts/testdeps.sh kafka            Apache Kafka's jars
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -25,7 +26,7 @@ package() {
 	pg16) echo postgresql=16.14 ;;
 	pg17) echo postgresql=17.10 ;;
 	pg18) echo postgresql=18.6 ;;
-	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all or --if-needed" ;;
+	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, kafka or --if-needed" ;;
 	esac
 }
 
@@ -63,6 +64,30 @@ install() {
 	echo "testdeps.sh: $name installed: $("$prefix/bin/postgres" --version)"
 }
 
+# install_kafka copies the jars named by kafka.pom.xml to .testdeps/kafka/libs. PACKAGE is written last, as above.
+install_kafka() {
+	local pom=$root/scripts/kafka.pom.xml prefix=$dest/kafka
+	if cmp -s "$pom" "$prefix/PACKAGE"; then
+		echo "testdeps.sh: kafka is already installed"
+		return
+	fi
+	if ! command -v mvn >/dev/null; then
+		if [ -n "${OUTBOXGEN_TEST_KAFKA_BROKERS:-}" ] || docker info >/dev/null 2>&1; then
+			echo "testdeps.sh: mvn is not on PATH; tests that kill Kafka brokers cannot run" >&2
+			return
+		fi
+		fail "mvn is not on PATH; install Maven and Java 17 or later"
+	fi
+	rm -rf -- "$prefix"
+	mkdir -p "$prefix"
+	cp "$pom" "$prefix/pom.xml"
+	mvn --batch-mode --quiet --strict-checksums --file "$prefix/pom.xml" -DoutputDirectory=libs -DincludeScope=runtime \
+		org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies </dev/null ||
+		fail "Maven cannot fetch Kafka"
+	mv "$prefix/pom.xml" "$prefix/PACKAGE"
+	echo "testdeps.sh: kafka installed: $(basename "$prefix"/libs/kafka_*.jar .jar)"
+}
+
 # have_docker_image is true if Docker answers and has the tests' image, or can pull it.
 have_docker_image() {
 	local image=${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}
@@ -92,10 +117,11 @@ if_needed() {
 	(install pg17) || echo "testdeps.sh: going on without a server" >&2
 }
 
-[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all or --if-needed"
+[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, kafka or --if-needed"
 for name in "$@"; do
 	case $name in
 	all) for each in pg14 pg15 pg16 pg17 pg18; do install "$each"; done ;;
+	kafka) install_kafka ;;
 	--if-needed) if_needed ;;
 	*) install "$name" ;;
 	esac

@@ -5,7 +5,8 @@
 //   - [github.com/outboxgen/outboxgen/internal/testenv/natsenv], a NATS JetStream server inside the
 //     process;
 //   - [github.com/outboxgen/outboxgen/internal/testenv/kafkaenv], a Kafka cluster inside the
-//     process.
+//     process;
+//   - [github.com/outboxgen/outboxgen/internal/testenv/apachekafka], real Apache Kafka brokers.
 //
 // [github.com/outboxgen/outboxgen/internal/testenv/waiting] runs tests that mostly wait for them.
 //

@@ -9,19 +9,17 @@ import (
 	"net"
 	"net/url"
 	"os/exec"
-	"sync"
 	"time"
 
-	"github.com/moby/moby/client"
 	"github.com/testcontainers/testcontainers-go"
-	tclog "github.com/testcontainers/testcontainers-go/log"
+
+	"github.com/outboxgen/outboxgen/internal/testenv/images"
 )
 
 const (
 	defaultImage = "postgres:17-alpine"
 
 	probeTimeout = 5 * time.Second // a daemon that takes longer counts as one that does not answer
-	pullTimeout  = 3 * time.Minute
 	postgresPort = "5432/tcp"
 
 	attemptTimeout = 2 * time.Second // to connect to one address
@@ -39,14 +37,10 @@ func imageFor(name, version string) string {
 	return defaultImage
 }
 
-// hush stops the library from logging its steps to standard error; its errors say what went wrong.
-var hush = sync.OnceFunc(func() { tclog.SetDefault(tclog.NewNoopLogger()) })
-
 // startDocker runs a container of the image. It fails within seconds if no daemon answers.
 func startDocker(ctx context.Context, cfg Config, name, version string) (*Server, error) {
-	hush()
 	image := imageFor(name, version)
-	if err := prepareImages(ctx, image); err != nil {
+	if err := images.Prepare(ctx, image); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
@@ -65,47 +59,6 @@ func startDocker(ctx context.Context, cfg Config, name, version string) (*Server
 		return nil, errors.Join(err, terminate(ctr))
 	}
 	return server, nil
-}
-
-// prepareImages checks that a daemon answers and has the images, or can pull them.
-func prepareImages(ctx context.Context, image string) error {
-	probe, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	docker, err := testcontainers.NewDockerClientWithOpts(probe)
-	if err != nil {
-		return fmt.Errorf("no Docker daemon answers: %w", err)
-	}
-	defer docker.Close()
-	if err := ensureImage(ctx, docker, image); err != nil {
-		return err
-	}
-	if testcontainers.ReadConfig().RyukDisabled {
-		return nil
-	}
-	//lint:ignore SA1019 what replaces it is internal to the library
-	reaper := testcontainers.ReaperDefaultImage
-	if err := ensureImage(ctx, docker, reaper); err != nil {
-		return fmt.Errorf("the image that cleans up after containers is missing (set "+
-			"TESTCONTAINERS_RYUK_DISABLED=true to do without): %w", err)
-	}
-	return nil
-}
-
-// ensureImage pulls a missing image, once: the library would retry for a quarter of an hour.
-func ensureImage(ctx context.Context, docker *testcontainers.DockerClient, image string) error {
-	if _, err := docker.ImageInspect(ctx, image); err == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
-	defer cancel()
-	pull, err := docker.ImagePull(ctx, image, client.ImagePullOptions{})
-	if err == nil {
-		err = pull.Wait(ctx)
-	}
-	if err != nil {
-		return fmt.Errorf("image %s is not here and cannot be pulled: %w", image, err)
-	}
-	return nil
 }
 
 // awaitContainer returns once the server in the container answers on the port that Docker gave it.
