@@ -1,16 +1,16 @@
-// Package cloudevents maps events to CloudEvents 1.0 and back: the attributes of an
-// [outbox.Message] to those of the specification, and these either to the headers of a message
-// (binary content mode, [Binding]) or to one JSON object (structured content mode, [EncodeJSON]).
+// Package cloudevents converts between [outbox.Message] and CloudEvents 1.0, in binary content mode
+// (attributes in headers, see [Binding]) and structured content mode (one JSON object, see
+// [EncodeJSON]).
 //
-// What is cited is the CloudEvents specification 1.0, by the headings of its sections, its JSON
-// Event Format 1.0.2, and its protocol bindings for NATS (1.0.3, the first that has a binary mode),
-// Kafka and HTTP (1.0.2), by numbers.
+// Comments cite the CloudEvents 1.0 specification by section heading. They cite the JSON Event
+// Format (1.0.2) and the protocol bindings for NATS (1.0.3), Kafka and HTTP (1.0.2) by number.
 package cloudevents
 
 import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -23,15 +23,15 @@ import (
 // specVersion is the value of the attribute specversion ("REQUIRED Attributes").
 const specVersion = "1.0"
 
-// ErrForeign says that a message was not published by an outbox: it is no CloudEvent 1.0, or its
-// type has not the form name@version.
+// ErrForeign reports that a message is not a CloudEvent 1.0, or that its type does not have the
+// form name@version.
 var ErrForeign = errors.New("not a CloudEvent 1.0 with a type of the form name@version")
 
-// AttributeError says what is wrong with an attribute of an event that seems to be an outbox's.
-// It holds no value, since that may be personal data.
+// AttributeError reports a missing or invalid attribute. It omits the value, which may be personal
+// data.
 type AttributeError struct {
-	Attribute string // by its name in the specification, such as partitionkey
-	Problem   string // such as "is not a UUID"
+	Attribute string // the name in the specification, such as partitionkey
+	Problem   string // such as "is missing"
 }
 
 func (e *AttributeError) Error() string {
@@ -57,14 +57,10 @@ const contentType = "datacontenttype"
 // consumer needs only the id.
 var attributes = []attribute{
 	{
-		"id", func(m *outbox.Message) string { return m.ID.String() },
-		func(m *outbox.Message, v string) (err error) { m.ID, err = uuid.Parse(v); return err },
-		"a UUID",
-	},
-	{
 		"source", func(m *outbox.Message) string { return m.Source },
 		func(m *outbox.Message, v string) error { m.Source = v; return nil }, "text",
 	},
+	{"id", func(m *outbox.Message) string { return m.ID.String() }, parseID, "text"},
 	{
 		contentType, func(m *outbox.Message) string { return m.ContentType },
 		func(m *outbox.Message, v string) error { m.ContentType = v; return nil }, "text",
@@ -73,13 +69,15 @@ var attributes = []attribute{
 		"partitionkey", func(m *outbox.Message) string { return m.Key },
 		func(m *outbox.Message, v string) error { m.Key = v; return nil }, "text",
 	},
-	{"time", formatTime, parseTime, "a timestamp of RFC 3339"},
+	{"time", formatTime, parseTime, "an RFC 3339 timestamp"},
 	{
 		"causationid", func(m *outbox.Message) string { return optionalID(m.CausationID) },
-		func(m *outbox.Message, v string) (err error) {
-			m.CausationID, err = uuid.Parse(v)
-			return err
-		}, "a UUID",
+		func(m *outbox.Message, v string) error {
+			if id, err := uuid.Parse(v); err == nil { // other systems use this name for any string
+				m.CausationID = id
+			}
+			return nil
+		}, "text",
 	},
 	{
 		"onlyfor", func(m *outbox.Message) string { return m.OnlyFor },
@@ -92,6 +90,17 @@ var attributes = []attribute{
 			return err
 		}, "a UUID",
 	},
+}
+
+// parseID accepts any id. One that is not a UUID is unique only within its source, so m.Source must
+// be set first.
+func parseID(m *outbox.Message, v string) error {
+	id, err := uuid.Parse(v)
+	if err != nil {
+		id = deriveID("id", m.Source, v)
+	}
+	m.ID = id
+	return nil
 }
 
 // optionalID returns "" for the zero ID.
@@ -109,9 +118,13 @@ func formatTime(m *outbox.Message) string {
 	return m.CreatedAt.UTC().Format(time.RFC3339Nano)
 }
 
-// parseTime refuses what formatTime could not write: a year of UTC that has not four digits.
+// parseTime rejects years outside 0 to 9999 in UTC, which formatTime cannot write.
 func parseTime(m *outbox.Message, v string) (err error) {
-	m.CreatedAt, err = time.Parse(time.RFC3339Nano, v)
+	// Unlike package time, RFC 3339 (5.6) allows lower case and leap seconds.
+	if at := len("2006-01-02T15:04"); len(v) > at && strings.HasPrefix(v[at:], ":60") {
+		v = v[:at] + ":59" + v[at+3:]
+	}
+	m.CreatedAt, err = time.Parse(time.RFC3339Nano, strings.ToUpper(v))
 	if year := m.CreatedAt.UTC().Year(); err == nil && (year < 0 || year > 9999) {
 		err = errors.New("the year is out of range")
 	}
@@ -133,21 +146,30 @@ func write(m *outbox.Message, set func(name, value string)) {
 // logs.
 const maxTypeBytes = 255
 
-// read makes an event of its attributes, by name. Attributes that an outbox does not know are left
-// out, as the specification recommends for what a consumer does not support ("Notational
-// Conventions").
-func read(values map[string]string) (*outbox.Message, error) {
+// eventType returns the name and version in the type attribute, or ErrForeign.
+func eventType(values map[string]string) (string, int32, error) {
 	typeName := values["type"]
-	eventType, version, err := storage.ParseTypeName(typeName)
+	name, version, err := storage.ParseTypeName(typeName)
 	if err != nil || version > math.MaxInt32 || len(typeName) > maxTypeBytes ||
-		!utf8.ValidString(typeName) || values["specversion"] != specVersion {
-		return nil, ErrForeign
+		!storage.Storable(typeName) || strings.Contains(name, "%") ||
+		values["specversion"] != specVersion {
+		return "", 0, ErrForeign
 	}
-	m := &outbox.Message{Type: eventType, Version: int32(version)}
+	return name, int32(version), nil
+}
+
+// read builds an event from its attributes. It ignores unknown ones, as the specification
+// recommends ("Notational Conventions").
+func read(values map[string]string) (*outbox.Message, error) {
+	name, version, err := eventType(values)
+	if err != nil {
+		return nil, err
+	}
+	m := &outbox.Message{Type: name, Version: version}
 	for _, a := range attributes {
 		value, found := values[a.name]
 		switch {
-		case !found && a.name == "id":
+		case value == "" && a.name == "id":
 			return nil, &AttributeError{a.name, "is missing"}
 		case found && (!utf8.ValidString(value) || a.set(m, value) != nil):
 			return nil, &AttributeError{a.name, "is not " + a.want}

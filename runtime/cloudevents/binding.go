@@ -5,12 +5,13 @@ import (
 	"iter"
 	"net/url"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Binding is how a protocol carries an event in binary content mode: the payload is the message's
-// body, and every attribute is a header. Headers of the event's own go beside them, as they are.
+// Binding describes how a protocol carries an event in binary content mode: the payload is the
+// message body, and each attribute is a header. The event's own headers are sent unchanged.
 //
 // The protocol bindings of the specification differ in a few points:
 //
@@ -18,27 +19,27 @@ import (
 //	Kafka (3.2)   {Prefix: "ce_", ContentType: "content-type"}
 //	HTTP (3.1)    {Prefix: "ce-", ContentType: "Content-Type", PercentEncoded: true}
 type Binding struct {
-	// Prefix begins the name of every attribute's header.
+	// Prefix starts the name of every attribute header.
 	Prefix string
-	// ContentType is the header that holds datacontenttype. Without it that attribute is a header
-	// like the others.
+	// ContentType is the header that holds datacontenttype. If it is empty, that attribute is
+	// prefixed like the others.
 	ContentType string
-	// PercentEncoded is for protocols whose headers hold printable ASCII only: whatever else is in
-	// the value of an attribute is percent-encoded, as are space, double quote and percent sign
-	// (NATS and HTTP, 3.1.3.2).
+	// PercentEncoded is for protocols whose headers hold only printable ASCII. Other bytes in an
+	// attribute are percent-encoded, as are space, double quote and percent sign (NATS and HTTP,
+	// 3.1.3.2). A received value that is not validly encoded is taken literally.
 	PercentEncoded bool
-	// Reserved begins the names of headers which tell the broker what to do, such as "nats-". An
-	// event may not have them, and those of a message are left out of the event. "" for none.
+	// Reserved is the prefix of the broker's control headers, such as "nats-", or empty. Encode
+	// rejects these headers and Decode drops them.
 	Reserved string
 }
 
-// Encode calls set for every header of m: its own first, then its attributes. It returns an error
-// if the name of one of m's own headers belongs to CloudEvents or to the protocol, whether in upper
-// or lower case; some headers may have been set then.
+// Encode calls set for each of m's own headers, then for each attribute. It returns an error,
+// possibly after setting some headers, if m uses a header name reserved by CloudEvents or the
+// protocol. Names are case-insensitive.
 func (b Binding) Encode(m *outbox.Message, set func(name, value string)) error {
 	for name, value := range m.Headers {
 		if b.owner(name) != user {
-			return fmt.Errorf("cloudevents: a header may not be named %q", name)
+			return fmt.Errorf("cloudevents: a header may not be named %q: it is reserved", name)
 		}
 		set(name, value)
 	}
@@ -55,40 +56,32 @@ func (b Binding) Encode(m *outbox.Message, set func(name, value string)) error {
 	return nil
 }
 
-// Decode makes an event of the headers and the body of a message that arrived on topic. Names of
-// headers count in upper and lower case alike; if several stand for one attribute, the last counts.
-// Headers of the event's own are reduced to those that an event can carry (outbox.AcceptHeaders).
+// Decode returns the event in a message that arrived on topic. Header names are case-insensitive,
+// and the last header for an attribute wins. The event's own headers are filtered by
+// outbox.AcceptHeaders. If the id is not a UUID, the event's ID is derived from id and source.
 //
-// A protocol with a ContentType also has messages in structured content mode: MediaTypeJSON says
-// that the attributes are in the body (Kafka 3, HTTP 3).
+// Decode also reads structured content mode. It recognises it by MediaTypeJSON in the ContentType
+// header (Kafka 3, HTTP 3) or, if the binding has no such header, by the body (NATS 3).
 //
-// Its errors are ErrForeign if the message was not published by an outbox, and otherwise an
-// *AttributeError: some attribute is missing or cannot be read.
+// The error is ErrForeign or an *AttributeError.
 func (b Binding) Decode(
 	topic string, headers iter.Seq2[string, string], body []byte,
 ) (*outbox.Message, error) {
-	values, own := b.split(headers)
-	var m *outbox.Message
-	var err error
-	if b.ContentType != "" && hasPrefix(values[contentType], MediaTypeJSON) {
-		m, err = DecodeJSON(topic, body)
-	} else if m, err = read(values); err == nil {
-		m.Topic, m.Payload = topic, body
-	}
-	if err != nil {
-		return nil, err
-	}
-	m.Headers = outbox.AcceptHeaders(own)
-	return m, nil
+	return b.parse(headers, body).event(topic)
 }
 
 // split returns the attributes among the headers, by name, and the event's own headers.
-func (b Binding) split(headers iter.Seq2[string, string]) (values, own map[string]string) {
+func (b Binding) split(
+	headers iter.Seq2[string, string], decode func(string) string,
+) (values, own map[string]string) {
 	values, own = map[string]string{}, map[string]string{}
 	for name, value := range headers {
 		switch b.owner(name) {
 		case attributeHeader:
-			values[strings.ToLower(name[len(b.Prefix):])] = b.decoded(value)
+			if b.PercentEncoded {
+				value = decode(value)
+			}
+			values[strings.ToLower(name[len(b.Prefix):])] = value
 		case contentTypeHeader:
 			values[contentType] = value
 		case user:
@@ -126,19 +119,26 @@ func hasPrefix(s, prefix string) bool {
 	return len(s) >= len(prefix) && strings.EqualFold(s[:len(prefix)], prefix)
 }
 
-// decoded returns the value of an attribute's header. What is not percent-encoded correctly becomes
-// text that is not valid UTF-8, which no attribute accepts.
-func (b Binding) decoded(value string) string {
-	if !b.PercentEncoded {
-		return value
+// percentDecode returns the value of an attribute header. Some producers, such as sdk-go, do not
+// percent-encode, so a value that does not decode to UTF-8 is taken literally.
+func percentDecode(value string) string {
+	if text := strictDecode(value); utf8.ValidString(text) {
+		return text
 	}
+	return value
+}
+
+// undecodable is the result of strictDecode for an invalid escape.
+const undecodable = "\xff"
+
+func strictDecode(value string) string {
 	// Older versions of the bindings wrote quoted strings, which have to be accepted.
 	if len(value) > 1 && value[0] == '"' && value[len(value)-1] == '"' {
 		value = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(value[1 : len(value)-1])
 	}
 	text, err := url.PathUnescape(value)
 	if err != nil {
-		return "\xff"
+		return undecodable
 	}
 	return text
 }

@@ -160,14 +160,14 @@ func TestWhatIsNoEventIsForeign(t *testing.T) {
 
 func TestAnErrorNamesTheAttributeAndNotItsValue(t *testing.T) {
 	for header, values := range map[string][]string{
-		"ce-id":              {"secret", ""},
-		"ce-partitionkey":    {"secret%2", "secret%C0%A0", "secret\xff"},
-		"ce-source":          {"secret%zz"},
-		"ce-datacontenttype": {"secret%ff"},
+		"ce-id":              {""},
+		"ce-partitionkey":    {"secret\xff"},
+		"ce-source":          {"secret\xff"},
+		"ce-datacontenttype": {"secret\xff"},
 		"ce-time": {
 			"secret", "", "2026-11-30", "9999-12-31T23:59:59-01:00", "0000-01-01T00:00:00+01:00",
 		},
-		"ce-causationid": {"secret"},
+		"ce-replayid": {"secret"},
 	} {
 		for _, value := range values {
 			headers := encode(t, nats, order())

@@ -31,5 +31,5 @@ func ExampleBinding() {
 	// Output:
 	// order.placed@1 Zoë application/json <nil>
 	// order.placed@1 0198c0de-1111-7abc-8def-0123456789ab Zoë <nil>
-	// cloudevents: the attribute time is not a timestamp of RFC 3339
+	// cloudevents: the attribute time is not an RFC 3339 timestamp
 }

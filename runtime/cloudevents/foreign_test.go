@@ -48,6 +48,10 @@ func TestAStrangersMessageKeepsWhatCanBeRead(t *testing.T) {
 	want := &outbox.Message{
 		ID: order().ID, Source: "erp", Topic: "orders", Payload: []byte("<order/>"),
 		Headers: map[string]string{"tenant": "a"},
+		Attributes: map[string]string{
+			"id": order().ID.String(), "type": "com.example.order", "source": "erp",
+			"time": "yesterday", "partitionkey": "k\x00",
+		},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -4,17 +4,18 @@ import (
 	"bytes"
 	"encoding/json"
 	"mime"
+	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// MediaTypeJSON is the content type of what EncodeJSON returns (JSON Event Format, 3).
+// MediaTypeJSON is the content type of a structured event (JSON Event Format, 3).
 const MediaTypeJSON = "application/cloudevents+json"
 
-// EncodeJSON returns m as one JSON object, attributes and payload (structured content mode). A JSON
-// payload is the member data, without blanks between its tokens; any other is data_base64 (JSON
-// Event Format, 3.1.1). Headers of m's own are not part of it: the protocol carries them.
+// EncodeJSON returns m's attributes and payload as one JSON object (structured content mode). A
+// JSON payload is compacted into the data member; any other goes into data_base64 (JSON Event
+// Format, 3.1.1). The event's own headers are not included: the protocol carries them.
 func EncodeJSON(m *outbox.Message) ([]byte, error) {
 	object := map[string]any{}
 	write(m, func(name, value string) { object[name] = value })
@@ -32,41 +33,64 @@ func EncodeJSON(m *outbox.Message) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
-// DecodeJSON makes an event of a body as EncodeJSON returns it, which arrived on topic. Its errors
-// are those of Binding.Decode; data and data_base64 count as attributes.
+// DecodeJSON returns the structured event in a body that arrived on topic. Its errors are those of
+// Binding.Decode; data and data_base64 count as attributes.
 func DecodeJSON(topic string, body []byte) (*outbox.Message, error) {
-	var object map[string]json.RawMessage
-	if json.Unmarshal(body, &object) != nil {
-		return nil, ErrForeign
+	e, values := parseEnvelope(body)
+	m, err := parsed{values: values, envelope: e}.event(topic)
+	if err == nil && len(m.Headers) == 0 {
+		m.Headers = nil
 	}
-	values := map[string]string{}
-	for name, raw := range object {
-		// A member that is null is absent (JSON Event Format, 2.2). One that is no string is not an
-		// attribute of ours.
-		var text *string
-		if json.Unmarshal(raw, &text) == nil && text != nil {
-			values[name] = *text
-		}
-	}
-	m, err := read(values)
-	if err != nil {
-		return nil, err
-	}
-	m.Topic = topic
-	m.Payload, err = data(object, m.ContentType)
 	return m, err
 }
 
+// Data returns the event data of a message from DecodeForeign: the data in the envelope of a
+// structured event, and otherwise the payload itself. The error is an *AttributeError.
+func Data(m *outbox.Message) ([]byte, error) {
+	if !hasPrefix(m.ContentType, MediaTypeJSON) {
+		return m.Payload, nil
+	}
+	e, values := parseEnvelope(m.Payload)
+	if e == nil {
+		return nil, &AttributeError{"data", "is not in a JSON object"}
+	}
+	return e.data(values[contentType])
+}
+
+// envelope holds the members of a structured event.
+type envelope map[string]json.RawMessage
+
+// parseEnvelope returns the members and attributes in body, or nil if it is not a JSON object. A
+// null member is absent (JSON Event Format, 2.2). Extensions and ids may be numbers or booleans.
+func parseEnvelope(body []byte) (e envelope, values map[string]string) {
+	if json.Unmarshal(body, &e) != nil {
+		return nil, nil
+	}
+	values = map[string]string{}
+	for name, raw := range e {
+		var text string
+		switch {
+		case name == "data", name == "data_base64", string(raw) == "null":
+		case json.Unmarshal(raw, &text) == nil:
+			values[name] = text
+		case name == "id",
+			!slices.ContainsFunc(attributes, func(a attribute) bool { return a.name == name }):
+			values[name] = string(raw)
+		}
+	}
+	return e, values
+}
+
 // data returns the payload (JSON Event Format, 3.1.2).
-func data(object map[string]json.RawMessage, contentType string) ([]byte, error) {
-	if raw, found := object["data_base64"]; found {
+func (e envelope) data(contentType string) ([]byte, error) {
+	if raw, found := e["data_base64"]; found && string(raw) != "null" && string(raw) != `""` {
 		var payload []byte
 		if json.Unmarshal(raw, &payload) != nil {
 			return nil, &AttributeError{"data_base64", "is not Base64"}
 		}
 		return payload, nil
 	}
-	raw, found := object["data"]
+	raw, found := e["data"]
 	if !found || isJSON(contentType) {
 		return raw, nil
 	}

@@ -76,11 +76,13 @@ func TestAContentTypeSaysThatAnEventIsInTheBody(t *testing.T) {
 
 func TestThePayloadOfAJSONEvent(t *testing.T) {
 	for members, want := range map[string]string{
-		`"data":{"a": 1}`: `{"a": 1}`,
-		`"data":"text"`:   `"text"`,
-		`"data":null`:     `null`,
-		`"source":null`:   ``,
-		`"datacontenttype":"text/xml","data":"<a/>"`:            `<a/>`,
+		`"data":{"a": 1}`:                            `{"a": 1}`,
+		`"data":"text"`:                              `"text"`,
+		`"data":1,"data_base64":null`:                `1`,
+		`"data":2,"data_base64":""`:                  `2`,
+		`"data":null`:                                `null`,
+		`"source":null`:                              ``,
+		`"datacontenttype":"text/xml","data":"<a/>"`: `<a/>`,
 		`"datacontenttype":"text/xml","data_base64":"PGEvPg=="`: `<a/>`,
 		`"datacontenttype":"application/x+json;a=b","data":[]`:  `[]`,
 	} {
@@ -97,7 +99,7 @@ func TestWhatIsWrongWithAJSONEvent(t *testing.T) {
 		`"datacontenttype":"text/xml","data":["secret"]`: "data",
 		`"time":"secret"`:                                "time",
 		`"id":null`:                                      "id",
-		`"id":"secret"`:                                  "id",
+		`"id":""`:                                        "id",
 	} {
 		_, err := cloudevents.DecodeJSON("t", event(members))
 		var wrong *cloudevents.AttributeError

@@ -165,7 +165,7 @@ func (i *Inbox[Tx]) deliver(ctx context.Context, m *outbox.Message) (Outcome, er
 		return i.fail(ctx, m, i.failure(m, false, ErrUnexpectedSource))
 	case i.isSuspect(ctx, m):
 		return i.handleSuspect(ctx, m)
-	case i.batches != nil && i.routes[m.TypeName()] != nil:
+	case i.batches != nil && i.routes[m.TypeName()] != nil && !hasFormerID(m):
 		return i.handleInBatch(ctx, m)
 	default:
 		return i.handle(ctx, m)
@@ -271,6 +271,9 @@ func (i *Inbox[Tx]) transact(
 // consumer has missed it so far, it has not from now on, and what else there is of it, such as a
 // dead message, is a duplicate.
 func (i *Inbox[Tx]) claim(ctx context.Context, tx Tx, m *outbox.Message) (Claim, error) {
+	if hasFormerID(m) {
+		return i.claimWithFormerID(ctx, tx, m)
+	}
 	c, err := i.store.Claim(ctx, tx, ClaimParams{Consumer: i.consumer, Event: m.RecordID()})
 	if err != nil || c.Claim != ClaimFresh || m.RecordID() == m.ID {
 		return c.Claim, err

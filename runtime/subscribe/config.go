@@ -28,12 +28,12 @@ type Config struct {
 	// DrainTimeout is how long Run waits for handlers once its context has ended, before it ends
 	// the handlers' contexts, too. Defaults to 30 s.
 	DrainTimeout time.Duration
-	// Adopt is called for a message that no outbox has written, such as one of another system. If
-	// the consumer is to handle it, Adopt sets Type and Version to those of an event that the
-	// catalogue declares for it, and returns true; it may replace the payload by one in the
-	// catalogue's form. The message has an ID that stays the same whenever it is delivered
-	// (cloudevents.Binding.DecodeForeign). If Adopt returns false, or is nil, the message is
-	// rejected. It may be called concurrently.
+	// Adopt is called for a message from another system, as cloudevents.Binding.DecodeForeign
+	// returns it: the ID is stable, Attributes has the CloudEvents type, subject and extensions,
+	// and Payload is the whole body (cloudevents.Data unwraps a structured event). To accept the
+	// message, Adopt sets Type and Version to an event of the catalogue, replaces the payload if
+	// necessary, and returns true. If Adopt returns false or is nil, the message is rejected. It
+	// may be called concurrently.
 	Adopt func(m *outbox.Message) bool
 	// WaitForSchema has messages handed back to the broker while a migration is missing that the
 	// inbox needs, instead of ending Run with an error that wraps outbox.ErrMigrationMissing: for

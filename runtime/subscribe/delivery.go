@@ -66,15 +66,14 @@ var (
 
 // Delivery is a message that a broker has handed out, and that waits for an answer.
 type Delivery struct {
-	// Message is the event. It is nil if Err is set, unless that wraps cloudevents.ErrForeign: it
-	// is what Binding.DecodeForeign returns then. It belongs to the handler: the adapter neither
-	// keeps nor reuses anything of it, and hands out a copy of it when it delivers it again.
+	// Message is the event or, if Err is set, its readable part (cloudevents.Binding.DecodeRecord)
+	// or nil. It belongs to the handler: the adapter does not keep or reuse any of it, and
+	// redelivers a copy.
 	Message *outbox.Message
-	// Err says why the message cannot be read. If it wraps cloudevents.ErrForeign, the message is
-	// no event of an outbox and is rejected, unless Config.Adopt takes it. After any other error it
-	// comes again after the greatest delay: a newer release of its publisher may have written it,
-	// and one of this program may be able to read it. The text must not contain the payload, the
-	// key or values of headers.
+	// Err reports why the message cannot be read. If it wraps cloudevents.ErrForeign, the message
+	// is rejected unless Config.Adopt accepts it. After any other error it goes to the dead inbox
+	// (inbox.Inbox.HandleUnreadable) or, without one or without a Message, is redelivered after
+	// MaxRetryDelay. The text must not contain the payload, the key or header values.
 	Err error
 	// Topic is where the message was published.
 	Topic string

@@ -16,7 +16,7 @@ import (
 
 // accept puts a delivery into its lane, or answers at once if there is no event in it.
 func (s *Subscriber) accept(ctx context.Context, l *lanes, d *Delivery) {
-	if d.Err == nil || s.adopts(d) {
+	if s.admit(d) {
 		l.add(ctx, d)
 		return
 	}
@@ -32,22 +32,6 @@ func (s *Subscriber) accept(ctx context.Context, l *lanes, d *Delivery) {
 	logFailure(ctx, log, l.nack(ctx, d, s.config.MaxRetryDelay))
 }
 
-// adopts reports whether the consumer handles a message that no outbox has written. If so, it
-// replaces what the adapter knows of the message. The key stays, since the adapter may have
-// ordered messages by it.
-func (s *Subscriber) adopts(d *Delivery) bool {
-	if d.Message == nil || s.config.Adopt == nil || !errors.Is(d.Err, cloudevents.ErrForeign) {
-		return false
-	}
-	adopted := *d.Message
-	if !s.config.Adopt(&adopted) {
-		return false
-	}
-	adopted.Key = d.Message.Key
-	d.Message, d.Err = &adopted, nil
-	return true
-}
-
 // handle has the inbox apply a delivery and answers the broker. It returns after which delay the
 // message comes again, or 0 if it does not. It calls stop if the database cannot be used.
 func (s *Subscriber) handle(
@@ -58,7 +42,7 @@ func (s *Subscriber) handle(
 	if d.Attempt > 1 || d.Redelivered {
 		handling = inbox.ContextWithRedelivery(handling)
 	}
-	outcome, err := s.handler.Handle(handling, d.Message)
+	outcome, err := s.callHandler(handling, d)
 	if l.consumerGone.Load() {
 		return 0
 	}

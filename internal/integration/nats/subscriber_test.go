@@ -35,7 +35,7 @@ func TestSubscriber(t *testing.T) {
 					_, err := w.js.PublishMsg(ctx, &nats.Msg{
 						Subject: conformance.Topic, Header: nats.Header{
 							"ce-specversion": {"1.0"}, "ce-type": {"thing.happened@1"},
-							"ce-id": {"17"},
+							"ce-id": {""},
 						},
 					})
 					return err

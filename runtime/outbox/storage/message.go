@@ -35,6 +35,12 @@ type Message struct {
 	// ReplayID is set if that consumer is to apply the event even if it has done so before. Its
 	// inbox records the message under this id instead of ID.
 	ReplayID ID
+	// Attributes holds the CloudEvents attributes of a message from another system, such as type,
+	// subject and extensions, for subscribe.Config.Adopt. It is neither published nor stored.
+	Attributes map[string]string `json:"-"`
+	// FormerID is the id that older subscribers derive for a message from another system, if it
+	// differs from ID. An inbox checks both, so that an upgrade repeats no effect.
+	FormerID ID `json:"-"`
 }
 
 // RecordID returns the id under which an inbox records that the message was handled.

@@ -31,18 +31,14 @@ func recordOf(m *outbox.Message) (*kgo.Record, error) {
 	})
 }
 
-// eventOf is the inverse of recordOf, and reads structured events, too. Other producers may give
-// the key to the record alone. The event shares no memory with the record, which would keep all
-// records in memory that were read with it. What it returns of a foreign message is known by its
-// offset, unless it has an id.
+// eventOf is the inverse of recordOf, and also reads other producers' records, which may have only
+// a record key. The event shares no memory with the record, as that would retain its whole batch.
 func eventOf(r *kgo.Record) (*outbox.Message, error) {
-	m, err := binding.Decode(r.Topic, headers(r), bytes.Clone(r.Value))
-	switch {
-	case errors.Is(err, cloudevents.ErrForeign):
-		m = binding.DecodeForeign(r.Topic, headers(r), bytes.Clone(r.Value),
-			fmt.Sprint(r.Partition, "/", r.Offset))
-		m.Key = string(r.Key)
-	case err == nil && m.Key == "":
+	m, err := binding.DecodeRecord(cloudevents.Record{
+		Topic: r.Topic, Headers: headers(r), Body: bytes.Clone(r.Value),
+		Position: fmt.Sprint(r.Partition, "/", r.Offset), Time: r.Timestamp,
+	})
+	if m.Key == "" || errors.Is(err, cloudevents.ErrForeign) {
 		m.Key = string(r.Key)
 	}
 	return m, err

@@ -1,7 +1,6 @@
 package outboxnats
 
 import (
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -40,16 +39,13 @@ func messageID(m *outbox.Message) string {
 	return id
 }
 
-// eventOf is the inverse of messageOf. What it returns of a foreign message is known by its message
-// id, and otherwise by its place in the stream.
+// eventOf is the inverse of messageOf, and also reads other producers' messages.
 func eventOf(msg jetstream.Msg, at *jetstream.MsgMetadata) (*outbox.Message, error) {
-	m, err := binding.Decode(msg.Subject(), headers(msg.Headers()), msg.Data())
-	if errors.Is(err, cloudevents.ErrForeign) {
-		m = binding.DecodeForeign(msg.Subject(), headers(msg.Headers()), msg.Data(),
-			msg.Headers().Get(jetstream.MsgIDHeader),
-			fmt.Sprint(at.Stream, "/", at.Sequence.Stream))
-	}
-	return m, err
+	return binding.DecodeRecord(cloudevents.Record{
+		Topic: msg.Subject(), Headers: headers(msg.Headers()), Body: msg.Data(),
+		MessageID: msg.Headers().Get(jetstream.MsgIDHeader),
+		Position:  fmt.Sprint(at.Stream, "/", at.Sequence.Stream), Time: at.Timestamp,
+	})
 }
 
 // headers yields the first value of each header, by name, so that of several which differ in case

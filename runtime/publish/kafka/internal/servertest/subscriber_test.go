@@ -53,7 +53,7 @@ func testSubscriber(t *testing.T, options ...kgo.Opt) {
 				PublishForeign: func(ctx context.Context) error { return publish(ctx) },
 				PublishMalformed: func(ctx context.Context) error {
 					return publish(ctx,
-						"ce_specversion", "1.0", "ce_type", "thing.happened@1", "ce_id", "17")
+						"ce_specversion", "1.0", "ce_type", "thing.happened@1", "ce_id", "")
 				},
 				Subscribe: func(
 					h inbox.Handler, cfg outboxkafka.SubscriberConfig,

@@ -1,0 +1,54 @@
+package inbox
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// HandleUnreadable is Handle for a message with an invalid attribute, which reason describes. The
+// handler is not called. As with an undecodable payload, the message goes to the dead inbox, where
+// an operator can discard it or replay it without that attribute. A Handler that wraps an Inbox
+// should forward this method; otherwise subscribers leave such messages with the broker.
+func (i *Inbox[Tx]) HandleUnreadable(
+	ctx context.Context, m *outbox.Message, reason error,
+) (Outcome, error) {
+	if i.routes[m.TypeName()] == nil || m.OnlyFor != "" && m.OnlyFor != i.consumer ||
+		!i.expects(m.Source) {
+		return i.Handle(ctx, m) // which calls no handler in these cases
+	}
+	began := time.Now()
+	outcome, err := i.conclude(ctx, m, func(context.Context, Tx, *outbox.Message) error {
+		return fmt.Errorf("%w: %w", ErrUndecodable, reason)
+	})
+	if i.observer != nil {
+		i.measure(m, began, outcome, err)
+	}
+	return outcome, err
+}
+
+func hasFormerID(m *outbox.Message) bool { return m.FormerID != uuid.Nil && m.RecordID() == m.ID }
+
+// claimWithFormerID claims both ids of m, so that subscribers of either release see the other's
+// work. A former id can be a position, which another message reuses if the topic is created again.
+// A third record therefore marks the former id as migrated, after which only ID decides.
+func (i *Inbox[Tx]) claimWithFormerID(
+	ctx context.Context, tx Tx, m *outbox.Message,
+) (Claim, error) {
+	var seen [3]bool
+	for n, id := range []outbox.ID{m.ID, m.FormerID, uuid.NewSHA1(m.FormerID, []byte("migrated"))} {
+		c, err := i.store.Claim(ctx, tx, ClaimParams{Consumer: i.consumer, Event: id})
+		if err != nil || c.Claim == ClaimInFlight {
+			return ClaimInFlight, err
+		}
+		seen[n] = c.Claim == ClaimDuplicate
+	}
+	if current, former, migrated := seen[0], seen[1], seen[2]; current || former && !migrated {
+		return ClaimDuplicate, nil
+	}
+	return ClaimFresh, nil
+}
