@@ -1,0 +1,119 @@
+package archtest
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	repositoryFS = os.DirFS("../..")
+
+	codeBlock   = regexp.MustCompile("(?ms)^ *```.*?^ *```")
+	codeSpan    = regexp.MustCompile("`[^`]*`")
+	linkTarget  = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
+
+	citedTest    = regexp.MustCompile("`(?:\\w+\\.)?((?:Test|Fuzz)\\w+)")
+	citedCase    = regexp.MustCompile(`: \*([^*]+)\*`)
+	citedScript  = regexp.MustCompile(`script \*([^*]+)\*`)
+	declaredTest = regexp.MustCompile(`^func (\w+)`)
+)
+
+// uncheckedPages are the pages whose links are not checked yet.
+var uncheckedPages = []string{"README.md"}
+
+func TestMarkdownLinksResolve(t *testing.T) {
+	checked := 0
+	for _, page := range run(t, "git", "ls-files", "*.md", ":!*/testdata/*") {
+		if slices.Contains(uncheckedPages, page) {
+			continue
+		}
+		text := codeSpan.ReplaceAllString(readProse(t, page), "")
+		for _, link := range captures(linkTarget, text) {
+			if !strings.Contains(link, ":") {
+				checkLink(t, page, link)
+				checked++
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("found no relative links")
+	}
+}
+
+func TestFailuresPageCitesExistingTests(t *testing.T) {
+	page := readProse(t, "docs/failures.md")
+	check := func(cited *regexp.Regexp, exists func(name string) bool) {
+		names := captures(cited, page)
+		if len(names) == 0 {
+			t.Errorf("docs/failures.md has no match for %s", cited)
+		}
+		for _, name := range names {
+			if !exists(name) {
+				t.Errorf("docs/failures.md cites %q, which does not exist", name)
+			}
+		}
+	}
+
+	var tests []string
+	for _, line := range run(t, "git", "grep", "-hE", "^func (Test|Fuzz)", "--", "*.go") {
+		tests = append(tests, captures(declaredTest, line)...)
+	}
+	check(citedTest, func(name string) bool { return slices.Contains(tests, name) })
+
+	suites := strings.Join(run(t, "git", "grep", "-h", `"`, "runtime/outboxtest/conformance"), "\n")
+	check(citedCase, func(name string) bool { return strings.Contains(suites, `"`+name+`"`) })
+
+	scripts := strings.Join(run(t, "git", "ls-files", "*.txtar"), "\n")
+	check(citedScript, func(name string) bool {
+		return strings.Contains(scripts, "/"+name+".txtar")
+	})
+}
+
+// checkLink checks that a relative link names an existing file and, in Markdown, a heading.
+func checkLink(t *testing.T, page, link string) {
+	t.Helper()
+	file, anchor, _ := strings.Cut(link, "#")
+	target := page
+	if file != "" {
+		target = path.Join(path.Dir(page), file)
+	}
+	if _, err := fs.Stat(repositoryFS, target); err != nil {
+		t.Errorf("%s: link %s: %v", page, link, err)
+		return
+	}
+	if anchor == "" || path.Ext(target) != ".md" {
+		return
+	}
+	for _, title := range captures(heading, readProse(t, target)) {
+		words := punctuation.ReplaceAllString(strings.ToLower(title), "")
+		if strings.ReplaceAll(words, " ", "-") == anchor {
+			return
+		}
+	}
+	t.Errorf("%s: link %s: no such heading", page, link)
+}
+
+// readProse returns a Markdown page without its fenced code blocks.
+func readProse(t *testing.T, page string) string {
+	t.Helper()
+	text, err := fs.ReadFile(repositoryFS, page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return codeBlock.ReplaceAllString(string(text), "")
+}
+
+// captures returns the first group of every match.
+func captures(re *regexp.Regexp, text string) (found []string) {
+	for _, match := range re.FindAllStringSubmatch(text, -1) {
+		found = append(found, match[1])
+	}
+	return found
+}
