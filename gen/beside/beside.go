@@ -1,6 +1,5 @@
-// Package beside looks at the Go files that stand beside generated ones, and finds those that do
-// not compile with them: files of another package, and declarations of a name that generated code
-// has.
+// Package beside finds Go files that would not compile alongside generated ones, because they
+// belong to another package or redeclare a generated name.
 package beside
 
 import (
@@ -15,20 +14,20 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// Package is a package that is to be generated.
+// Package describes a package to be generated.
 type Package struct {
 	Name    string
-	Dir     string                              // with slashes, in the file system that Check gets
+	Dir     string                              // slash-separated, in Check's file system
 	Files   map[string][]byte                   // the generated files, by name
-	Removed func(name string, data []byte) bool // reports whether a file will be gone
-	Display func(path string) string            // what messages call a file
-	// OtherPackage says what to do about a file of the package of that name.
+	Removed func(name string, data []byte) bool // reports whether a file will be removed
+	Display func(path string) string            // returns a file's name for messages
+	// OtherPackage returns advice for a file that belongs to the named package.
 	OtherPackage func(name string) string
 }
 
-// Check returns what is wrong with the other Go files of a package's directory, and the contents of
-// the files that diagnostics point into. It leaves out the files that the go command ignores,
-// because of their names or their build constraints.
+// Check returns diagnostics for the other Go files in the package's directory, and the contents of
+// the files they refer to. It skips files that the go command ignores because of their names or
+// build constraints.
 func Check(dir fs.FS, p Package) (diag.List, map[string][]byte) {
 	c := checker{Package: p, fset: token.NewFileSet(), sources: map[string][]byte{}}
 	users := c.read(dir)
@@ -123,8 +122,8 @@ func (c *checker) file(u user) {
 			c.report(u, d.ident, "%s is declared here and in %s", d.name, file).
 				help("rename it, or what the catalogue calls so; or move this file elsewhere")
 		} else if file, ok := c.imported[d.name]; ok {
-			c.report(u, d.ident, "%s is declared here, and %s imports a package so called", d.name,
-				file).
+			c.report(u, d.ident, "%s is declared here, and %s imports a package of that name",
+				d.name, file).
 				help("rename it, or move this file elsewhere")
 		}
 	}

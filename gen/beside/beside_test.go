@@ -78,9 +78,9 @@ func TestWhatDoesNotCompileBesideGeneratedCodeIsSaid(t *testing.T) {
 		"package events\nfunc (e *OrderPlacedV1) Colour() {}": "2:25-31 OrderPlacedV1.Colour is " +
 			"declared here and in svc/events/store.gen.go",
 		"package events\nfunc outbox() {}": "2:6-12 outbox is declared here, " +
-			"and svc/events/store.gen.go imports a package so called",
+			"and svc/events/store.gen.go imports a package of that name",
 		"package events\nvar pgx int": "2:5-8 pgx is declared here, and " +
-			"svc/events/store.gen.go imports a package so called",
+			"svc/events/store.gen.go imports a package of that name",
 		"package events\nimport \"example.org/channel\"": "2:8-29 channel is imported here, " +
 			"and declared in svc/events/store.gen.go",
 		"package events\nimport Store \"example.org/x\"": "2:8-13 Store is imported here, " +

@@ -1,6 +1,5 @@
-// Package dialect holds what the compiler has to know of each database engine: names and their
-// limits, quoting, and the Go types of the driver. Everything else is in the engine's folder of
-// templates.
+// Package dialect describes each database engine to the compiler: naming limits, quoting and the
+// driver's Go types. All other differences are in the engine's templates.
 package dialect
 
 import (
@@ -8,53 +7,52 @@ import (
 	"strings"
 )
 
-// Dialect is what differs from one database engine to another.
+// Dialect describes a database engine.
 type Dialect struct {
-	Engine string // as in the catalogue, and the folder of its templates: postgresql
-	Name   string // for people: PostgreSQL
+	Engine string // name in the catalogue and of the template folder, such as "postgresql"
+	Name   string // display name, such as "PostgreSQL"
 
-	// MaxIdentifier is the longest name of a table or an index, in bytes. MaxPrefix is the longest
-	// that the catalogue may put before the names that the templates use.
+	// MaxIdentifier is the maximum length of a table or index name, in bytes. MaxPrefix is the
+	// maximum length of the catalogue's table prefix.
 	MaxIdentifier, MaxPrefix int
 
-	// SystemPrefix begins the names of tables that the engine keeps for itself. "" for none.
+	// SystemPrefix is the prefix of reserved table names, or "" if there is none.
 	SystemPrefix string
 
-	// Reserved are the words, in lower case, that are a schema's name in quotes only.
+	// Reserved contains the lower-case words that must be quoted to name a schema.
 	Reserved map[string]bool
-	// IsSystem reports whether the engine keeps a schema's name for itself. It is nil for an engine
-	// that has no schemas.
+	// IsSystem reports whether a schema name is reserved. It is nil if the engine has no schemas.
 	IsSystem func(name string) bool
 
-	Quote   func(name string) string // makes an identifier of any text
-	Literal func(text string) string // makes a string constant of any text
+	Quote   func(name string) string // quotes any text as an identifier
+	Literal func(text string) string // quotes any text as a string literal
 
-	// LockKey makes the constant that stands for a lock of the application's own. It is nil for an
-	// engine that has no such locks.
+	// LockKey returns the SQL constant for the named advisory lock. It is nil if the engine has no
+	// advisory locks.
 	LockKey func(name string) string
 
-	// Tx is the transaction that generated code takes. Batch gathers statements for one round trip;
-	// it is the zero GoType for an engine whose driver has none.
+	// Tx is the transaction type that generated code accepts. Batch is the type that sends several
+	// statements in one round trip, or the zero GoType if the driver has none.
 	Tx, Batch GoType
 }
 
-// IsSystemTable reports whether the engine keeps a table's name for itself.
+// IsSystemTable reports whether the engine reserves the table name.
 func (d *Dialect) IsSystemTable(name string) bool {
 	return d.SystemPrefix != "" && strings.HasPrefix(name, d.SystemPrefix)
 }
 
 // GoType is a type of the engine's driver.
 type GoType struct {
-	Path    string // of its package: github.com/jackc/pgx/v5
-	Package string // the package's name: pgx
-	Name    string // Tx
+	Path    string // import path, such as "github.com/jackc/pgx/v5"
+	Package string // package name, such as "pgx"
+	Name    string // type name, such as "Tx"
 	Pointer bool   // generated code takes it as a pointer
 }
 
 // all are the engines that can be chosen.
 var all = []*Dialect{&postgresql, &sqlite}
 
-// Engines returns the names of the engines that have a dialect, as the catalogue has them.
+// Engines returns the catalogue names of the supported engines.
 func Engines() []string {
 	var names []string
 	for _, d := range all {

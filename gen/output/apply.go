@@ -9,11 +9,11 @@ import (
 	"slices"
 )
 
-// Apply makes the changes: it writes every new file to a stage beside its place, then moves them to
-// their places one by one, removes what is stale, and moves the lock.
+// Apply stages the new files, moves them into place, removes stale files and finally moves the lock
+// into place.
 //
-// If there is an error, or if the context ends before the first move, everything is as it was. If
-// the process is killed, every file is whole, the lock knows those that are new, and another run
+// If it fails, or ctx is done before the first move, the directory is left unchanged. If the
+// process is killed, no file is partly written, the lock lists the new files, and the next run
 // completes the work.
 func (c *Changes) Apply(ctx context.Context, dir Dir) (err error) {
 	steps := c.steps()
@@ -43,8 +43,8 @@ func (c *Changes) Apply(ctx context.Context, dir Dir) (err error) {
 	return nil
 }
 
-// Create writes files that are not there yet, all or none of them. The error wraps fs.ErrExist and
-// names the file if there is one of them.
+// Create creates all of the files or none. If one already exists, the error names it and wraps
+// fs.ErrExist.
 func (d Dir) Create(ctx context.Context, files ...Write) error {
 	for _, f := range files {
 		if _, err := d.Lstat(f.Path); err == nil {
@@ -121,7 +121,7 @@ func (d Dir) takeBack(done []Write) error {
 			}
 		}
 		if err != nil {
-			errs = append(errs, fmt.Errorf("%w (and it is not as it was before: run it again)",
+			errs = append(errs, fmt.Errorf("%w (could not restore the file; run the command again)",
 				d.describe(w.Path, err)))
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/parallel"
 )
 
-// Changes is how the disk differs from a plan.
+// Changes lists the differences between a directory and a plan.
 type Changes struct {
 	Write       []Write
 	remove      []Write
@@ -26,7 +26,7 @@ type Changes struct {
 type Write struct {
 	Path    string
 	Data    []byte
-	Old     []byte      // what is there; nil if it is missing
+	Old     []byte      // current contents; nil if the file is missing
 	mode    fs.FileMode // of what is there
 	removal bool        // the file is to be removed
 	// sum says that the file differs from what an earlier run has made, and that it is not known
@@ -37,12 +37,12 @@ type Write struct {
 // Missing reports whether the file does not exist yet.
 func (w Write) Missing() bool { return w.Old == nil }
 
-// BySum reports whether the file was compared with what an earlier run has made, since what this
-// one would make is not known.
+// BySum reports whether the file was compared with its hash from an earlier run, because this run
+// could not generate it.
 func (w Write) BySum() bool { return w.sum }
 
-// Line returns the first line of the old file that differs, counted from 1; 0 if there is none or
-// if it is not known.
+// Line returns the 1-based number of the first differing line in the old file, or 0 if there is
+// none or it is unknown.
 func (w Write) Line() int {
 	if w.Missing() || w.sum {
 		return 0
@@ -55,7 +55,7 @@ func (w Write) Line() int {
 	return 1 + bytes.Count(old[:n], []byte("\n"))
 }
 
-// All returns what is missing or differs, with the lock.
+// All returns the files that are missing or differ, including the lock.
 func (c *Changes) All() []Write {
 	all := append(c.Write[:len(c.Write):len(c.Write)], c.sums...)
 	if c.lock != nil {
@@ -64,7 +64,7 @@ func (c *Changes) All() []Write {
 	return all
 }
 
-// Remove returns the paths of what is to be removed.
+// Remove returns the paths of the files to remove.
 func (c *Changes) Remove() []string {
 	var names []string
 	for _, w := range c.remove {
@@ -73,9 +73,9 @@ func (c *Changes) Remove() []string {
 	return names
 }
 
-// Compare finds out how the directory differs from the plan. The error names everything that is in
-// the way: files that were not generated, symbolic links, directories, special files. The changes
-// are then those to all other files.
+// Compare returns the differences between dir and plan. If hand-written files, symbolic links,
+// directories or special files are in the way, it returns an error naming them all, along with the
+// changes to the other files.
 func Compare(dir Dir, plan Plan) (*Changes, error) {
 	if err := plan.validate(); err != nil {
 		return nil, err

@@ -11,17 +11,17 @@ import (
 	"time"
 )
 
-// MaxBytes is the size up to which a file is read. What outboxgen generates is far smaller.
+// MaxBytes is the maximum size of a file that this package reads.
 const MaxBytes = 64 << 20
 
-// Dir is the directory that a plan is for. Nothing outside of it can be reached, not through a
-// symbolic link either.
+// Dir is the directory to which a plan applies. Paths cannot escape it, even through symbolic
+// links.
 type Dir struct {
 	*os.Root
-	Name string // what messages call it; with slashes, "" or "." if they need not
+	Name string // slash-separated name for messages; "" or "." omits it
 }
 
-// Display returns what messages call a file of the directory.
+// Display returns the name to use in messages for a file in d.
 func (d Dir) Display(name string) string { return path.Join(d.Name, name) }
 
 // describe returns an error that names its file once, as the user knows it.
@@ -29,7 +29,7 @@ func (d Dir) describe(name string, err error) error {
 	return fmt.Errorf("%s: %w", d.Display(name), Reason(err))
 }
 
-// Reason returns an error of the file system without the names of the operation and of the file.
+// Reason strips the operation and file name from a file system error.
 func Reason(err error) error {
 	var inner *fs.PathError
 	var link *os.LinkError
@@ -41,11 +41,11 @@ func Reason(err error) error {
 	return err
 }
 
-// FS returns the directory for reading. It opens nothing but regular files of at most MaxBytes: a
-// FIFO would block for ever, and a device may never end.
+// FS returns a read-only view of d. It opens only regular files of at most MaxBytes, because
+// reading a FIFO or device might never finish.
 func (d Dir) FS() fs.FS { return regularFS{d.Root.FS()} }
 
-// DirFS returns the files below a directory that the user names, by the rules of Dir.FS. It follows
+// DirFS returns a file system rooted at the named directory, with the limits of Dir.FS. It follows
 // symbolic links.
 func DirFS(name string) fs.FS { return regularFS{os.DirFS(name)} }
 
@@ -70,14 +70,14 @@ func readable(info fs.FileInfo) error {
 	case !info.Mode().IsRegular():
 		return fmt.Errorf("%s, and not a file: move it away", Kind(info.Mode()))
 	case info.Size() > MaxBytes:
-		return fmt.Errorf("it has %d bytes, and %d are the limit: move it away", info.Size(),
+		return fmt.Errorf("file has %d bytes, over the limit of %d: move it away", info.Size(),
 			MaxBytes)
 	}
 	return nil
 }
 
-// ReadFile reads a file that the user names, by the rules of Dir.FS. It follows symbolic links. The
-// error does not name the file.
+// ReadFile reads the named file, with the limits of Dir.FS. It follows symbolic links. Errors do
+// not include the file name.
 func ReadFile(name string) ([]byte, error) {
 	info, err := os.Stat(name)
 	if err == nil {
@@ -94,7 +94,7 @@ func ReadFile(name string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, MaxBytes))
 }
 
-// Kind describes what stands at a path, if it is no regular file.
+// Kind describes the type of a non-regular file, such as "a named pipe".
 func Kind(m fs.FileMode) string {
 	switch {
 	case m.IsDir():
@@ -113,17 +113,16 @@ func Kind(m fs.FileMode) string {
 }
 
 // errHeld says that another run holds the directory.
-var errHeld = errors.New("another run of outboxgen is at work here")
+var errHeld = errors.New("directory is locked by another outboxgen run")
 
 // holdInterval is how often a waiting run tries again.
 const holdInterval = 50 * time.Millisecond
 
-// Hold keeps other runs out of the directory until release is called or the process ends, even if
-// it is killed. Runs that only read can share the directory. While another run is in the way, Hold
-// calls waiting once and waits until the context ends. It leaves no file behind and needs no right
-// to write.
+// Hold locks the directory until release is called or the process exits. Non-exclusive locks can be
+// shared. If another run holds a conflicting lock, Hold calls waiting once and blocks until the
+// lock is free or ctx is done. It needs no write permission and leaves no files.
 //
-// On systems and file systems without such locks, Hold returns at once and keeps nobody out.
+// Where locks are unsupported, Hold returns immediately without locking.
 func (d Dir) Hold(ctx context.Context, exclusive bool, waiting func()) (release func(), err error) {
 	for told := false; ; told = true {
 		release, err := d.tryHold(exclusive)

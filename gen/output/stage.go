@@ -13,10 +13,9 @@ import (
 	"syscall"
 )
 
-// StageName is the name of the directories in which new files wait to be moved to their places: one
-// beside the lock and one in each directory that is written to, so that a move is a rename within a
-// directory's own file system. Go's tools pass over it for its leading dot, and git for the
-// .gitignore in it.
+// StageName is the name of the staging directories for new files. There is one next to the lock and
+// one in each target directory, so that renames stay within a file system. Go tools ignore them
+// because of the leading dot, and git because they contain a .gitignore.
 const StageName = ".outboxgen.tmp"
 
 const (
@@ -33,8 +32,8 @@ type journal struct {
 	Made   []string // the directories that were missing, the outer before the inner
 }
 
-// Scratch makes a directory for temporary files of programs, which Clean removes, and returns its
-// path on the system.
+// Scratch creates a temporary directory for child processes and returns its operating system path.
+// Clean removes it.
 func (d Dir) Scratch() (string, error) {
 	const name = StageName + "/scratch"
 	err := d.makeStage(".")
@@ -47,14 +46,14 @@ func (d Dir) Scratch() (string, error) {
 	return path.Join(d.Root.Name(), name), nil
 }
 
-// Interrupted reports whether a run that was killed has left files behind. While the directory is
-// held, no other run is at work.
+// Interrupted reports whether a killed run left files behind. The caller should hold the directory,
+// to rule out a run in progress.
 func (d Dir) Interrupted() bool {
 	ours, err := d.isStage(".")
 	return ours && err == nil
 }
 
-// Clean removes what a killed run has left behind, and what this run does not need any more.
+// Clean removes the temporary files of this run and of any killed run.
 func (d Dir) Clean() error {
 	if ours, err := d.isStage("."); err != nil || !ours {
 		return err

@@ -110,7 +110,7 @@ func TestAHugeFileIsNotRead(t *testing.T) {
 		t.Skipf("no sparse files here: %v", err)
 	}
 	_, err := output.Compare(w.Dir, plan(file("huge.go", ours)))
-	if err == nil || !strings.Contains(err.Error(), "huge.go: it has 1099511627776 bytes") {
+	if err == nil || !strings.Contains(err.Error(), "huge.go: file has 1099511627776 bytes") {
 		t.Errorf("got error %v, want one about its size", err)
 	}
 }

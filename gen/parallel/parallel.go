@@ -1,4 +1,4 @@
-// Package parallel runs functions side by side.
+// Package parallel runs functions concurrently.
 package parallel
 
 import (
@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Map returns what f makes of each item, in the order of the items. It works on as many of them at
-// once as there are processors.
+// Map calls f on each item and returns the results in order. It runs at most one call per processor
+// at a time.
 func Map[T, R any](items []T, f func(T) R) []R {
 	results := make([]R, len(items))
 	processors := make(chan struct{}, runtime.GOMAXPROCS(0))
@@ -23,7 +23,7 @@ func Map[T, R any](items []T, f func(T) R) []R {
 	return results
 }
 
-// Start starts f. The function that it returns waits for f, and returns what f has returned.
+// Start runs f in a new goroutine. The returned function waits for f and returns its results.
 func Start[T any](f func() (T, error)) (wait func() (T, error)) {
 	var value T
 	var err error

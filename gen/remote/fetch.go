@@ -16,8 +16,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// Fetch reads the catalogue of another service. A path, and the URL of a repository that is one,
-// are seen from the directory home.
+// Fetch reads another service's catalogue. Relative paths, including those of local repositories,
+// are resolved against the directory home.
 func Fetch(ctx context.Context, home string, l catalogue.Location) (*catalogue.Text, error) {
 	switch {
 	case l.Module != "":

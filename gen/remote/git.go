@@ -1,5 +1,4 @@
-// Package remote reads catalogues that are elsewhere: in another directory, in a commit of git or
-// in a Go module.
+// Package remote reads catalogues from other directories, git commits and Go modules.
 package remote
 
 import (
@@ -17,14 +16,14 @@ import (
 	"time"
 )
 
-// Repository is a git repository, by a directory in it.
+// Repository is the path of a directory in a git repository.
 type Repository string
 
 // waitDelay is how long a command that is interrupted may go on. What it has started, such as git's
 // transports, may outlive it.
 const waitDelay = time.Second
 
-// Git runs git in the directory and returns what it prints.
+// Git runs git in the directory and returns its output.
 func (r Repository) Git(ctx context.Context, args ...string) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "git", args...)
 	cmd.Dir = string(r)
@@ -64,8 +63,8 @@ func subcommand(args []string) string {
 	return args[slices.IndexFunc(args, func(a string) bool { return !strings.HasPrefix(a, "-") })]
 }
 
-// Commit returns the name of the commit that a revision means. If there is none, the error says how
-// to get it.
+// Commit resolves ref to a commit hash. If a shallow clone lacks it, the error explains how to
+// fetch it.
 func (r Repository) Commit(ctx context.Context, ref string) (string, error) {
 	out, err := r.Git(ctx, "rev-parse", "--verify", "--quiet", "--end-of-options", ref+"^{commit}")
 	if err == nil {
@@ -87,14 +86,14 @@ func (r Repository) Commit(ctx context.Context, ref string) (string, error) {
 	}
 }
 
-// What Commit can find out about a revision.
+// Errors returned by Commit.
 var (
-	ErrNoRepository = errors.New("this is no git repository")
+	ErrNoRepository = errors.New("not a git repository")
 	ErrNoRevision   = errors.New("no revision that git knows here")
 )
 
-// Files returns the files of a commit below a directory, which is relative to the root of the
-// repository and "" for the root itself. They can be read while ctx lasts.
+// Files returns the files under dir in a commit. The directory is relative to the repository root;
+// "" means the root. The files can be read until ctx is done.
 func (r Repository) Files(ctx context.Context, commit, dir string) fs.FS {
 	return &tree{
 		git:    func(args ...string) ([]byte, error) { return r.Git(ctx, args...) },

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// CompileError is what sqlc found wrong with the SQL.
+// CompileError reports the problems that sqlc found in the SQL.
 type CompileError struct {
 	Problems []Problem
 }

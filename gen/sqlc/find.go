@@ -14,9 +14,9 @@ import (
 
 const installCommand = "go install " + pkg + "@" + TestedVersion
 
-// Find returns the program at path, if path is not empty. Otherwise it returns sqlc on PATH, which
-// need not be built; if there is none, or if it is too old, it returns `go tool sqlc` of the module
-// that dir is in or of one above it in the same repository, or of tools/go.mod beside one of them.
+// Find locates sqlc. It uses path if that is not empty, and otherwise prefers sqlc on PATH, which
+// needs no build. If that is missing or too old, it uses `go tool sqlc` from the module containing
+// dir, an enclosing module in the same repository, or the tools/go.mod of either.
 func Find(ctx context.Context, path, dir string) (Command, error) {
 	if path != "" {
 		return program(path, "--sqlc")
@@ -56,7 +56,7 @@ func findTool(dir string) (Command, bool) {
 	}
 }
 
-// ErrMissing says that there is no sqlc, and how to get one.
+// ErrMissing is returned when sqlc cannot be found. Its text explains how to install it.
 var ErrMissing = fmt.Errorf(`sqlc: not found, and the generated SQL has to be compiled. Install it in one of these ways:
   %s
   go get -tool %s@%s   (in the service's module, or in tools/go.mod)

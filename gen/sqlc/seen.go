@@ -5,12 +5,12 @@ import (
 	"path/filepath"
 )
 
-// Seen remembers on this machine what sqlc has made of which SQL, as a hash of both. Unlike the
-// sums in a lock, it does not come with a repository, so that what it holds can be trusted without
-// running sqlc again. The zero value remembers nothing.
+// Seen is a local cache of hashes, each covering the input and output of a sqlc run. Unlike the
+// hashes in a lock, they do not come from the repository, so they can be trusted without running
+// sqlc again. The zero value caches nothing.
 type Seen struct{ Dir string }
 
-// UserSeen returns the memory in the user's cache directory, or the zero value if there is none.
+// UserSeen returns the cache in the user's cache directory, or the zero value if there is none.
 func UserSeen() Seen {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -19,7 +19,7 @@ func UserSeen() Seen {
 	return Seen{Dir: filepath.Join(cache, "outboxgen", "sqlc")}
 }
 
-// Has reports whether sqlc has been seen to make this.
+// Has reports whether hash is in the cache.
 func (s Seen) Has(hash string) bool {
 	if s.Dir == "" {
 		return false
@@ -28,7 +28,7 @@ func (s Seen) Has(hash string) bool {
 	return err == nil
 }
 
-// Add remembers a hash. If that fails, sqlc runs more often than necessary.
+// Add adds hash to the cache. It ignores errors, which only cause extra sqlc runs.
 func (s Seen) Add(hash string) {
 	if s.Dir != "" && os.MkdirAll(s.Dir, 0o700) == nil {
 		_ = os.WriteFile(filepath.Join(s.Dir, hash), nil, 0o600)

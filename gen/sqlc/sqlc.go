@@ -1,4 +1,4 @@
-// Package sqlc runs sqlc as a child process: its library exits the process on an error and is
+// Package sqlc runs sqlc as a child process. Used as a library, sqlc exits on errors and requires
 // several hundred megabytes of modules.
 package sqlc
 
@@ -14,22 +14,22 @@ import (
 	"time"
 )
 
-// What is called, which version this is tested with, and the oldest that it accepts.
+// The sqlc package, the tested version and the oldest supported version.
 const (
 	pkg           = "github.com/sqlc-dev/sqlc/cmd/sqlc"
 	TestedVersion = "v1.31.1"
 	OldestVersion = "v1.29.0"
 )
 
-// Command is a way to start sqlc.
+// Command describes how to run sqlc.
 type Command struct {
-	Args    []string      // the program and what comes before sqlc's own arguments
-	Dir     string        // the directory of the process; "" for the current one
+	Args    []string      // the program and any arguments before sqlc's own
+	Dir     string        // working directory; "" for the current one
 	Env     []string      // added to the environment
-	Timeout time.Duration // of one run
+	Timeout time.Duration // time limit for one run
 	Builds  bool          // go may have to build sqlc first
-	Instead error         // why sqlc on PATH is not used; nil if there is none
-	// Notice, unless it is nil, is called once if a run takes long because go may be building sqlc.
+	Instead error         // why sqlc on PATH was rejected, or nil
+	// Notice, if not nil, is called once when a run is slow and go may be building sqlc.
 	Notice func()
 }
 
@@ -41,13 +41,13 @@ const (
 	grace        = 3 * time.Second // between an interrupt and the end by force
 )
 
-// String returns the command as one would type it.
+// String returns the command line.
 func (c Command) String() string { return strings.Join(c.Args, " ") }
 
-// Compile runs sqlc on files in a new directory within temp, or the system's directory for
-// temporary files if temp is "". It returns the Go files that sqlc made, by name. Among the input
-// is a sqlc.yaml that puts them beside it. Errors in the SQL are a *CompileError. If the context
-// ends, so do sqlc and all that it has started.
+// Compile runs sqlc in a new directory under temp, or under the system's temporary directory if
+// temp is "", and returns the generated Go files by name. The input must include a sqlc.yaml that
+// writes them to its own directory. SQL errors are returned as a *CompileError. When ctx is done,
+// sqlc and its child processes are stopped.
 func (c Command) Compile(
 	ctx context.Context, temp string, files map[string][]byte,
 ) (map[string][]byte, error) {
@@ -85,7 +85,7 @@ func readGo(dir string) (map[string][]byte, error) {
 		made[filepath.Base(path)] = data
 	}
 	if len(made) == 0 {
-		return nil, errors.New("sqlc: it succeeded, but made no Go file")
+		return nil, errors.New("sqlc: succeeded but generated no Go files")
 	}
 	return made, nil
 }

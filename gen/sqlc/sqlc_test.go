@@ -99,7 +99,7 @@ func TestOtherFailuresShowWhatWasSaid(t *testing.T) {
 		{"a failure", "v1.31.1", "echo no such option >&2; exit 3",
 			"exit status 3\nno such option"},
 		{"a silent failure", "v1.31.1", "exit 4", "exit status 4"},
-		{"no Go files", "v1.31.1", "true", "made no Go file"},
+		{"no Go files", "v1.31.1", "true", "generated no Go files"},
 		{"too old", "v1.28.0", "true",
 			"older than v1.29.0: install v1.31.1 (go install github.com/sqlc-dev/sqlc"},
 		{"far too old", "1.9.0", "true", "older than v1.29.0"},

@@ -1,4 +1,4 @@
-// Package backoff says how long to wait after failures in a row.
+// Package backoff computes retry delays.
 package backoff
 
 import (
@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Delay returns how long to wait after the nth failure in a row: a random time above 0, and at most
-// Bound(n, first, limit). The whole range is used ("full jitter"), so that callers that failed
-// at the same time do not retry at the same time.
+// Delay returns the delay after the nth consecutive failure: a random positive duration of at most
+// Bound(n, first, limit). Using the whole range ("full jitter") spreads out the retries of callers
+// that failed together.
 func Delay(n int, first, limit time.Duration) time.Duration {
 	return Jitter(Bound(n, first, limit))
 }
@@ -25,5 +25,5 @@ func Bound(n int, first, limit time.Duration) time.Duration {
 	return min(bound, limit)
 }
 
-// Jitter returns a random time above 0, and at most bound. It returns 1 ns for a bound below that.
+// Jitter returns a random duration in (0, bound], or 1 ns if bound is not positive.
 func Jitter(bound time.Duration) time.Duration { return rand.N(max(bound, 1)) + 1 }

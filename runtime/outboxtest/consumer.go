@@ -13,26 +13,25 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Consumer is a consumer under test, on a database that nobody else uses meanwhile.
+// Consumer describes a consumer under test. It needs exclusive use of its database.
 type Consumer[Tx any] struct {
 	Store Store[Tx]
 	Inbox *inbox.Inbox[Tx] // such as events.NewInventory(store, handler)
-	// Message is one that the handler applies, such as
-	// outboxtest.Message(t, events.OrderPlacedV1{…}).
+	// Message is a message that the handler applies, such as outboxtest.Message(t,
+	// events.OrderPlacedV1{…}).
 	Message *outbox.Message
-	// Effects returns what the handler is to change, as others see it: the rows that it writes, for
-	// instance, or what it has asked of another system. Values are compared by reflect.DeepEqual.
-	// It may be nil if all that the handler does is to enqueue events, which are counted anyway.
+	// Effects returns the state that the handler changes, as seen from outside its transaction: for
+	// example, rows or calls to another system. Results are compared with reflect.DeepEqual.
+	// Effects may be nil if the handler only enqueues events, which are always counted.
 	Effects func() any
 }
 
-// TestConsumer checks that a message takes effect once, whatever happens to its deliveries, on the
-// consumer's own handler and database. It finds handlers that write beside their transaction,
-// enqueue beside it, or swallow errors. Open is called for each check, with a database of its own.
+// TestConsumer checks that a message takes effect exactly once despite duplicates, crashes and
+// cancellation. It detects handlers that write or enqueue outside their transaction, or swallow
+// errors. It calls open for each check; every call must use a fresh database.
 //
-// What the handler does outside of its transaction, such as a call of another system, can happen
-// again after a failure. Leave it out of Effects, or have the other system recognise the event's
-// id, and its stand-in in the test, too.
+// Effects outside the transaction, such as calls to another system, can be repeated after a
+// failure. Omit them from Effects, or make that system and its fake deduplicate by event id.
 func TestConsumer[Tx any](t *testing.T, open func(t *testing.T) Consumer[Tx]) {
 	for name, check := range map[string]func(Consumer[Tx], testing.TB){
 		"a duplicate, as after a crash that follows the commit": Consumer[Tx].testDuplicate,
@@ -66,7 +65,7 @@ func (c Consumer[Tx]) deliver(t testing.TB, f fault[Tx]) (inbox.Outcome, error) 
 	return c.Inbox.Handle(t.Context(), c.Message)
 }
 
-var errCrash = errors.New("outboxtest: a crash before the commit")
+var errCrash = errors.New("outboxtest: simulated crash before the commit")
 
 func (c Consumer[Tx]) testCrash(t testing.TB) {
 	c.leavesNothing(t, func() error { return errCrash })
@@ -91,8 +90,8 @@ func (c Consumer[Tx]) leavesNothing(t testing.TB, fail func() error) {
 	if !errors.Is(err, errCrash) {
 		t.Fatalf(notApplied, outcome, err)
 	}
-	c.expect(t, before, "a delivery that was rolled back has left something: does the handler "+
-		"write beside its transaction?")
+	c.expect(t, before, "a rolled-back delivery left effects behind: does the handler "+
+		"write outside its transaction?")
 	c.appliesOnce(t)
 }
 
@@ -108,11 +107,11 @@ func (c Consumer[Tx]) testEndedContext(t testing.TB) {
 		})
 	switch {
 	case outcome != inbox.OutcomeApplied:
-		c.expect(t, before, "a delivery that failed has left something: does the handler write "+
-			"beside its transaction?")
+		c.expect(t, before, "a failed delivery left effects behind: does the handler write "+
+			"outside its transaction?")
 		c.appliesOnce(t)
 	case reflect.DeepEqual(c.look(t), before):
-		t.Fatal("the context had ended, and the handler returned nil without any effect, so that " +
+		t.Fatal("the handler returned nil without any effect on a cancelled context, so " +
 			"the event counts as handled: does it swallow an error?")
 	}
 }
@@ -160,9 +159,9 @@ func (c Consumer[Tx]) testCausation(t testing.TB) {
 			}
 			for _, e := range listEnqueued(t, c.Store, tx) {
 				if !known[e.ID] && e.CausationID != m.ID {
-					t.Errorf("the handler has enqueued %s without its event as cause, so that a "+
-						"duplicate does not make it due: enqueue it by the transaction that the "+
-						"handler is given, or with outbox.WithCausation", e.TypeName())
+					t.Errorf("the handler enqueued %s without its event as the cause, so a "+
+						"duplicate cannot make it due: enqueue it through the handler's "+
+						"transaction, or with outbox.WithCausation", e.TypeName())
 				}
 			}
 			return nil
@@ -172,7 +171,7 @@ func (c Consumer[Tx]) testCausation(t testing.TB) {
 	}
 }
 
-const notApplied = "the handler is to apply the message, but it was %v: %v"
+const notApplied = "got outcome %v, want the message to be applied: %v"
 
 // appliesOnce delivers the message until it is a duplicate.
 func (c Consumer[Tx]) appliesOnce(t testing.TB) {
@@ -190,15 +189,15 @@ func (c Consumer[Tx]) isDuplicate(t testing.TB, before seen) {
 	t.Helper()
 	after := c.look(t)
 	if reflect.DeepEqual(before, after) {
-		t.Fatalf("the message was applied, and nothing shows it: Effects has to return what the "+
-			"handler changes, and returned %v before and afterwards", after.effects)
+		t.Fatalf("the message was applied with no visible effect: Effects must return the state "+
+			"that the handler changes, but returned %v before and after", after.effects)
 	}
 	outcome, err := c.Inbox.Handle(t.Context(), c.Message)
 	if outcome != inbox.OutcomeDuplicate {
-		t.Fatalf("delivered again, the message was %v, want %v: %v", outcome,
+		t.Fatalf("got outcome %v for the redelivery, want %v: %v", outcome,
 			inbox.OutcomeDuplicate, err)
 	}
-	c.expect(t, after, "the message has taken effect again")
+	c.expect(t, after, "the message took effect twice.")
 }
 
 // seen is what others see of a consumer's work.

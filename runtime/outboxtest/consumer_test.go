@@ -70,7 +70,7 @@ func TestTheMistakesOfHandlersAreFound(t *testing.T) {
 			func(_ context.Context, d *database, _ *MemTx, _ *outbox.Message) error {
 				d.insert(nil, "reserved")
 				return nil
-			}, Consumer[*MemTx].testCrash, "does the handler write beside its transaction?",
+			}, Consumer[*MemTx].testCrash, "does the handler write outside its transaction?",
 		},
 		"it writes beside its transaction, and panics": {
 			func(_ context.Context, d *database, _ *MemTx, _ *outbox.Message) error {
@@ -95,17 +95,17 @@ func TestTheMistakesOfHandlersAreFound(t *testing.T) {
 			func(ctx context.Context, d *database, _ *MemTx, _ *outbox.Message) error {
 				d.insert(nil, "reserved")
 				return ctx.Err()
-			}, Consumer[*MemTx].testEndedContext, "has left something",
+			}, Consumer[*MemTx].testEndedContext, "left effects behind",
 		},
 		"it enqueues without a cause": {
 			func(ctx context.Context, _ *database, tx *MemTx, _ *outbox.Message) error {
 				_, err := tx.Enqueue(ctx, []outbox.Event{Event{Entity: "stock"}})
 				return err
-			}, Consumer[*MemTx].testCausation, "without its event as cause",
+			}, Consumer[*MemTx].testCausation, "without its event as the cause",
 		},
 		"it does nothing": {
 			func(context.Context, *database, *MemTx, *outbox.Message) error { return nil },
-			Consumer[*MemTx].testDuplicate, "nothing shows it",
+			Consumer[*MemTx].testDuplicate, "no visible effect",
 		},
 		"it refuses the message": {
 			func(context.Context, *database, *MemTx, *outbox.Message) error {

@@ -11,8 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Store is what this package asks of an outbox whose transactions are of type Tx. Generated stores
-// and MemStore implement it.
+// Store is an outbox with transactions of type Tx. Generated stores and MemStore implement it.
 type Store[Tx any] interface {
 	storage.Store
 	ListEnqueued(ctx context.Context, tx Tx, p storage.ListEnqueuedParams) (
@@ -22,13 +21,12 @@ type Store[Tx any] interface {
 // newest is how many events are looked at to find those of a transaction.
 const newest = 100_000
 
-// Enqueued returns the events of type E that tx has enqueued so far, in their order:
+// Enqueued returns the events of type E that tx has enqueued so far, in order:
 //
 //	placed := outboxtest.Enqueued[events.OrderPlacedV1](t, store, tx)
 //
-// SQLite does not know which transaction wrote a row. There, Enqueued, RequireEnqueued and
-// RequireNotEnqueued see all events that are pending for tx, including those that were committed
-// before.
+// SQLite does not record which transaction wrote a row, so on SQLite Enqueued, RequireEnqueued and
+// RequireNotEnqueued see all pending events visible to tx, including those committed earlier.
 func Enqueued[E outbox.Event, Tx any](t testing.TB, store Store[Tx], tx Tx) []E {
 	t.Helper()
 	var zero E
@@ -46,25 +44,24 @@ func Enqueued[E outbox.Event, Tx any](t testing.TB, store Store[Tx], tx Tx) []E 
 	return found
 }
 
-// RequireEnqueued ends the test unless tx has enqueued exactly the events want so far, in their
-// order. It disregards events of other types. It returns their messages, which have the ids, keys
+// RequireEnqueued fails and stops the test unless tx has enqueued exactly the events in want, in
+// order. It ignores events of other types. It returns the matching messages, with their ids, keys
 // and headers.
 //
-// The test's output shows the difference between the payloads, personal data included. Use Ignoring
-// for fields whose values the test does not know.
+// A failure prints a diff of the payloads, including personal data. Use Ignoring for fields whose
+// values the test cannot predict.
 func RequireEnqueued[Tx any](
 	t testing.TB, store Store[Tx], tx Tx, want ...outbox.Event,
 ) []outbox.Message {
 	t.Helper()
 	e := expect(t, want)
 	got, others := e.split(listEnqueued(t, store, tx))
-	e.compare(t, "the transaction has enqueued", got, others)
+	e.compare(t, "enqueued", got, others)
 	return got
 }
 
-// RequireNotEnqueued ends the test if tx has enqueued an event of the same type as one of the given
-// ones, whatever its payload is. Without any given, it ends the test if tx has enqueued an event at
-// all:
+// RequireNotEnqueued fails and stops the test if tx has enqueued an event of one of the given
+// types, regardless of payload. If no types are given, any event fails the test.
 //
 //	outboxtest.RequireNotEnqueued(t, store, tx, events.OrderCancelledV1{})
 func RequireNotEnqueued[Tx any](t testing.TB, store Store[Tx], tx Tx, types ...outbox.Event) {
@@ -76,13 +73,12 @@ func RequireNotEnqueued[Tx any](t testing.TB, store Store[Tx], tx Tx, types ...o
 	}
 }
 
-// RequirePublished publishes every event that is committed and due, as a relay does, and ends the
-// test unless those of the given types are exactly the events want, in any order: relays publish
-// events of different keys at the same time. It returns their messages in the order of want, for a
-// consumer to be given. Events of other types are published as well, so that a later call does not
-// find them. Without any event given, it ends the test if there was one at all.
+// RequirePublished publishes all committed events that are due. It fails and stops the test unless
+// those of the wanted types are exactly the events in want, in any order. It returns their messages
+// in the order of want, ready to pass to a consumer. Events of other types are published too, so
+// later calls do not see them. If want is empty, any event fails the test.
 //
-// It is for tests of code that commits by itself. No other relay may run on the database.
+// Use it to test code that commits its own transaction. No other relay may run on the database.
 func RequirePublished(
 	t testing.TB, store storage.Store, want ...outbox.Event,
 ) []outbox.Message {
@@ -102,7 +98,7 @@ func RequirePublished(
 	}
 	got, others := e.split(broker.Messages())
 	got = e.arrange(got)
-	e.compare(t, "the outbox had", got, others)
+	e.compare(t, "published", got, others)
 	return got
 }
 

@@ -68,7 +68,7 @@ func TestADifferenceIsShown(t *testing.T) {
 		"another payload": {
 			func(t testing.TB) {
 				RequireEnqueued(t, store, tx, paid{Email: "<a@b.c>", Cents: 6, At: at})
-			}, `the transaction has enqueued other events than expected (-want +got):
+			}, `enqueued events differ (-want +got):
   order.paid@2 {
     "at": "2026-01-02T03:04:05Z",
 -   "cents": 6,
@@ -80,7 +80,7 @@ of other types: thing.happened@1`,
 		"one is missing": {
 			func(t testing.TB) {
 				RequireEnqueued(t, store, tx, Event{Entity: "a", N: 1}, Event{Entity: "b", N: 2})
-			}, `the transaction has enqueued other events than expected (-want +got):
+			}, `enqueued events differ (-want +got):
   thing.happened@1 {
     "entity": "a",
     "n": 1
@@ -145,7 +145,7 @@ func TestWhatWasCommittedIsPublished(t *testing.T) {
 		}
 	}
 	got := failureOf(t, func(t testing.TB) { RequirePublished(t, store, Event{Entity: "a"}) })
-	if !strings.Contains(got, "the outbox had other events") {
+	if !strings.Contains(got, "published events differ") {
 		t.Errorf("got %q", got)
 	}
 }

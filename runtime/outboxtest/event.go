@@ -2,7 +2,7 @@ package outboxtest
 
 import "github.com/outboxgen/outboxgen/runtime/outbox"
 
-// Event is an event to test with: the N-th of an Entity. The conformance suites enqueue it.
+// Event is a test event: the Nth event of an Entity. The conformance suites use it.
 type Event struct {
 	Entity string `json:"entity"`
 	N      int64  `json:"n"`

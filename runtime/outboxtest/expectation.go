@@ -11,9 +11,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Ignoring returns e for RequireEnqueued and RequirePublished to compare without the given fields,
-// such as a time or an id that the code under test chooses. Fields are called as in the catalogue.
-// Those of e still need valid values.
+// Ignoring wraps e so that RequireEnqueued and RequirePublished ignore the given fields, such as a
+// generated time or id. Use the field names from the catalogue. The ignored fields of e must still
+// be valid.
 func Ignoring(e outbox.Event, fields ...string) outbox.Event { return ignoring{e, fields} }
 
 type ignoring struct {
@@ -33,7 +33,7 @@ type expectation struct {
 func expect(t testing.TB, events []outbox.Event) expectation {
 	t.Helper()
 	if len(events) == 0 {
-		t.Fatal("outboxtest: no event is given; RequireNotEnqueued checks that there is none")
+		t.Fatal("outboxtest: no events given; use RequireNotEnqueued to check for none")
 	}
 	e := expectation{types: typesOf(events), ignored: map[string][]string{}}
 	for _, event := range events {
@@ -42,7 +42,7 @@ func expect(t testing.TB, events []outbox.Event) expectation {
 			name := event.EventType().String()
 			for _, field := range i.fields {
 				if !hasField(event, field) {
-					t.Fatalf("outboxtest: %s has no field %q that could be ignored", name, field)
+					t.Fatalf("outboxtest: %s has no field %q to ignore", name, field)
 				}
 			}
 			e.ignored[name] = append(e.ignored[name], i.fields...)
@@ -106,7 +106,7 @@ func (e expectation) compare(
 	if len(others) > 0 {
 		lines = append(lines, "of other types: "+strings.Join(others, ", "))
 	}
-	t.Fatalf("%s other events than expected (-want +got):\n%s", where, strings.Join(lines, "\n"))
+	t.Fatalf("%s events differ (-want +got):\n%s", where, strings.Join(lines, "\n"))
 }
 
 // text returns what a person reads of messages.

@@ -1,11 +1,12 @@
-// Package outboxtest helps to test code that enqueues, publishes and consumes events.
+// Package outboxtest provides helpers for testing code that enqueues, publishes and consumes
+// events.
 //
-// RequireEnqueued and RequireNotEnqueued say what a transaction has enqueued, RequirePublished what
-// was committed. Message makes the message that a consumer is given, and TestConsumer checks that
-// the effects of a consumer happen once. Generated stores have what these functions need.
+// RequireEnqueued and RequireNotEnqueued check a transaction's events, and RequirePublished checks
+// committed ones. Message builds a message for a consumer, and TestConsumer checks that its effects
+// happen once. All of them work with generated stores.
 //
-// MemStore is an outbox in memory; RecordingPublisher and FaultyPublisher stand for a broker. The
-// suites that every store, publisher and subscriber has to pass are in the package conformance.
+// MemStore is an in-memory outbox. RecordingPublisher and FaultyPublisher are fake brokers. Package
+// conformance has the suites for implementers of stores, publishers and subscribers.
 package outboxtest
 
 import (
@@ -22,9 +23,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
 )
 
-// MemStore is an outbox in memory. As in a database, events get their seqs when they are enqueued,
-// and become visible when their transaction commits. It uses the process's clock, so that it works
-// in a testing/synctest bubble. It is safe for concurrent use.
+// MemStore is an in-memory outbox. As in a database, events are numbered when enqueued and become
+// visible on commit. It uses the process's clock, so it works in a testing/synctest bubble. It is
+// safe for concurrent use.
 type MemStore struct {
 	storage.BaseStore
 	doorbell storage.Doorbell
@@ -62,7 +63,7 @@ var (
 	_ storage.Operator = (*MemStore)(nil)
 )
 
-// NewMemStore returns an empty outbox of the given number of shards.
+// NewMemStore returns an empty outbox with the given number of shards.
 func NewMemStore(shards int) *MemStore {
 	return &MemStore{
 		xid: 1, open: map[uint64]bool{}, shards: make([]memShard, shards),
@@ -140,7 +141,7 @@ func (s *MemStore) Join(_ context.Context, p storage.JoinParams) (storage.JoinRe
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, found := s.relays[p.Relay]; found {
-		return storage.JoinResult{}, errors.New("outboxtest: the relay has joined before")
+		return storage.JoinResult{}, errors.New("outboxtest: the relay has already joined")
 	}
 	s.relays[p.Relay] = time.Now().Add(p.Lease)
 	return storage.JoinResult{}, nil

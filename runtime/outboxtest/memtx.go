@@ -19,7 +19,7 @@ type MemTx struct {
 	ended bool
 }
 
-// Begin begins a transaction.
+// Begin starts a transaction.
 func (s *MemStore) Begin() *MemTx {
 	s.mu.Lock()
 	defer s.mu.Unlock()

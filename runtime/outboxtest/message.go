@@ -8,14 +8,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Message returns the message that a broker would deliver for e, with an id of its own unless
-// outbox.WithID gives one. Its Source is empty, since e does not know its catalogue; the caller may
-// set it. It ends the test if e is invalid.
+// Message returns the message that a broker would deliver for e. It has a new id unless
+// outbox.WithID sets one. Its Source is empty; the caller may set it. Message fails and stops the
+// test if e is invalid.
 func Message(t testing.TB, e outbox.Event, opts ...outbox.EnqueueOption) *outbox.Message {
 	t.Helper()
 	rows, err := outbox.Encode(t.Context(), 1, []outbox.Event{e}, opts...)
 	if err != nil {
-		t.Fatalf("outboxtest: there is no message of an invalid event: %v", err)
+		t.Fatalf("outboxtest: invalid event: %v", err)
 	}
 	m, err := messageOf(rows[0], time.Now())
 	if err != nil {

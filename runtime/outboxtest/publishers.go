@@ -38,7 +38,7 @@ func (p *RecordingPublisher) Messages() []outbox.Message {
 	return slices.Clone(p.messages)
 }
 
-// Wait waits until n messages were published or ctx ends, and returns those.
+// Wait blocks until n messages have been published or ctx is done, and returns the messages.
 func (p *RecordingPublisher) Wait(ctx context.Context, n int) ([]outbox.Message, error) {
 	for {
 		p.mu.Lock()
@@ -59,7 +59,7 @@ func (p *RecordingPublisher) Wait(ctx context.Context, n int) ([]outbox.Message,
 	}
 }
 
-// Fault is what a FaultyPublisher does with a message.
+// Fault selects how a FaultyPublisher treats a message.
 type Fault int
 
 const (
@@ -71,19 +71,19 @@ const (
 	RefuseForGood
 	// Unreachable returns an error that costs no attempt.
 	Unreachable
-	// LoseAcknowledgement passes the message on, and returns that the broker could not be reached.
+	// LoseAcknowledgement passes the message on but reports the broker as unreachable.
 	LoseAcknowledgement
-	// Hang returns when the context ends.
+	// Hang blocks until the context is done.
 	Hang
 	// Panic panics.
 	Panic
 )
 
-// ErrRefused is what a FaultyPublisher returns for Refuse and RefuseForGood.
+// ErrRefused is the error that a FaultyPublisher returns for Refuse and RefuseForGood.
 var ErrRefused = errors.New("outboxtest: refused")
 
-// FaultyPublisher asks Decide what to do with each message, and passes it to Next or fails. Decide
-// may be called concurrently.
+// FaultyPublisher passes each message to Next or injects the fault that Decide returns. Decide may
+// be called concurrently.
 type FaultyPublisher struct {
 	Next   outbox.Publisher
 	Decide func(m *outbox.Message) Fault
@@ -113,8 +113,8 @@ func (p *FaultyPublisher) Publish(ctx context.Context, m *outbox.Message) error 
 	}
 }
 
-// InBatches returns a publisher that takes batches, as those of many brokers do: it publishes the
-// messages of a batch by p, all at the same time. If p panics, PublishBatch does.
+// InBatches adapts p to outbox.BatchPublisher by publishing the messages of a batch concurrently.
+// If p panics, so does PublishBatch.
 func InBatches(p outbox.Publisher) outbox.BatchPublisher { return inBatches{p} }
 
 type inBatches struct{ outbox.Publisher }

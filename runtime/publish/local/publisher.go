@@ -1,13 +1,12 @@
-// Package outboxlocal hands events to consumers of the same process, without a broker: for a
-// service whose modules tell each other what happened, on one database.
+// Package outboxlocal delivers events to consumers in the same process, without a broker. It suits
+// a service whose modules share one database.
 //
-// The relay is what a broker would be. An event stays in the outbox until every consumer has
-// applied it. If one of them fails, all get the event again after a delay, and for those that have
-// applied it, it is a duplicate. After outbox.Config.MaxAttempts it is a dead letter, which an
-// operator can replay. The events of a key are handled in order, and wait for one that is retried.
+// An event stays in the outbox until every consumer has applied it. If one fails, the relay retries
+// the event for all of them, and those that already applied it see a duplicate. After
+// outbox.Config.MaxAttempts it becomes a dead letter, which an operator can replay. Events of a key
+// are handled in order, including during retries.
 //
-// Relays share the events, and each one knows the consumers of its own process alone: every process
-// that runs a relay has to have all consumers.
+// Each event goes to only one relay, so every process that runs a relay must have all consumers.
 package outboxlocal
 
 import (
@@ -23,7 +22,7 @@ import (
 
 // PublisherConfig configures a publisher. The zero value of a field selects its default.
 type PublisherConfig struct {
-	// Logger receives why an event was not applied. Defaults to slog.Default().
+	// Logger receives handler failures. Defaults to slog.Default().
 	Logger *slog.Logger
 }
 
@@ -35,10 +34,9 @@ type Publisher struct {
 
 var _ outbox.Publisher = (*Publisher)(nil)
 
-// NewPublisher returns a publisher that gives every event to every handler; an event that none of
-// them handles is done with. The handlers are generated inboxes, as a rule. Each one at work uses a
-// connection of its store's pool, and outbox.Config.Concurrency bounds how many events are handled
-// at the same time.
+// NewPublisher returns a publisher that passes every event to every handler, usually generated
+// inboxes. An event that none of them handles counts as published. Each running handler uses a
+// connection from its store's pool; outbox.Config.Concurrency limits the events handled at once.
 func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher {
 	if config.Logger == nil {
 		config.Logger = slog.Default()
@@ -46,11 +44,10 @@ func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher 
 	return &Publisher{log: config.Logger, handlers: handlers}
 }
 
-// Publish implements outbox.Publisher. It calls one handler after the other, the next one even if
-// one has failed. Whatever a handler returns costs the event an attempt, be it a time-out or that
-// it does not know the event's version; that the database could not be asked costs none, nor does
-// an event that blocks its key (inbox.ErrBlocked), which waits for an operator. The errors' texts
-// are logged and stored with the event.
+// Publish implements outbox.Publisher. It calls the handlers in turn, continuing after a failure. A
+// handler error, including a timeout or an unknown version, costs the event an attempt. An
+// unreachable database does not, nor does inbox.ErrBlocked, which holds the key for an operator.
+// Errors are logged and stored with the event.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	var errs []error
 	for i, h := range p.handlers {
