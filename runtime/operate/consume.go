@@ -24,6 +24,9 @@ func runConsume(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	if ready, err := c.setUp(ctx); !ready {
+		return err
+	}
 	subscribers := make([]Subscriber, len(names))
 	for i, name := range names {
 		if subscribers[i], err = c.Consumers[name](ctx); err != nil {

@@ -49,6 +49,10 @@ type Config struct {
 	// Consumers connect consumers to the broker, by their names. The command consume calls the
 	// functions and runs the subscribers, such as those of packages outboxnats and outboxkafka.
 	Consumers map[string]func(context.Context) (Subscriber, error)
+	// Setup, if set, prepares the broker, for example by creating topics. The relay and consume
+	// commands call it first, with a timeout of one minute. They log and retry errors that wrap
+	// outbox.ErrUnreachable or a net.Error, including timeouts, and exit on any other.
+	Setup func(context.Context) error
 }
 
 // TopicChecker is implemented by publishers that can say whether the broker has a place for the

@@ -14,6 +14,9 @@ func runRelay(ctx context.Context, c *call) error {
 	if c.Publisher == nil {
 		return errors.New("relay: this program has no broker: set operate.Config.Publisher")
 	}
+	if ready, err := c.setUp(ctx); !ready {
+		return err
+	}
 	publisher, err := c.Publisher(ctx)
 	if err != nil {
 		return err

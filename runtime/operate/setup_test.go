@@ -1,0 +1,50 @@
+package operate_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+)
+
+func TestSetupIsRetriedOnlyWhileTheBrokerIsUnreachable(t *testing.T) {
+	connecting, denied := errors.New("connecting"), errors.New("denied")
+	for _, command := range []string{"relay", "consume"} {
+		for want, results := range map[string][]error{
+			"connecting": {outbox.ErrUnreachable, context.DeadlineExceeded, nil},
+			"denied":     {outbox.ErrUnreachable, denied},
+			"":           {outbox.ErrUnreachable}, // followed by a shutdown
+		} {
+			ctx, cancel := context.WithCancel(t.Context())
+			var stderr strings.Builder
+			code := operate.Run(ctx, operate.Config{
+				Store: outboxtest.NewMemStore(1),
+				Setup: func(context.Context) (err error) {
+					if len(results) == 0 {
+						cancel()
+						return ctx.Err()
+					}
+					err, results = results[0], results[1:]
+					return err
+				},
+				Publisher: func(context.Context) (outbox.Publisher, error) {
+					return nil, connecting
+				},
+				Consumers: map[string]func(context.Context) (operate.Subscriber, error){
+					"a": func(context.Context) (operate.Subscriber, error) {
+						return nil, connecting
+					},
+				},
+			}, operate.Process{Args: []string{command}, Stderr: &stderr})
+			cancel()
+			if len(results) > 0 || !strings.Contains(stderr.String(), want) ||
+				(code == operate.ExitOK) != (want == "") {
+				t.Errorf("%s: got exit code %d and %q, want %q", command, code, &stderr, want)
+			}
+		}
+	}
+}
