@@ -43,6 +43,30 @@ type AccountingSource interface {
 	Unanswered(ctx context.Context) (Unanswered, error)
 }
 
+// SharedSource is a Source whose broker distributes messages among members regardless of their
+// keys.
+type SharedSource interface {
+	Source
+	// Shared reports whether other members are fetching messages. It is called concurrently.
+	Shared(ctx context.Context) bool
+	// CheckOrder returns an error if several members could reorder the events of a key.
+	CheckOrder(ctx context.Context) error
+	// Flush waits until the broker has received the answers sent so far. Run calls it last.
+	Flush(ctx context.Context) error
+}
+
+// ExclusiveSource is a Source that delivers all events of its keys to one member. These methods
+// are called concurrently.
+type ExclusiveSource interface {
+	Source
+	// Overdue is called when a failed message has not been redelivered in time. It reports whether
+	// the broker has removed the message. If not, later events of the key continue to wait.
+	Overdue(ctx context.Context, sequence uint64) (removed bool)
+	// UnknownVersion is called when this release does not know a message's event or version, so
+	// that the source can offer its keys to another member.
+	UnknownVersion(sequence uint64)
+}
+
 // Unanswered is what a broker has handed out and waits for.
 type Unanswered struct {
 	Messages int    // how many

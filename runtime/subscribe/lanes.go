@@ -7,8 +7,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // laneKey is a key, or, for a message without one, its sequence.
@@ -28,15 +26,7 @@ func laneOf(d *Delivery) laneKey {
 type lane struct {
 	queue   []*Delivery // by sequence
 	current *Delivery   // being handled
-	awaited *awaited    // nil for none
-}
-
-// awaited is an event that was nacked, and has to be delivered again before its successors are
-// handled.
-type awaited struct {
-	sequence uint64
-	id       outbox.ID // another version of the same event does not wait for it
-	until    time.Time // when it is overdue
+	awaited []*awaited  // failed, and not yet delivered again
 }
 
 // next reports whether the first delivery of the queue may be handled.
@@ -45,8 +35,9 @@ func (at *lane) next() bool {
 		return false
 	}
 	first := at.queue[0]
-	return at.awaited == nil || first.Sequence <= at.awaited.sequence ||
-		first.Message.ID == at.awaited.id
+	return !slices.ContainsFunc(at.awaited, func(a *awaited) bool {
+		return a.sequence < first.Sequence && a.id != first.Message.ID
+	})
 }
 
 // lanes handle the deliveries of different keys concurrently, and those of one key in order. They
@@ -59,6 +50,9 @@ type lanes struct {
 	slots   chan struct{} // one for each handler that may run, here or in other lanes
 	freed   chan struct{} // has an element if there may be room
 	running sync.WaitGroup
+
+	source  Source
+	mayPass func(context.Context, *awaited) bool // decides on an overdue event; nil passes all
 
 	stopped chan struct{} // closed once nothing more is to be begun
 	// consumerGone is set once no answer may be sent: it might reach another message, of a new
@@ -140,7 +134,7 @@ func (l *lanes) advance(ctx context.Context, at *lane, key laneKey) {
 	case at.next():
 		at.current, at.queue = at.queue[0], at.queue[1:]
 		l.running.Go(func() { l.run(ctx, at, key) })
-	case at.current == nil && len(at.queue) == 0 && at.awaited == nil:
+	case at.current == nil && len(at.queue) == 0 && len(at.awaited) == 0:
 		delete(l.byKey, key)
 	}
 }
@@ -177,12 +171,7 @@ func (l *lanes) takeSlot() bool {
 func (l *lanes) finish(ctx context.Context, at *lane, key laneKey, delay time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch done := at.current; {
-	case delay > 0 && key.key != "":
-		at.awaited = &awaited{done.Sequence, done.Message.ID, time.Now().Add(delay + l.ackWait)}
-	case at.awaited != nil && done.Sequence == at.awaited.sequence:
-		at.awaited = nil
-	}
+	l.noteResult(at, delay)
 	at.current = nil
 	l.advance(ctx, at, key)
 	select {
@@ -240,8 +229,10 @@ func (l *lanes) noteFetch(began, ended time.Time, answered bool) {
 	}
 	until := ended.Add(l.ackWait)
 	for _, at := range l.byKey {
-		if l.fetchStalled && at.awaited != nil && at.awaited.until.Before(until) {
-			at.awaited.until = until
+		for _, a := range at.awaited {
+			if l.fetchStalled && a.until.Before(until) {
+				a.until = until
+			}
 		}
 	}
 	l.fetchStalled, l.lastAnswered = false, began
@@ -300,60 +291,6 @@ func (l *lanes) held() (all []*Delivery) {
 	return all
 }
 
-// passOverdue unblocks lanes whose awaited event is overdue although a fetch could have brought
-// it: another member may have had it.
-func (l *lanes) passOverdue(ctx context.Context) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for key, at := range l.byKey {
-		if at.awaited != nil && l.lastAnswered.After(at.awaited.until) {
-			at.awaited = nil
-			l.advance(ctx, at, key)
-		}
-	}
-}
-
-// maxPostponed is how many deliveries stay in memory that have failed. If more fail, no handler
-// works, and the broker keeps them.
-const maxPostponed = 1000
-
-// nack hands a delivery back after a delay. Until then it stays here, and is extended: if this
-// member ends, the next one gets it at once, and not behind later events of its key. A broker
-// without an AckWait sees to that by itself.
-func (l *lanes) nack(ctx context.Context, d *Delivery, delay time.Duration) error {
-	l.mu.Lock()
-	isReleasing, isKept := l.isReleasing, l.ackWait > 0 && len(l.postponed) < maxPostponed
-	if isKept && !isReleasing {
-		l.postpone(ctx, d, delay)
-	}
-	l.mu.Unlock()
-	switch {
-	case l.ackWait > 0 && isReleasing:
-		return d.Release(ctx)
-	case isKept:
-		return nil
-	default:
-		return d.Nack(ctx, delay)
-	}
-}
-
-// postpone hands a delivery back later. The caller holds mu.
-func (l *lanes) postpone(ctx context.Context, d *Delivery, delay time.Duration) {
-	p := &postponed{Delivery: d}
-	p.timer = time.AfterFunc(delay, func() {
-		l.mu.Lock()
-		isDue := l.postponed[d.Sequence] == p
-		if isDue {
-			delete(l.postponed, d.Sequence)
-		}
-		l.mu.Unlock()
-		if isDue && !l.consumerGone.Load() {
-			_ = d.Nack(ctx, 0) // if it fails, the message comes after AckWait
-		}
-	})
-	l.postponed[d.Sequence] = p
-}
-
 // unanswered returns how many messages this member holds, or has handed back and waits for.
 func (l *lanes) unanswered() int {
 	sequences := map[uint64]bool{}
@@ -363,8 +300,8 @@ func (l *lanes) unanswered() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, at := range l.byKey {
-		if at.awaited != nil {
-			sequences[at.awaited.sequence] = true
+		for _, a := range at.awaited {
+			sequences[a.sequence] = true
 		}
 	}
 	return len(sequences)

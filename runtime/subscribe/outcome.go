@@ -81,11 +81,23 @@ func (s *Subscriber) isFinal(err error) bool {
 		!(s.config.WaitForSchema && errors.Is(err, outbox.ErrMigrationMissing))
 }
 
-// nack has a delivery that was not handled come again, and returns after which delay.
+// nack schedules the redelivery of a failed message. It returns the delay, or 0 if later events of
+// the key need not wait for it.
 func (s *Subscriber) nack(
 	ctx context.Context, log *slog.Logger, l *lanes, d *Delivery, err error,
 ) time.Duration {
 	f := s.failureOf(d, err)
+	wait := f.delay
+	if errors.Is(err, inbox.ErrUnknownVersion) {
+		if exclusive, ok := l.source.(ExclusiveSource); ok {
+			exclusive.UnknownVersion(d.Sequence)
+		} else if isShared(ctx, l.source) {
+			// This member never learns that another one has applied the event, so waiting would
+			// stall the key for AckWait. Several deliveries may be needed to reach that member.
+			wait = 0
+			f.delay = min(f.delay, backoff.Delay(1+d.Attempt/4, minVersionDelay, maxVersionDelay))
+		}
+	}
 	var p *inbox.PanicError
 	if errors.As(err, &p) {
 		log = log.With("stack", p.Stack)
@@ -94,7 +106,7 @@ func (s *Subscriber) nack(
 		"error", err, "attempt", d.Attempt, "delay", f.delay)
 	f.count.Add(1)
 	logFailure(ctx, log, l.nack(ctx, d, f.delay))
-	return f.delay
+	return wait
 }
 
 // failure is what follows from an error.

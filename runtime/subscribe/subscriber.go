@@ -90,6 +90,8 @@ func (s *Subscriber) RunPart(ctx context.Context, part Source) error {
 	l = newLanes(ctx, s.slots, part.AckWait(), func(d *Delivery) time.Duration {
 		return s.handle(work, l, d, stop)
 	})
+	l.source = part
+	l.mayPass = func(ctx context.Context, a *awaited) bool { return s.mayPass(ctx, part, a) }
 	defer l.beginHeartbeats(answering)()
 	defer context.AfterFunc(ctx, l.close)()
 	err := s.fetch(ctx, part, l)
@@ -97,10 +99,22 @@ func (s *Subscriber) RunPart(ctx context.Context, part Source) error {
 	l.stop(answering)
 	defer time.AfterFunc(s.config.DrainTimeout, cancelWork).Stop()
 	l.running.Wait()
+	if shared, ok := part.(SharedSource); ok && err == nil {
+		logFailure(answering, s.config.Logger, shared.Flush(answering))
+	}
 	if cause := context.Cause(ctx); errors.Is(cause, outbox.ErrUnusable) {
 		err = errors.Join(err, cause)
 	}
 	return err
+}
+
+// CheckOrder returns an error if several replicas of this subscriber could reorder the events of a
+// key. The verify command calls it.
+func (s *Subscriber) CheckOrder(ctx context.Context) error {
+	if shared, ok := s.source.(SharedSource); ok {
+		return shared.CheckOrder(ctx)
+	}
+	return nil
 }
 
 const (

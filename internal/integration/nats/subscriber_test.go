@@ -25,21 +25,7 @@ func TestSubscriber(t *testing.T) {
 		func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
 			w := newWorld(t, onTopic)
 			c := w.consumer(t, jetstream.ConsumerConfig{AckWait: ackWait})
-			return conformance.SubscriberHarness{
-				Publisher: publisher(t, w.js),
-				PublishForeign: func(ctx context.Context) error {
-					_, err := w.js.Publish(ctx, conformance.Topic, []byte(`{"type":"com.example"}`))
-					return err
-				},
-				PublishMalformed: func(ctx context.Context) error {
-					_, err := w.js.PublishMsg(ctx, &nats.Msg{
-						Subject: conformance.Topic, Header: nats.Header{
-							"ce-specversion": {"1.0"}, "ce-type": {"thing.happened@1"},
-							"ce-id": {""},
-						},
-					})
-					return err
-				},
+			return w.harness(t, conformance.SubscriberHarness{
 				Subscribe: func(
 					h inbox.Handler, cfg outboxnats.SubscriberConfig,
 				) (conformance.Member, error) {
@@ -56,11 +42,34 @@ func TestSubscriber(t *testing.T) {
 					}
 					return int(info.NumPending) + info.NumAckPending, nil
 				},
-				Extensions: w.extensions(t),
-				Stop:       w.server.Stop,
-				Restart:    func() { check(t, w.server.Restart()) },
-			}
+			})
 		})
+}
+
+// harness adds the parts that do not depend on the kind of subscriber.
+func (w *world) harness(
+	t *testing.T, h conformance.SubscriberHarness,
+) conformance.SubscriberHarness {
+	return conformance.SubscriberHarness{
+		Subscribe: h.Subscribe, Unsettled: h.Unsettled,
+		Publisher: publisher(t, w.js),
+		PublishForeign: func(ctx context.Context) error {
+			_, err := w.js.Publish(ctx, conformance.Topic, []byte(`{"type":"com.example"}`))
+			return err
+		},
+		PublishMalformed: func(ctx context.Context) error {
+			_, err := w.js.PublishMsg(ctx, &nats.Msg{
+				Subject: conformance.Topic, Header: nats.Header{
+					"ce-specversion": {"1.0"}, "ce-type": {"thing.happened@1"},
+					"ce-id": {""},
+				},
+			})
+			return err
+		},
+		Extensions: w.extensions(t),
+		Stop:       w.server.Stop,
+		Restart:    func() { check(t, w.server.Restart()) },
+	}
 }
 
 // onTopic has the stream keep what the suites publish.
@@ -70,7 +79,7 @@ func onTopic(c *jetstream.StreamConfig) { c.Subjects = []string{conformance.Topi
 func (w *world) extensions(t *testing.T) func() int {
 	t.Helper()
 	var n atomic.Int64
-	_, err := w.nc.Subscribe("$JS.ACK.ORDERS.stock.>", func(msg *nats.Msg) {
+	_, err := w.nc.Subscribe("$JS.ACK.ORDERS.>", func(msg *nats.Msg) {
 		if strings.HasPrefix(string(msg.Data), "+WPI") {
 			n.Add(1)
 		}

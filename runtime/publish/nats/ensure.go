@@ -86,6 +86,12 @@ func EnsureConsumer(
 		(config.MaxAckPending < 0 || found.MaxAckPending < config.MaxAckPending)
 	add(stalls, "nothing more comes once %d messages wait behind some that fail: set "+
 		"MaxAckPending to %d", found.MaxAckPending, config.MaxAckPending)
+	// Once a consumer is in use, refusing it would not bring the skipped messages back.
+	skips := config.DeliverPolicy == jetstream.DeliverAllPolicy &&
+		found.DeliverPolicy != jetstream.DeliverAllPolicy &&
+		consumer.CachedInfo().Delivered.Consumer == 0
+	add(skips, "its DeliverPolicy %q skips messages: recreate it with DeliverAllPolicy, or set "+
+		"the same policy in the config", found.DeliverPolicy)
 	missing := uncovered(filters(found), filters(config))
 	add(len(missing) > 0, "it does not get %s: add that to its filter",
 		strings.Join(missing, ", "))

@@ -16,8 +16,13 @@ import (
 var errClosed = fmt.Errorf("the NATS connection is closed for good, and a restart is needed; "+
 	"connect with nats.MaxReconnects(-1): %w", outbox.ErrPublisherClosed)
 
+// errNotStored describes a replicated stream of server 2.10, which remembers the id of a message
+// that it refused until the duplicate window has passed.
+var errNotStored = errors.New("the stream reports a duplicate of a message that it did not store")
+
 // unreachable are errors of the client that mean a broker which could not be asked.
 var unreachable = []error{
+	errNotStored,
 	nats.ErrConnectionClosed, nats.ErrConnectionDraining, nats.ErrConnectionReconnecting,
 	nats.ErrDisconnected,
 	nats.ErrPermissionViolation, nats.ErrReconnectBufExceeded, nats.ErrStaleConnection,
@@ -44,7 +49,10 @@ var unavailable = []jetstream.ErrorCode{
 	10028, // insufficient memory resources available
 	10047, // insufficient storage resources available
 	10077, // the stream could not store it: it is full, or its disk is
+	10109, // stream is sealed
 	10118, // stream is offline
+	10158, // a message with this id is still being replicated
+	10167, // too many requests
 }
 
 // classify marks err as outbox.Publisher asks for.

@@ -144,6 +144,9 @@ func (p *Publisher) ready() error {
 func (p *Publisher) explain(
 	connected context.Context, subject string, ack *jetstream.PubAck, err error,
 ) error {
+	if err == nil && ack.Sequence == 0 && ack.Duplicate {
+		err = errNotStored
+	}
 	if err == nil && ack.Sequence == 0 {
 		err = jetstream.ErrInvalidJSAck // of somebody who echoes payloads, perhaps
 	}

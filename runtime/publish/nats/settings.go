@@ -19,6 +19,8 @@ func streamProblems(c jetstream.StreamConfig) (problems []string) {
 		"its servers: create it again with FileStorage")
 	add(c.Retention == jetstream.InterestPolicy, "it acknowledges what is published while there "+
 		"is no consumer, and drops it: set Retention to LimitsPolicy")
+	add(c.PersistMode == jetstream.AsyncPersistMode, "it acknowledges messages before writing "+
+		"them, so a crash loses events: recreate it without AsyncPersistMode")
 	full := c.MaxMsgs > 0 || c.MaxBytes > 0
 	add(full && c.Discard != jetstream.DiscardNew, "once it is full it removes the oldest "+
 		"messages, handled or not: set Discard to DiscardNew, so that events wait in the outbox")
@@ -34,6 +36,8 @@ func consumerProblems(c jetstream.ConsumerConfig) (problems []string) {
 		"again with AckExplicitPolicy", c.AckPolicy)
 	add(c.MaxDeliver > 0, "after %d deliveries messages would be lost: set MaxDeliver to -1",
 		c.MaxDeliver)
+	add(len(c.PriorityGroups) > 0, "priority groups are not supported: recreate it without "+
+		"PriorityGroups, and use NewOrderedSubscriber for key order")
 	add(c.HeadersOnly, "it delivers no payloads: set HeadersOnly to false")
 	return problems
 }

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -59,47 +57,45 @@ func NewSubscriber(
 	if err := problem("consumer", name, consumerProblems(c)); err != nil {
 		return nil, err
 	}
-	if c.MaxAckPending > 1 { // 1 keeps the order of all messages, whatever happens
-		cmp.Or(config.Logger, slog.Default()).Warn("outboxnats: nothing more comes once so many "+
-			"messages wait behind some that fail: set the consumer's MaxAckPending to -1",
-			"consumer", name, "max_ack_pending", c.MaxAckPending)
+	log := cmp.Or(config.Logger, slog.Default()).With("consumer", name)
+	if c.MaxAckPending > 1 {
+		log.Warn("outboxnats: delivery stops once MaxAckPending messages wait behind failing "+
+			"events; set it to -1", "max_ack_pending", c.MaxAckPending)
 	}
-	ackWait := c.AckWait
-	for _, wait := range c.BackOff {
-		ackWait = min(ackWait, wait)
+	source := &sharedSource{source: newSource(consumer, pullWait), isSerial: c.MaxAckPending == 1}
+	if !source.isSerial {
+		log.Warn(errUnordered.Error())
 	}
-	s, err := subscribe.New(&source{
-		consumer: consumer, ackWait: ackWait, maxFetch: cmp.Or(c.MaxRequestBatch, math.MaxInt),
-	}, handler, config)
+	s, err := subscribe.New(source, handler, config)
 	if err != nil {
 		return nil, fmt.Errorf("outboxnats: consumer %s: %w", name, err)
 	}
 	return s, nil
 }
 
-// source pulls messages of a consumer.
-type source struct {
-	consumer jetstream.Consumer
-	ackWait  time.Duration
-	maxFetch int // messages that one pull may ask for
+var errUnordered = errors.New("outboxnats: key order is not protected across replicas or lost " +
+	"connections; replace NewSubscriber with NewOrderedSubscriber")
+
+// sharedSource pulls from a consumer without coordinating with its other subscribers.
+type sharedSource struct {
+	*source
+	isSerial bool // the server delivers one message at a time
+
+	mu       sync.Mutex
+	isShared bool
+	checked  time.Time
 }
 
-// AckWait implements subscribe.Source.
-func (s *source) AckWait() time.Duration { return s.ackWait }
+// Fetch implements subscribe.Source.
+func (s *sharedSource) Fetch(ctx context.Context, n int, deliver func(*subscribe.Delivery)) error {
+	return s.pull(ctx, n, func(msg jetstream.Msg) { deliver(deliveryOf(msg)) })
+}
 
 // Unanswered implements subscribe.AccountingSource.
-func (s *source) Unanswered(ctx context.Context) (subscribe.Unanswered, error) {
-	ctx, cancel := context.WithTimeout(ctx, silence)
-	defer cancel()
-	info, err := s.consumer.Info(ctx)
-	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, nats.ErrTimeout):
-		return subscribe.Unanswered{}, subscribe.ErrNoAnswer
-	case isAny(err, closed), isAny(err, missing):
-		return subscribe.Unanswered{}, fmt.Errorf("outboxnats: look: %w: %w",
-			subscribe.ErrConsumerGone, err)
-	case err != nil:
-		return subscribe.Unanswered{}, fmt.Errorf("outboxnats: look: %w", err)
+func (s *sharedSource) Unanswered(ctx context.Context) (subscribe.Unanswered, error) {
+	info, err := s.info(ctx)
+	if err != nil {
+		return subscribe.Unanswered{}, err
 	}
 	within := max(info.Config.AckWait, slices.Max(append(info.Config.BackOff, 0)))
 	return subscribe.Unanswered{
@@ -109,83 +105,33 @@ func (s *source) Unanswered(ctx context.Context) (subscribe.Unanswered, error) {
 	}, nil
 }
 
-const (
-	// pullWait is how long the server waits for messages, and so Run at its end.
-	pullWait = time.Second
-	// silence is longer than an answer takes. The client gives up after two seconds, and reports no
-	// error.
-	silence = pullWait + pullWait*9/10
-)
-
-// Fetch implements subscribe.Source.
-func (s *source) Fetch(ctx context.Context, n int, deliver func(*subscribe.Delivery)) error {
-	began, some := time.Now(), false
-	batch, err := s.consumer.Fetch(min(n, s.maxFetch), jetstream.FetchMaxWait(pullWait))
-	if err == nil {
-		for msg := range batch.Messages() {
-			deliver(deliveryOf(msg))
-			some = true
-		}
-		err = batch.Error()
+// Shared implements subscribe.SharedSource.
+func (s *sharedSource) Shared(ctx context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	// A busy subscriber has no pull pending, so a positive result is trusted for longer.
+	valid := pullWait / 10
+	if s.isShared {
+		valid = 2 * pullWait
 	}
-	switch {
-	case err == nil && (some || time.Since(began) < silence):
+	if time.Since(s.checked) > valid {
+		info, err := s.info(ctx)
+		s.isShared, s.checked = err == nil && info.NumWaiting > 1, time.Now()
+	}
+	return s.isShared
+}
+
+// CheckOrder implements subscribe.SharedSource.
+func (s *sharedSource) CheckOrder(context.Context) error {
+	if s.isSerial {
 		return nil
-	case err == nil, errors.Is(err, jetstream.ErrConsumerLeadershipChanged):
-		return subscribe.ErrNoAnswer
-	case isAny(err, closed), errors.Is(err, nats.ErrNoResponders) && s.isGone(ctx):
-		return fmt.Errorf("outboxnats: pull: %w: %w", subscribe.ErrConsumerGone, err)
-	default:
-		return fmt.Errorf("outboxnats: pull: %w", err)
 	}
+	return errUnordered
 }
 
-// closed are errors after which no pull succeeds.
-var closed = []error{
-	nats.ErrConnectionClosed, nats.ErrConnectionDraining, jetstream.ErrConsumerDeleted,
+// Flush implements subscribe.SharedSource. A jetstream.Consumer does not expose its connection, but
+// any request is written after the buffered answers.
+func (s *sharedSource) Flush(ctx context.Context) error {
+	_, err := s.info(ctx)
+	return err
 }
-
-// isGone asks the broker whether the consumer is missing: only a pull that is under way is told
-// that it was deleted. Others find nobody who responds, as they do while the server starts.
-func (s *source) isGone(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, pullWait)
-	defer cancel()
-	_, err := s.consumer.Info(ctx)
-	return isAny(err, missing)
-}
-
-var missing = []error{jetstream.ErrConsumerNotFound, jetstream.ErrStreamNotFound}
-
-func deliveryOf(msg jetstream.Msg) *subscribe.Delivery {
-	d := &subscribe.Delivery{Topic: msg.Subject(), Receipt: receipt{msg}}
-	meta, err := msg.Metadata()
-	if err != nil { // which no message of a consumer has
-		d.Err = fmt.Errorf("%w: %w", cloudevents.ErrForeign, err)
-		return d
-	}
-	d.Sequence, d.Attempt = meta.Sequence.Stream, int(meta.NumDelivered)
-	d.Message, d.Err = eventOf(msg, meta)
-	return d
-}
-
-// receipt answers by publishing to the message's reply subject, and waits for nothing.
-type receipt struct{ msg jetstream.Msg }
-
-// Ack implements subscribe.Receipt.
-func (r receipt) Ack(context.Context) error { return r.msg.Ack() }
-
-// Nack implements subscribe.Receipt.
-func (r receipt) Nack(_ context.Context, delay time.Duration) error {
-	return r.msg.NakWithDelay(delay)
-}
-
-// Release implements subscribe.Receipt.
-func (r receipt) Release(context.Context) error { return r.msg.Nak() }
-
-// Reject implements subscribe.Receipt.
-func (r receipt) Reject(_ context.Context, reason string) error {
-	return r.msg.TermWithReason(reason)
-}
-
-// Extend implements subscribe.Receipt.
-func (r receipt) Extend(context.Context) error { return r.msg.InProgress() }

@@ -1,0 +1,237 @@
+package outboxnats
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
+)
+
+const (
+	// orderedPullWait is short because a handover waits for the last pull to expire.
+	orderedPullWait = 250 * time.Millisecond
+	// catchUpPause limits how many new messages pile up while older ones are missing.
+	catchUpPause    = 50 * time.Millisecond
+	maxCatchUpBatch = 1000
+)
+
+// reader reads one partition for as long as it can prove that it has every unacknowledged message.
+//
+// It first collects the messages that were pending when it started. From then on it checks the
+// consumer sequence, which the server increments for every delivery and redelivery. A gap means
+// that a message went to another client or was lost with a connection. The reader then stops and
+// releases its messages, and the replica starts a new one.
+//
+// Two readers that overlap, as after a network split, both handle each key from its oldest
+// unacknowledged event onwards. The inbox applies each event once, so the order holds.
+type reader struct {
+	*source
+	owner     *OrderedSubscriber
+	partition int
+	stop      context.CancelFunc
+
+	// These belong to the goroutine that fetches.
+	initial    *jetstream.ConsumerInfo
+	delivered  uint64                   // the last consumer sequence seen
+	buffer     map[uint64]jetstream.Msg // received but not passed on, by stream sequence
+	missing    int                      // initially pending messages that have not arrived
+	isCaughtUp bool
+	isBroken   bool
+
+	mu      sync.Mutex
+	unknown map[uint64]time.Time // when messages were first found to have an unknown version
+	due     map[uint64]time.Time // when messages that wait on the server may be retried
+}
+
+var _ subscribe.ExclusiveSource = (*reader)(nil)
+
+func newReader(s *OrderedSubscriber, partition int, stop context.CancelFunc) *reader {
+	return &reader{
+		source: s.partitions[partition], owner: s, partition: partition, stop: stop,
+		buffer:  map[uint64]jetstream.Msg{},
+		unknown: map[uint64]time.Time{}, due: map[uint64]time.Time{},
+	}
+}
+
+// run handles the partition until r.stop cancels ctx.
+func (r *reader) run(ctx context.Context) error {
+	defer r.stop()
+	err := r.owner.subscriber.RunPart(ctx, r)
+	if !errors.Is(err, subscribe.ErrConsumerGone) {
+		for _, sequence := range slices.Sorted(maps.Keys(r.buffer)) {
+			_ = r.buffer[sequence].Nak() // on failure it is redelivered after AckWait
+		}
+	}
+	return err
+}
+
+// Fetch implements subscribe.Source.
+func (r *reader) Fetch(ctx context.Context, n int, deliver func(*subscribe.Delivery)) error {
+	if !r.isCaughtUp {
+		if err := r.catchUp(ctx); err != nil {
+			return err
+		}
+		r.isCaughtUp = true
+		r.deliverBuffer(deliver)
+		return nil
+	}
+	return r.pull(ctx, n*len(r.owner.partitions), func(msg jetstream.Msg) {
+		if r.receive(msg); !r.isBroken {
+			r.deliverBuffer(deliver)
+		}
+	})
+}
+
+// catchUp buffers messages until all those that were initially pending have arrived.
+func (r *reader) catchUp(ctx context.Context) error {
+	if r.initial == nil {
+		info, err := r.info(ctx)
+		if err != nil {
+			return err
+		}
+		r.initial, r.delivered, r.missing = info, info.Delivered.Consumer, info.NumAckPending
+	}
+	extended := time.Now()
+	for size := 1; r.missing > 0 && ctx.Err() == nil; {
+		if time.Since(extended) > r.ackWait/3 {
+			extended = time.Now()
+			r.owner.log.InfoContext(ctx, "outboxnats: waiting for the redelivery of "+
+				"unacknowledged messages", "durable", r.name, "messages", r.missing)
+			for _, msg := range r.buffer {
+				_ = msg.InProgress() // on failure it is redelivered, which is harmless
+			}
+		}
+		before := r.missing
+		if err := r.pull(ctx, min(size, r.missing), r.receive); err != nil {
+			return err
+		}
+		if r.missing < before {
+			size = min(2*size, maxCatchUpBatch)
+			continue
+		}
+		info, err := r.info(ctx)
+		if err != nil {
+			return err
+		}
+		// Messages were acknowledged, removed or delivered elsewhere. The server does not say
+		// which ones, so the count has to start again.
+		if info.NumAckPending <= len(r.buffer) || info.Delivered.Consumer > r.delivered {
+			r.stop()
+		}
+		size = 1
+		pause(ctx, catchUpPause)
+	}
+	return ctx.Err()
+}
+
+// receive buffers a message, and stops the reader if an earlier delivery did not arrive.
+func (r *reader) receive(msg jetstream.Msg) {
+	meta, err := msg.Metadata()
+	if err != nil {
+		return // not a delivery of the consumer; the pull reports the error
+	}
+	if meta.Sequence.Consumer != r.delivered+1 && !r.isBroken {
+		r.isBroken = true
+		r.stop()
+		r.owner.log.Warn("outboxnats: a delivery was lost or went to another client; restarting "+
+			"the partition to keep key order", "durable", r.name)
+	}
+	sequence := meta.Sequence.Stream
+	if !r.isCaughtUp && sequence <= r.initial.Delivered.Stream && r.buffer[sequence] == nil {
+		r.missing--
+	}
+	r.delivered, r.buffer[sequence] = meta.Sequence.Consumer, msg
+}
+
+// deliverBuffer passes on the partition's messages in stream order and skips the others. If an
+// answer cannot be sent, the message is redelivered and answered then.
+func (r *reader) deliverBuffer(deliver func(*subscribe.Delivery)) {
+	buffer := r.buffer
+	r.buffer = map[uint64]jetstream.Msg{}
+	for _, sequence := range slices.Sorted(maps.Keys(buffer)) {
+		msg := buffer[sequence]
+		partition := partitionOf(msg.Headers(), msg.Data(), sequence, len(r.owner.partitions))
+		if partition != r.partition || r.owner.wasHandled(msg) {
+			_ = msg.Ack()
+		} else if delay := r.remainingDelay(sequence); delay > 0 {
+			_ = msg.NakWithDelay(min(delay, r.ackWait))
+		} else {
+			d := deliveryOf(msg)
+			d.Receipt = orderedReceipt{d.Receipt, r, sequence}
+			deliver(d)
+		}
+	}
+}
+
+// Overdue implements subscribe.ExclusiveSource. If the message still exists, a new reader finds out
+// whether it is pending.
+func (r *reader) Overdue(ctx context.Context, sequence uint64) bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if _, err := r.owner.stream.GetMsg(ctx, sequence); !errors.Is(err, jetstream.ErrMsgNotFound) {
+		r.stop()
+		return false
+	}
+	r.forget(sequence)
+	return true
+}
+
+// UnknownVersion implements subscribe.ExclusiveSource.
+func (r *reader) UnknownVersion(sequence uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, ok := r.unknown[sequence]; !ok {
+		r.unknown[sequence] = time.Now()
+	}
+}
+
+// stuckFor returns how long the oldest message with an unknown version has waited.
+func (r *reader) stuckFor() (longest time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, since := range r.unknown {
+		longest = max(longest, time.Since(since))
+	}
+	return longest
+}
+
+func (r *reader) remainingDelay(sequence uint64) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Until(r.due[sequence])
+}
+
+func (r *reader) forget(sequence uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.unknown, sequence)
+	delete(r.due, sequence)
+}
+
+// orderedReceipt keeps a reader informed of the answers to a delivery.
+type orderedReceipt struct {
+	subscribe.Receipt
+	reader   *reader
+	sequence uint64
+}
+
+// Ack implements subscribe.Receipt.
+func (r orderedReceipt) Ack(ctx context.Context) error {
+	r.reader.forget(r.sequence)
+	return r.Receipt.Ack(ctx)
+}
+
+// Nack implements subscribe.Receipt. It splits a long delay into steps of AckWait, because the
+// partition's next reader has to wait for the message.
+func (r orderedReceipt) Nack(ctx context.Context, delay time.Duration) error {
+	r.reader.mu.Lock()
+	r.reader.due[r.sequence] = time.Now().Add(delay)
+	r.reader.mu.Unlock()
+	return r.Receipt.Nack(ctx, min(delay, r.reader.ackWait))
+}

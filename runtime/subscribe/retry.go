@@ -1,0 +1,130 @@
+package subscribe
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// awaited is a failed event that must be redelivered before its successors are handled.
+type awaited struct {
+	sequence uint64
+	id       outbox.ID // other versions of the same event do not wait for it
+	until    time.Time // when it is overdue
+}
+
+// noteResult records whether the lane's current delivery will be retried. The caller holds mu.
+func (l *lanes) noteResult(at *lane, delay time.Duration) {
+	done := at.current
+	at.awaited = slices.DeleteFunc(at.awaited, func(a *awaited) bool {
+		return a.sequence == done.Sequence
+	})
+	if delay > 0 {
+		until := time.Now().Add(delay + l.ackWait)
+		at.awaited = append(at.awaited, &awaited{done.Sequence, done.Message.ID, until})
+		return
+	}
+	// Other versions of this event are duplicates now, so their delay would only stall the key.
+	for _, a := range at.awaited {
+		if p := l.postponed[a.sequence]; p != nil && a.id == done.Message.ID {
+			p.timer.Reset(0)
+		}
+	}
+}
+
+// passOverdue stops waiting for failed events that the broker should have redelivered by now.
+func (l *lanes) passOverdue(ctx context.Context) {
+	for a, key := range l.overdue() {
+		if l.mayPass != nil && !l.mayPass(ctx, a) {
+			return
+		}
+		l.mu.Lock()
+		if at := l.byKey[key]; at != nil {
+			at.awaited = slices.DeleteFunc(at.awaited, func(b *awaited) bool { return a == b })
+			l.advance(ctx, at, key)
+		}
+		l.mu.Unlock()
+	}
+}
+
+func (l *lanes) overdue() map[*awaited]laneKey {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	found := map[*awaited]laneKey{}
+	for key, at := range l.byKey {
+		for _, a := range at.awaited {
+			isBack := func(d *Delivery) bool { return d != nil && d.Sequence == a.sequence }
+			if l.lastAnswered.After(a.until) && !isBack(at.current) &&
+				!slices.ContainsFunc(at.queue, isBack) {
+				found[a] = key
+			}
+		}
+	}
+	return found
+}
+
+// mayPass reports whether the successors of an overdue event may be handled, and logs it if so.
+func (s *Subscriber) mayPass(ctx context.Context, source Source, a *awaited) bool {
+	level, cause := slog.LevelError, "the broker removed it, unless another subscriber handled it"
+	if exclusive, ok := source.(ExclusiveSource); ok {
+		if !exclusive.Overdue(ctx, a.sequence) {
+			return false
+		}
+		cause = "the broker removed it"
+	} else if isShared(ctx, source) {
+		level, cause = slog.LevelWarn, "another subscriber probably received it"
+	}
+	s.config.Logger.Log(ctx, level, "a failed event was not redelivered, and its key continues "+
+		"without it; check the broker's retention limit (MaxAge)",
+		"id", a.id, "sequence", a.sequence, "cause", cause)
+	return true
+}
+
+func isShared(ctx context.Context, source Source) bool {
+	shared, ok := source.(SharedSource)
+	return ok && shared.Shared(ctx)
+}
+
+// maxPostponed is how many deliveries stay in memory that have failed. If more fail, no handler
+// works, and the broker keeps them.
+const maxPostponed = 1000
+
+// nack hands a delivery back after a delay. Until then it stays here, and is extended: if this
+// member ends, the next one gets it at once, and not behind later events of its key. A broker
+// without an AckWait sees to that by itself.
+func (l *lanes) nack(ctx context.Context, d *Delivery, delay time.Duration) error {
+	l.mu.Lock()
+	isReleasing, isKept := l.isReleasing, l.ackWait > 0 && len(l.postponed) < maxPostponed
+	if isKept && !isReleasing {
+		l.postpone(ctx, d, delay)
+	}
+	l.mu.Unlock()
+	switch {
+	case l.ackWait > 0 && isReleasing:
+		return d.Release(ctx)
+	case isKept:
+		return nil
+	default:
+		return d.Nack(ctx, delay)
+	}
+}
+
+// postpone hands a delivery back later. The caller holds mu.
+func (l *lanes) postpone(ctx context.Context, d *Delivery, delay time.Duration) {
+	p := &postponed{Delivery: d}
+	p.timer = time.AfterFunc(delay, func() {
+		l.mu.Lock()
+		isDue := l.postponed[d.Sequence] == p
+		if isDue {
+			delete(l.postponed, d.Sequence)
+		}
+		l.mu.Unlock()
+		if isDue && !l.consumerGone.Load() {
+			_ = d.Nack(ctx, 0) // if it fails, the message comes after AckWait
+		}
+	})
+	l.postponed[d.Sequence] = p
+}
