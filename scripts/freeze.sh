@@ -1,31 +1,37 @@
 #!/usr/bin/env bash
-# Keeps the code that today's outboxgen generates, so that later runtimes are tested with it: it copies the catalogues
-# of internal/integration/conformance and the code generated from them to internal/skew/NAME, with tests. The tests may be changed
-# later; the generated code may not.
+# Freezes the checked-out release in internal/skew/NAME: its API and, for each engine, a generated
+# project and a populated database. The catalogues and tests are copied from the previous release
+# unless the directory exists. Needs pg_dump and sqlite3. Further arguments go to generate.
 #
-#   scripts/freeze.sh generated2
+#   scripts/freeze.sh generated4
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 name=${1:-}
 if ! [[ $name =~ ^[a-z][a-z0-9]*$ ]]; then
-	echo "freeze.sh: give the name of a package, such as generated2, not \"$name\"" >&2
+	echo "freeze.sh: \"$name\" is not a package name, such as generated4" >&2
 	exit 2
 fi
+shift
 to=internal/skew/$name
 if [ -e "$to/SHA256SUMS" ]; then
-	echo "freeze.sh: $to exists, and is frozen" >&2
+	echo "freeze.sh: $to is already frozen" >&2
 	exit 1
 fi
 
-mkdir -p "$to"
-cp -R internal/fixtures/postgresql/plain internal/fixtures/postgresql/prefixed "$to"
-find "$to" -name '*.go' -exec sed -i "s#outboxgen/internal/integration/conformance/#outboxgen/internal/skew/$name/#" {} +
-if [ ! -e "$to/conformance_test.go" ]; then
-	from=$(find internal/skew -mindepth 2 -maxdepth 2 -name conformance_test.go | sort | tail -n 1)
-	sed "s#internal/skew/$(basename "$(dirname "$from")")/#internal/skew/$name/#; s#^package .*#package ${name}_test#" \
-		"$from" >"$to/conformance_test.go"
+if [ ! -d "$to" ]; then
+	from=$(dirname "$(printf '%s\n' internal/skew/*/api.txtar | sort -V | tail -n 1)")
+	for file in "$from"/*_test.go "$from"/*/outbox.yaml; do
+		copy=$to${file#"$from"}
+		mkdir -p "$(dirname "$copy")"
+		sed "s/$(basename "$from")/$name/g" "$file" >"$copy"
+	done
 fi
-(cd "$to" && find . -type f ! -name '*_test.go' ! -name SHA256SUMS -print0 |
-	LC_ALL=C sort -z | xargs -0 sha256sum >SHA256SUMS)
+for catalogue in "$to"/*/outbox.yaml; do
+	${OUTBOXGEN:-go run ./cmd/outboxgen} generate "$@" "$catalogue"
+done
+cd "$to"
+go test -count=1 -tags freeze -run '^TestFreeze$' .
+find . -type f ! -name '*_test.go' ! -name SHA256SUMS -print0 |
+	LC_ALL=C sort -z | xargs -0 sha256sum >SHA256SUMS
 echo "freeze.sh: wrote $to"

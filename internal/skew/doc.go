@@ -1,6 +1,9 @@
-// Package skew runs code that earlier releases have generated on today's runtime: each directory
-// below has the output of one release, and is never generated again. It has to compile and to pass
-// the conformance suites for as long as docs/compatibility.md says.
+// Package skew tests today's code against earlier releases. Each generatedN directory holds the
+// frozen output of one version of the generator, and is never regenerated:
 //
-// To add the code of a release: scripts/freeze.sh NAME.
+//   - generated0: a project from commit 8041fb7b, before the tables had versions.
+//   - generated1: the first code that was generated for package storage.
+//   - generated3: release 573e03c0, with its API and a populated database for each engine.
+//
+// To freeze a release, run scripts/freeze.sh NAME on its commit.
 package skew

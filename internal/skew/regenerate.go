@@ -1,0 +1,102 @@
+package skew
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"testing"
+	"testing/fstest"
+
+	"github.com/outboxgen/outboxgen/gen"
+)
+
+// Root is the repository's root, seen from the directory of a release.
+const Root = "../../.."
+
+// Regenerate returns a project's files as today's generator leaves them. It fails the test if an
+// existing migration is changed or removed.
+func Regenerate(t *testing.T, project fs.FS, importPath string) fstest.MapFS {
+	t.Helper()
+	files := fstest.MapFS{}
+	check(t, fs.WalkDir(project, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			files[name] = &fstest.MapFile{}
+			files[name].Data, err = fs.ReadFile(project, name)
+		}
+		return err
+	}))
+	result, err := gen.Generate(t.Context(), gen.Input{
+		File: "outbox.yaml", Data: files["outbox.yaml"].Data, Dir: project,
+		ImportPath: func(dir string) (string, error) { return path.Join(importPath, dir), nil },
+		SQLC: func(_ context.Context, sql map[string][]byte) (map[string][]byte, error) {
+			return goFiles(t, compiled(t, sql)), nil
+		},
+	})
+	if err != nil || result.Diagnostics.HasErrors() {
+		t.Fatalf("generate: %v %v", err, result.Diagnostics)
+	}
+	for _, name := range result.Plan.Stale {
+		delete(files, name)
+	}
+	for _, f := range append(result.Plan.Files, result.Plan.Lock) {
+		files[f.Path] = &fstest.MapFile{Data: f.Data}
+	}
+	migrations, err := fs.Glob(project, "migrations/*.sql")
+	check(t, err)
+	for _, name := range migrations {
+		before, err := fs.ReadFile(project, name)
+		check(t, err)
+		if after := files[name]; after == nil || !bytes.Equal(before, after.Data) {
+			t.Fatalf("generate changed or removed %s", name)
+		}
+	}
+	return files
+}
+
+// compiled returns a directory with sqlc's output for the given SQL. Since sqlc is slow, it prefers
+// a fixture with the same SQL.
+func compiled(t *testing.T, sql map[string][]byte) string {
+	fixtures, err := filepath.Glob(Root + "/internal/fixtures/*/*/events/outboxdb")
+	check(t, err)
+	for _, dir := range fixtures {
+		same := true
+		for name, want := range sql {
+			got, err := os.ReadFile(filepath.Join(dir, name))
+			same = same && err == nil && bytes.Equal(got, want)
+		}
+		if same {
+			return dir
+		}
+	}
+	dir := t.TempDir()
+	for name, data := range sql {
+		check(t, os.WriteFile(filepath.Join(dir, name), data, 0o644))
+	}
+	cmd := exec.Command("go", "tool", "-modfile=tools/go.mod",
+		"sqlc", "generate", "-f", filepath.Join(dir, "sqlc.yaml"))
+	cmd.Dir, cmd.Stderr = Root, os.Stderr
+	check(t, cmd.Run())
+	return dir
+}
+
+func goFiles(t *testing.T, dir string) map[string][]byte {
+	names, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	check(t, err)
+	files := map[string][]byte{}
+	for _, name := range names {
+		files[filepath.Base(name)], err = os.ReadFile(name)
+		check(t, err)
+	}
+	return files
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
