@@ -54,6 +54,14 @@ type Config struct {
 	// of returning an error that wraps ErrMigrationMissing: for deploys that start the relay beside
 	// the migrations. It looks again after 15 s at most.
 	WaitForSchema bool
+	// DirectConnection declares that each connection has its own PostgreSQL session, so LISTEN is
+	// safe. Set it behind a proxy that the relay mistakes for a pooler, such as Neon's direct
+	// endpoint. Never set it behind a transaction pooler.
+	DirectConnection bool
+	// PauseMaintenance stops this relay from creating and dropping partitions and from deleting
+	// expired events. Set it on all relays while logical replication, which does not copy new
+	// partitions, is running. Published events go to the default partition meanwhile.
+	PauseMaintenance bool
 	// Logger receives what an operator should know: dead letters, lost leases, an unreachable
 	// broker or database. Nothing of a payload or a key. Defaults to slog.Default().
 	Logger *slog.Logger

@@ -1,10 +1,12 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -106,8 +108,10 @@ func At(t time.Time) EnqueueOption {
 // few events at a time: each of these keys costs the relay memory, and a look at it once a minute.
 func HoldingKey() EnqueueOption { return func(o *enqueueOptions) { o.due.Holds = true } }
 
-// WithHeader adds a header to the message. Names are case-sensitive; those that begin with ce- are
-// refused. The headers of a trace (traceparent, tracestate and baggage, in any case) come from
+// WithHeader adds a header to the message. Names are case-sensitive; content-type and names that
+// start with ce-, ce_ or nats-, in any case, are reserved and refused.
+//
+// The headers of a trace (traceparent, tracestate and baggage, in any case) come from
 // outside: one that is invalid, or has no room beside the others, is left out.
 func WithHeader(name, value string) EnqueueOption {
 	name = canonicalName(name)
@@ -147,7 +151,29 @@ func Encode[E Event](
 	if o.id != uuid.Nil && len(events) != 1 {
 		return nil, &EventError{Err: fmt.Errorf("WithID fits one event, not %d", len(events))}
 	}
-	return encode(ctx, events, shards, o)
+	rows, err := encode(ctx, events, shards, o)
+	warnOfVersions(ctx, rows)
+	return rows, err
+}
+
+// warnOfVersions logs a warning if rows hold two versions of one name and key under different ids.
+// They are probably one fact, which consumers would apply twice; but they may be two.
+func warnOfVersions(ctx context.Context, rows []Row) {
+	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Version != rows[0].Version }) {
+		return
+	}
+	last := map[[2]string]*Row{}
+	for i := range rows {
+		r := &rows[i]
+		fact := [2]string{r.Type, r.Key}
+		if l := last[fact]; l != nil && l.Version != r.Version && l.ID != r.ID {
+			slog.WarnContext(ctx, "outbox: Enqueue was given two versions of one event and key, "+
+				"and consumers will apply both; if they are one fact, use EnqueueVersions",
+				"type", r.Type)
+			return
+		}
+		last[fact] = r
+	}
 }
 
 // EncodeVersions is Encode for versions of one fact: events of one name and key, each in a
@@ -208,6 +234,9 @@ func encode[E Event](
 	ctx context.Context, events []E, shards int, o enqueueOptions,
 ) ([]Row, error) {
 	headers, err := encodeHeaders(o.headers)
+	for name := range o.headers {
+		err = cmp.Or(err, checkPortable(name))
+	}
 	if err == nil && o.due.Holds && !o.delayed {
 		err = errors.New("HoldingKey needs After or At")
 	}

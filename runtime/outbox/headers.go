@@ -68,7 +68,7 @@ func addFitting(kept map[string]string, size int, headers map[string]string, nam
 		value, found := headers[name]
 		_, known := kept[name]
 		if !found || known || size+len(name)+len(value) > MaxHeaderBytes ||
-			checkHeader(name, value) != nil {
+			checkHeader(name, value) != nil || checkPortable(name) != nil {
 			continue
 		}
 		// tracestate is part of traceparent (3.3)
@@ -77,6 +77,18 @@ func addFitting(kept map[string]string, size int, headers map[string]string, nam
 		}
 		kept[name], size = value, size+len(name)+len(value)
 	}
+}
+
+// checkPortable refuses header names that a broker's binding reserves. A catalogue's constant
+// headers are checked by the compiler instead.
+func checkPortable(name string) error {
+	lower := strings.ToLower(name)
+	if lower == "content-type" || strings.HasPrefix(lower, "ce_") ||
+		strings.HasPrefix(lower, "nats-") {
+		return fmt.Errorf("header %q: brokers reserve content-type and names that start with "+
+			"ce_ or nats-; choose another name", name)
+	}
+	return nil
 }
 
 // checkHeader allows what every broker's headers can carry: a name that is a token (RFC 9110,

@@ -39,6 +39,9 @@ func (i *incarnation) check(ctx context.Context) error {
 	same := now.Incarnation == i.known.Incarnation && now.LastSeq >= i.known.LastSeq &&
 		now.Writes >= i.known.Writes
 	if err == nil && (first || same) {
+		if !first && now.Connections != i.known.Connections {
+			i.ledger.SweepSoon()
+		}
 		i.known = now
 		if now.Free > 0 || now.Relays > 0 && int64(now.Relays) != i.relays.Load() {
 			notify(i.shareChanged)

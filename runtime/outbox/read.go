@@ -37,6 +37,7 @@ func (r *reader) run(ctx context.Context, wakeups <-chan struct{}, once bool) er
 			return err
 		case err != nil:
 			r.health.report(ctx, reading, err)
+			r.ledger.SweepSoon()
 			sleep(ctx, max(minPoll, r.config.PollInterval/4))
 			continue
 		case found == foundSomething:

@@ -57,10 +57,12 @@ func (r *Relay) Run(ctx context.Context) error {
 	defer stop()
 	wakeups := make(chan struct{}, 1)
 	wg.Go(func() { ForwardWakeups(upkeepCtx, r.store) })
-	wg.Go(func() { r.upkeep.listen(upkeepCtx, wakeups) })
+	wg.Go(func() { r.upkeep.listen(upkeepCtx, wakeups, r.config.DirectConnection) })
 	startUpkeep := sync.OnceFunc(func() { // these tasks need the tables
 		wg.Go(func() { r.upkeep.enqueueDue(upkeepCtx) })
-		wg.Go(func() { r.upkeep.maintain(upkeepCtx, r.config.reportPurged) })
+		if !r.config.PauseMaintenance {
+			wg.Go(func() { r.upkeep.maintain(upkeepCtx, r.config.reportPurged) })
+		}
 		wg.Go(func() { r.reportSizes(upkeepCtx) })
 		reported := map[string]bool{}
 		wg.Go(func() {
@@ -93,7 +95,7 @@ func (r *Relay) RunOnce(ctx context.Context) (Stats, error) {
 	before := r.Stats()
 	s, err := r.join(ctx)
 	if err == nil {
-		failed := r.upkeep.enqueueAllDue(ctx)
+		failed := r.upkeep.enqueueAllDue(ctx, ctx)
 		err = errors.Join(r.runSession(ctx, s, nil, true), failed)
 	}
 	done := r.Stats()

@@ -20,7 +20,7 @@ type upkeep struct {
 
 // listen runs the store's listener, restarts it when it fails, and sends to rings when another
 // process may have committed events.
-func (u *upkeep) listen(ctx context.Context, rings chan struct{}) {
+func (u *upkeep) listen(ctx context.Context, rings chan struct{}, direct bool) {
 	for n := 1; ctx.Err() == nil; n++ {
 		ready := func() {
 			n = 0
@@ -30,7 +30,7 @@ func (u *upkeep) listen(ctx context.Context, rings chan struct{}) {
 			u.health.report(ctx, listening, nil)
 		}
 		_, err := u.store.Listen(ctx,
-			storage.ListenParams{Ready: ready, Ring: func() { notify(rings) }})
+			storage.ListenParams{Ready: ready, Ring: func() { notify(rings) }, Direct: direct})
 		u.counters.listening.Store(false)
 		if errors.Is(err, storage.ErrUnsupported) {
 			return
@@ -38,54 +38,6 @@ func (u *upkeep) listen(ctx context.Context, rings chan struct{}) {
 		u.health.report(ctx, listening, err)
 		sleep(ctx, backoff.Delay(n+1, 100*time.Millisecond, 30*time.Second))
 	}
-}
-
-const (
-	// enqueueDueInterval is how late a delayed event may be, apart from the time that this takes.
-	enqueueDueInterval = time.Second
-	enqueueDueTimeout  = 15 * time.Second
-	enqueueDueLimit    = 1000 // events that are moved at once
-)
-
-// enqueueDue moves delayed events into the outbox as their time comes, until ctx ends.
-func (u *upkeep) enqueueDue(ctx context.Context) {
-	queryCtx, cancel := lingering(ctx)
-	defer cancel()
-	for ctx.Err() == nil {
-		more, err := u.enqueueDueOnce(queryCtx)
-		if errors.Is(err, storage.ErrUnsupported) {
-			return
-		}
-		u.health.report(ctx, delaying, err)
-		if !more {
-			sleep(ctx, enqueueDueInterval)
-		}
-	}
-}
-
-// enqueueAllDue moves all delayed events that are due at present.
-func (u *upkeep) enqueueAllDue(ctx context.Context) error {
-	for more := true; more; {
-		var err error
-		more, err = u.enqueueDueOnce(ctx)
-		if err != nil && !errors.Is(err, storage.ErrUnsupported) {
-			return err
-		}
-	}
-	return nil
-}
-
-// enqueueDueOnce reports whether there may be more delayed events that are due.
-func (u *upkeep) enqueueDueOnce(ctx context.Context) (more bool, err error) {
-	err = bounded(ctx, u.store, enqueueDueTimeout, func(ctx context.Context) error {
-		r, err := u.store.EnqueueDue(ctx, storage.EnqueueDueParams{Limit: enqueueDueLimit})
-		if r.Enqueued > 0 {
-			u.store.Doorbell().Ring()
-		}
-		more = r.Enqueued == enqueueDueLimit
-		return err
-	})
-	return more, err
 }
 
 const maintainTimeout = time.Minute

@@ -163,7 +163,7 @@ func (w *world) arguments() map[string]any {
 		"EditDead.ID": dead[0], "Seq": seqs[0], "RecordAction.ID": dead[0], "Actor": "",
 		"Reason":  "",
 		"Command": "", "Selection": "", "Events": int64(1),
-		"Policy": pgtype.Text{}, "DueAt": time.Now(), "DelayUs": int64(1000),
+		"Skip": int32(0), "Policy": pgtype.Text{}, "DueAt": time.Now(), "DelayUs": int64(1000),
 	}
 }
 

@@ -129,6 +129,9 @@ type CheckResult struct {
 	// nobody has taken yet. By them a relay notices that its share has changed before its next
 	// heartbeat. A store may leave both 0.
 	Relays, Free int
+	// Connections counts the connections that the store has opened, or is 0. A new connection may
+	// follow a crash that left no other sign, so the relay soon rereads its shards.
+	Connections int64
 }
 
 // TakeParams ask for up to Max shards.
@@ -159,11 +162,16 @@ type LeaveResult struct{}
 // EnqueueDueParams are the parameters of Store.EnqueueDue.
 type EnqueueDueParams struct {
 	Limit int // the largest number of events that one call moves
+	// Skip is the number of due events to leave in place first. They hold their keys.
+	Skip int
 }
 
 // EnqueueDueResult is the result of Store.EnqueueDue.
 type EnqueueDueResult struct {
-	Enqueued int // if it is the limit, there may be more
+	Enqueued int
+	// Left counts examined events that stayed: skipped, locked, or behind such an event of their
+	// key. If Enqueued+Left equals Skip+Limit, more events may be due.
+	Left int
 }
 
 // MaintainParams are the parameters of Store.Maintain.
@@ -178,6 +186,8 @@ type MaintainResult struct {
 type ListenParams struct {
 	Ready func() // whenever it was proved that notifications arrive
 	Ring  func() // whenever another process may have committed events
+	// Direct disables the check for a connection pooler.
+	Direct bool
 }
 
 // ListenResult is the result of Store.Listen.

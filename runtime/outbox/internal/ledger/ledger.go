@@ -62,7 +62,8 @@ type Ledger struct {
 	rechecked   time.Time
 
 	// The shards are read again from their start (rewound) at intervals, and on demand.
-	rewindWanted bool      // by demand, soon
+	rewindWanted bool // by demand, soon
+	sweepSoon    bool
 	rewound      time.Time // last time
 	skippedReads int       // events read and skipped since then: the cost of the next rewind
 	acked        bool      // an event was acknowledged since then

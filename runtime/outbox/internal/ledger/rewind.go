@@ -5,6 +5,8 @@ import "time"
 const (
 	// sweepPeriod is how often the ledger looks for changes by operators or other processes.
 	sweepPeriod = time.Minute
+	// earlySweepPeriod replaces it once after SweepSoon.
+	earlySweepPeriod = 5 * time.Second
 	// rewindPause is the least time between two rewinds.
 	rewindPause = 250 * time.Millisecond
 	// rereadCost estimates the cost of an event that is read and skipped.
@@ -22,6 +24,9 @@ func (l *Ledger) maybeRewind(now time.Time) {
 	}
 	cost := min(time.Duration(l.skippedReads)*rereadCost, time.Hour)
 	pause := max(sweepPeriod, 100*cost)
+	if l.sweepSoon {
+		pause = max(earlySweepPeriod, 100*cost)
+	}
 	if l.rewindWanted {
 		pause = rewindPause + cost
 	}
@@ -29,6 +34,14 @@ func (l *Ledger) maybeRewind(now time.Time) {
 		l.rewind(now)
 	}
 	l.report()
+}
+
+// SweepSoon brings the next sweep forward. A broken connection may mean that the database crashed
+// and lost settles, which leaves no other sign on servers that preserve unlogged tables.
+func (l *Ledger) SweepSoon() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.sweepSoon = true
 }
 
 // want asks for a rewind soon.
@@ -44,7 +57,7 @@ func (l *Ledger) want(now time.Time) {
 // to, since their skipped events are read in order with all others.
 func (l *Ledger) rewind(now time.Time) {
 	l.rewindWanted, l.acked, l.rewound, l.skippedReads, l.byKey = false, false, now, 0, 0
-	l.resume, l.rechecks = nil, nil
+	l.resume, l.rechecks, l.sweepSoon = nil, nil, false
 	for name, t := range l.topics {
 		t.left = false
 		if t.idle() {

@@ -1,0 +1,67 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+const (
+	enqueueDueInterval = time.Second
+	enqueueDueTimeout  = 15 * time.Second
+	enqueueDueLimit    = 1000 // events moved at once, and refused events skipped in one pass
+)
+
+// enqueueDue moves delayed events into the outbox as they become due, until ctx ends.
+func (u *upkeep) enqueueDue(ctx context.Context) {
+	queryCtx, cancel := lingering(ctx)
+	defer cancel()
+	for ctx.Err() == nil {
+		u.health.report(ctx, delaying, u.enqueueAllDue(ctx, queryCtx))
+		sleep(ctx, enqueueDueInterval)
+	}
+}
+
+// enqueueAllDue makes one pass over the due events. After a failure it moves fewer at a time. An
+// event that fails alone stays for the next pass, and its error is returned at the end.
+func (u *upkeep) enqueueAllDue(ctx, queryCtx context.Context) (refusal error) {
+	skip, limit := 0, enqueueDueLimit
+	for refused := 0; refused < enqueueDueLimit && ctx.Err() == nil; {
+		r, err := u.moveDue(queryCtx, skip, limit)
+		switch {
+		case errors.Is(err, storage.ErrUnsupported):
+			return nil
+		case err == nil && r.Enqueued+r.Left < skip+limit:
+			return refusal
+		case err == nil:
+			skip, limit = r.Left, min(2*limit, enqueueDueLimit)
+			continue
+		}
+		// If moving nothing fails too, the events are not at fault.
+		probe, failed := u.moveDue(queryCtx, skip+1, 0)
+		switch {
+		case failed == nil && limit > 1:
+			limit = max(1, limit/4)
+		case failed == nil && probe.Left > skip:
+			skip, refused, refusal = skip+1, refused+1, err
+		default:
+			return err
+		}
+	}
+	return refusal
+}
+
+func (u *upkeep) moveDue(
+	ctx context.Context, skip, limit int,
+) (r storage.EnqueueDueResult, err error) {
+	err = bounded(ctx, u.store, enqueueDueTimeout, func(ctx context.Context) error {
+		r, err = u.store.EnqueueDue(ctx, storage.EnqueueDueParams{Skip: skip, Limit: limit})
+		return err
+	})
+	if r.Enqueued > 0 {
+		u.store.Doorbell().Ring()
+	}
+	return r, err
+}
