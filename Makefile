@@ -52,6 +52,14 @@ test-modules:
 	$(call each-module,go test,go test $(RACE) $(GOTEST) $$(echo "$$packages" | grep -vE '/integration/(sqlite|faults)$$'))
 	@echo "./internal/integration, $(SLOW): go test" && cd internal/integration && go test $(GOTEST) $(SLOW)
 
+# These tests have the build tag "servers". One package runs at a time, since each starts heavy servers.
+.PHONY: test-servers
+test-servers: testdeps ## fetch Apache Kafka (needs Java 17 and Maven, or Docker), and run the heavy and long tests
+	@scripts/testdeps.sh kafka
+	@failed=; for dir in $$($(FIND) -name '*_test.go' -print | xargs grep -l '^func TestServers' | xargs -n 1 dirname | sort -u); do \
+		(cd $$dir && go test -tags servers -run '^TestServers' -timeout $(TIMEOUT) $(TESTFLAGS) .) || failed="$$failed $$dir"; \
+	done; [ -z "$$failed" ] || { echo "failed:$$failed" >&2; exit 1; }
+
 # A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
 test-faults: testdeps ## break whole installations at random, with a million events (RUN=TestFaults/NATS SEED=1 EVENTS=9000)
@@ -110,11 +118,11 @@ gofmt:
 
 .PHONY: vet
 vet:
-	$(call each-module,go vet,go vet ./...)
+	$(call each-module,go vet,go vet -tags servers ./...)
 
 .PHONY: staticcheck
 staticcheck:
-	$(call each-module,staticcheck,$(TOOL) staticcheck ./...)
+	$(call each-module,staticcheck,$(TOOL) staticcheck -tags servers ./...)
 
 .PHONY: sqlc
 sqlc:

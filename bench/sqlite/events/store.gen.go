@@ -521,10 +521,10 @@ func moveToDead(
 func (s *Store) EnqueueDue(
 	ctx context.Context, p storage.EnqueueDueParams,
 ) (result storage.EnqueueDueResult, err error) {
-	due, err := s.db.DueEvents(ctx, int64(p.Limit)) // most of the time there is none
+	due, err := s.db.DueEvents(ctx, 1) // most of the time there is none
 	if err == nil && len(due) > 0 {
 		err = s.write(ctx, func(db *outboxdb.Queries) error {
-			result.Enqueued, err = enqueueDue(ctx, db, p)
+			result, err = enqueueDue(ctx, db, p)
 			return err
 		})
 	}
@@ -537,15 +537,24 @@ func (s *Store) EnqueueDue(
 
 func enqueueDue(
 	ctx context.Context, db *outboxdb.Queries, p storage.EnqueueDueParams,
-) (int, error) {
-	due, err := db.DueEvents(ctx, int64(p.Limit))
+) (storage.EnqueueDueResult, error) {
+	rows, err := db.DueKeys(ctx, int64(p.Skip+p.Limit))
+	var due []int64
+	held := map[string]bool{}
+	for i, r := range rows {
+		if i < p.Skip {
+			held[r.Key] = r.Key != ""
+		} else if !held[r.Key] {
+			due = append(due, r.Number)
+		}
+	}
 	if err == nil {
 		err = db.CopyFromDelayed(ctx, list(due))
 	}
 	if err == nil {
 		err = db.DeleteDelayed(ctx, list(due))
 	}
-	return len(due), err
+	return storage.EnqueueDueResult{Enqueued: len(due), Left: len(rows) - len(due)}, err
 }
 
 // hexList returns ids as statements read them.

@@ -756,6 +756,38 @@ func (q *Queries) DueEvents(ctx context.Context, count int64) ([]int64, error) {
 	return items, nil
 }
 
+const dueKeys = `-- name: DueKeys :many
+SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT ?1
+`
+
+type DueKeysRow struct {
+	Number int64
+	Key    string
+}
+
+func (q *Queries) DueKeys(ctx context.Context, count int64) ([]*DueKeysRow, error) {
+	rows, err := q.db.QueryContext(ctx, dueKeys, count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*DueKeysRow
+	for rows.Next() {
+		var i DueKeysRow
+		if err := rows.Scan(&i.Number, &i.Key); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const editBlocking = `-- name: EditBlocking :execrows
 UPDATE "outbox" SET payload = ?1 WHERE seq = ?2 AND id = ?3 AND died_at IS NOT NULL
 `

@@ -149,6 +149,9 @@ WHERE seq = @seq AND (id = @id OR length(CAST(@id AS BLOB)) = 0);
 -- Delayed events that are due.
 SELECT number FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
 
+-- name: DueKeys :many
+SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
+
 -- name: CopyFromDelayed :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
 SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at

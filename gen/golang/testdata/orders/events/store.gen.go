@@ -3,6 +3,7 @@
 package events
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -103,7 +104,15 @@ func (s *Store) inspect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return refusal(d)
+	if err := refusal(d); err != nil {
+		return err
+	}
+	behind, err := s.db.SequenceIsBehind(ctx)
+	if behind {
+		return errors.New("the sequence outbox_seq is behind the pending events, so new events " +
+			"would overtake them: run SELECT setval('outbox_seq', max(seq)) FROM outbox")
+	}
+	return err
 }
 
 // checkSchema compares the database's schema versions with those that this code needs.
@@ -212,7 +221,7 @@ func (s *Store) Check(ctx context.Context, p storage.CheckParams) (storage.Check
 	}
 	return storage.CheckResult{
 		Incarnation: strconv.FormatInt(r.Files, 16), LastSeq: r.LastSeq,
-		Relays: int(r.Relays), Free: int(r.Free),
+		Relays: int(r.Relays), Free: int(r.Free), Connections: s.pool.Stat().NewConnsCount(),
 	}, nil
 }
 
@@ -352,6 +361,7 @@ func (t transactions) Snapshot(ctx context.Context) (xid.Snapshot, error) {
 func (s *Store) Settle(ctx context.Context, p storage.SettleParams) (storage.SettleResult, error) {
 	var result storage.SettleResult
 	batch := &pgx.Batch{}
+	batch.Queue(readCommitted)
 	counting := func(changed *int) *outboxdb.Queries {
 		return outboxdb.New(queued{Batch: batch, changed: changed})
 	}
@@ -433,11 +443,14 @@ func deadColumns(
 func (s *Store) EnqueueDue(
 	ctx context.Context, p storage.EnqueueDueParams,
 ) (storage.EnqueueDueResult, error) {
-	rows, err := s.db.EnqueueDue(ctx, limit(p.Limit))
+	rows, err := s.db.MoveDueEvents(ctx, outboxdb.MoveDueEventsParams{
+		Skip: limit(p.Skip), Count: limit(p.Limit),
+	})
 	if err != nil {
 		return storage.EnqueueDueResult{}, fmt.Errorf("outbox: enqueue delayed events: %w", err)
 	}
-	return storage.EnqueueDueResult{Enqueued: len(rows)}, nil
+	r := rows[0]
+	return storage.EnqueueDueResult{Enqueued: int(r.Moved), Left: int(r.Seen - r.Moved)}, nil
 }
 
 // queued adds statements to a batch instead of sending them. Once the batch is sent, changed has
@@ -467,10 +480,10 @@ const (
 // sends itself a notification through the pool. If that does not arrive, the connection is broken,
 // or there is a connection pooler between this process and the database.
 func (s *Store) Listen(ctx context.Context, p storage.ListenParams) (storage.ListenResult, error) {
-	return storage.ListenResult{}, s.listen(ctx, p.Ready, p.Ring)
+	return storage.ListenResult{}, s.listen(ctx, p.Ready, p.Ring, p.Direct)
 }
 
-func (s *Store) listen(ctx context.Context, ready, ring func()) error {
+func (s *Store) listen(ctx context.Context, ready, ring func(), direct bool) error {
 	conn, err := s.listener(ctx)
 	if err != nil {
 		return fmt.Errorf("outbox: listen: %w", err)
@@ -480,7 +493,7 @@ func (s *Store) listen(ctx context.Context, ready, ring func()) error {
 		defer cancel()
 		_ = conn.Close(ctx)
 	}()
-	if err := s.startListening(ctx, conn, ring); err != nil {
+	if err := s.startListening(ctx, conn, ring, direct); err != nil {
 		return err
 	}
 	for {
@@ -513,17 +526,20 @@ func (s *Store) listener(ctx context.Context) (*pgx.Conn, error) {
 // connection that the pooler then gives to others, and some versions of PgBouncer crash when a
 // notification arrives on it.
 var errPooler = errors.New("outbox: listen: the connection goes through a pooler, which would " +
-	"pass notifications to others: events of other processes are found by polling")
+	"pass notifications to others: events of other processes are found by polling; " +
+	"if the proxy never shares server connections, set Config.DirectConnection")
 
 // startListening subscribes conn to notifications, unless it goes through a pooler.
-func (s *Store) startListening(ctx context.Context, conn *pgx.Conn, ring func()) error {
+func (s *Store) startListening(
+	ctx context.Context, conn *pgx.Conn, ring func(), direct bool,
+) error {
 	bounded, cancel := context.WithTimeout(ctx, listenTimeout)
 	defer cancel()
 	pid, err := outboxdb.New(conn).BackendPID(bounded)
 	if err != nil {
 		return fmt.Errorf("outbox: listen: %w", err)
 	}
-	if uint32(pid) != conn.PgConn().PID() {
+	if !direct && uint32(pid) != conn.PgConn().PID() {
 		return errPooler
 	}
 	if _, err := conn.Exec(bounded, "LISTEN "+pgx.Identifier{channel}.Sanitize()); err != nil {
@@ -598,6 +614,23 @@ func (p planned) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, 
 	return p.query(ctx, outboxdb.PlanRead, sql, args)
 }
 
+// QueryRow implements outboxdb.DBTX. Its statements need no planner settings.
+func (p planned) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
+	return plannedRow{p.send(ctx, "", sql, args)}
+}
+
+type plannedRow struct{ results pgx.BatchResults }
+
+// Scan implements pgx.Row.
+func (r plannedRow) Scan(dest ...any) error {
+	err := r.results.QueryRow().Scan(dest...)
+	return cmp.Or(err, r.results.Close())
+}
+
+// readCommitted starts each of the store's own transactions. At a stricter default level they would
+// conflict with each other and with the service's transactions.
+const readCommitted = "SET transaction_isolation = 'read committed'"
+
 func (p planned) query(ctx context.Context, plan, sql string, args []any) (pgx.Rows, error) {
 	results := p.send(ctx, plan, sql, args)
 	rows, err := results.Query()
@@ -610,10 +643,15 @@ func (p planned) query(ctx context.Context, plan, sql string, args []any) (pgx.R
 
 func (p planned) send(ctx context.Context, plan, sql string, args []any) pgx.BatchResults {
 	batch := &pgx.Batch{}
-	batch.Queue(plan)
+	batch.Queue(readCommitted)
+	if plan != "" {
+		batch.Queue(plan)
+	}
 	batch.Queue(sql, args...)
 	results := p.Pool.SendBatch(ctx, batch)
-	_, _ = results.Exec() // if it fails, the statement fails with the same error
+	for range batch.Len() - 1 {
+		_, _ = results.Exec() // if a setting fails, the statement fails with the same error
+	}
 	return results
 }
 

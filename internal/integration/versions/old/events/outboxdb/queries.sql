@@ -13,14 +13,14 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
-        COALESCE((@due_at::timestamptz), now() + (@delay_us::bigint) * interval '1 microsecond'));
+        COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
 -- An event with a policy. If it is delayed, its key waits for it: it has its place in the outbox from the beginning.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
-        COALESCE((@due_at::timestamptz), now() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'));
+        COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'));
 
 -- name: CopyEvents :copyfrom
 -- The same for many events. COPY costs a round trip more, and half as much for each row.
@@ -44,11 +44,18 @@ SELECT COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service,
        current_user::text AS role,
        -- Row-level security without a policy hides every row, and reports nothing.
        COALESCE((SELECT min(t.name) FROM unnest(ARRAY['"outbox"', '"outbox_relay"',
-                     '"outbox_shard"', '"outbox_dead"']) AS t(name), unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
+                     '"outbox_shard"', '"outbox_dead"', '"outbox_delayed"']) AS t(name),
+                     unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
                  WHERE row_security_active(t.name) AND NOT EXISTS (
                      SELECT FROM pg_catalog.pg_policy p
                      WHERE p.polrelid = t.name::regclass AND p.polpermissive AND p.polcmd::text IN ('*', c.cmd)
                        AND EXISTS (SELECT FROM unnest(p.polroles) AS r WHERE r = 0 OR pg_has_role(r, 'USAGE')))), '')::text AS hidden;
+
+-- name: SequenceIsBehind :one
+-- Logical replication and data-only restores can copy rows without their sequence.
+SELECT COALESCE((SELECT o.seq FROM "outbox" o ORDER BY o.seq DESC LIMIT 1) > (SELECT q.last FROM (
+    SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass), 0) AS last
+    WHERE has_sequence_privilege('"outbox_seq"', 'SELECT')) AS q), false)::boolean AS behind;
 
 -- name: InsertRelay :exec
 INSERT INTO "outbox_relay" (relay, expires_at)
@@ -272,8 +279,31 @@ FROM r
 WHERE o.seq = ANY (@seqs::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND (@ids::uuid[] IS NULL OR o.id = ANY (@ids::uuid[])) AND o.seq = r.seq;
 
+-- name: MoveDueEvents :many
+-- Moves due events into the outbox, and returns one row. Events that are skipped or locked stay, and so do later ones
+-- of their keys. The advisory lock keeps the order if several relays move events.
+WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock(7081850437016264715) AS mine), seen AS MATERIALIZED (
+    SELECT d.number, d.key, d.due_at FROM "outbox_delayed" d
+    WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT (@skip::integer) + (@count::integer)
+), free AS MATERIALIZED (
+    SELECT f.number FROM "outbox_delayed" f
+    WHERE f.number = ANY (ARRAY(SELECT s.number FROM seen s ORDER BY s.due_at, s.number OFFSET @skip::integer)) AND (f.due_at <= now()) IS TRUE
+    FOR UPDATE SKIP LOCKED
+), judged AS (
+    SELECT s.number, bool_and(s.number IN (SELECT free.number FROM free))
+        OVER (PARTITION BY s.key, CASE WHEN s.key = '' THEN s.number END ORDER BY s.due_at, s.number) AS movable
+    FROM seen s
+), due AS (
+    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(SELECT j.number FROM judged j WHERE j.movable)) RETURNING *
+), moved AS (
+    INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
+    SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
+    FROM due ORDER BY due_at, number
+)
+SELECT (SELECT count(*) FROM seen) AS seen, (SELECT count(*) FROM due) AS moved;
+
 -- name: EnqueueDue :many
--- Delayed events that are due. The lock keeps their order if several relays move them.
+-- Deprecated: use MoveDueEvents, which does not wait for locked rows.
 WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock(7081850437016264715) AS mine), due AS (
     DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
         SELECT d.number FROM "outbox_delayed" d

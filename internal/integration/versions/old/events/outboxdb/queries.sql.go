@@ -875,7 +875,7 @@ FROM due ORDER BY due_at, number
 RETURNING id
 `
 
-// Delayed events that are due. The lock keeps their order if several relays move them.
+// Deprecated: use MoveDueEvents, which does not wait for locked rows.
 func (q *Queries) EnqueueDue(ctx context.Context, count int32) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, EnqueueDue, count)
 	if err != nil {
@@ -1161,7 +1161,7 @@ const InsertDelayed = `-- name: InsertDelayed :exec
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
         convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11,
-        COALESCE(($12::timestamptz), now() + ($13::bigint) * interval '1 microsecond'))
+        COALESCE(($12::timestamptz), clock_timestamp() + ($13::bigint) * interval '1 microsecond'))
 `
 
 type InsertDelayedParams struct {
@@ -1240,7 +1240,7 @@ const InsertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
         convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11,
-        COALESCE(($12::timestamptz), now() + NULLIF(($13::bigint), 0) * interval '1 microsecond'))
+        COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'))
 `
 
 type InsertEventWithPolicyParams struct {
@@ -1315,7 +1315,8 @@ SELECT COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service,
        current_user::text AS role,
        -- Row-level security without a policy hides every row, and reports nothing.
        COALESCE((SELECT min(t.name) FROM unnest(ARRAY['"outbox"', '"outbox_relay"',
-                     '"outbox_shard"', '"outbox_dead"']) AS t(name), unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
+                     '"outbox_shard"', '"outbox_dead"', '"outbox_delayed"']) AS t(name),
+                     unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
                  WHERE row_security_active(t.name) AND NOT EXISTS (
                      SELECT FROM pg_catalog.pg_policy p
                      WHERE p.polrelid = t.name::regclass AND p.polpermissive AND p.polcmd::text IN ('*', c.cmd)
@@ -1850,6 +1851,60 @@ func (q *Queries) MarkSequence(ctx context.Context) (*MarkSequenceRow, error) {
 	var i MarkSequenceRow
 	err := row.Scan(&i.Seq, &i.Xid)
 	return &i, err
+}
+
+const MoveDueEvents = `-- name: MoveDueEvents :many
+WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock(7081850437016264715) AS mine), seen AS MATERIALIZED (
+    SELECT d.number, d.key, d.due_at FROM "outbox_delayed" d
+    WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT ($1::integer) + ($2::integer)
+), free AS MATERIALIZED (
+    SELECT f.number FROM "outbox_delayed" f
+    WHERE f.number = ANY (ARRAY(SELECT s.number FROM seen s ORDER BY s.due_at, s.number OFFSET $1::integer)) AND (f.due_at <= now()) IS TRUE
+    FOR UPDATE SKIP LOCKED
+), judged AS (
+    SELECT s.number, bool_and(s.number IN (SELECT free.number FROM free))
+        OVER (PARTITION BY s.key, CASE WHEN s.key = '' THEN s.number END ORDER BY s.due_at, s.number) AS movable
+    FROM seen s
+), due AS (
+    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(SELECT j.number FROM judged j WHERE j.movable)) RETURNING xid, number, due_at, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy
+), moved AS (
+    INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
+    SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
+    FROM due ORDER BY due_at, number
+)
+SELECT (SELECT count(*) FROM seen) AS seen, (SELECT count(*) FROM due) AS moved
+`
+
+type MoveDueEventsParams struct {
+	Skip  int32
+	Count int32
+}
+
+type MoveDueEventsRow struct {
+	Seen  int64
+	Moved int64
+}
+
+// Moves due events into the outbox, and returns one row. Events that are skipped or locked stay, and so do later ones
+// of their keys. The advisory lock keeps the order if several relays move events.
+func (q *Queries) MoveDueEvents(ctx context.Context, arg MoveDueEventsParams) ([]*MoveDueEventsRow, error) {
+	rows, err := q.db.Query(ctx, MoveDueEvents, arg.Skip, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*MoveDueEventsRow
+	for rows.Next() {
+		var i MoveDueEventsRow
+		if err := rows.Scan(&i.Seen, &i.Moved); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const MoveEventsToDead = `-- name: MoveEventsToDead :execrows
@@ -2619,6 +2674,20 @@ func (q *Queries) SchemaVersions(ctx context.Context) ([]*OutboxSchema, error) {
 		return nil, err
 	}
 	return items, nil
+}
+
+const SequenceIsBehind = `-- name: SequenceIsBehind :one
+SELECT COALESCE((SELECT o.seq FROM "outbox" o ORDER BY o.seq DESC LIMIT 1) > (SELECT q.last FROM (
+    SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass), 0) AS last
+    WHERE has_sequence_privilege('"outbox_seq"', 'SELECT')) AS q), false)::boolean AS behind
+`
+
+// Logical replication and data-only restores can copy rows without their sequence.
+func (q *Queries) SequenceIsBehind(ctx context.Context) (bool, error) {
+	row := q.db.QueryRow(ctx, SequenceIsBehind)
+	var behind bool
+	err := row.Scan(&behind)
+	return behind, err
 }
 
 const TakeShards = `-- name: TakeShards :many
