@@ -1,8 +1,10 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"time"
 
@@ -29,9 +31,9 @@ type writing struct {
 
 func (c *call) writingFlags() *writing {
 	w := &writing{record: c.recordFlags()}
-	c.flags.BoolVar(&w.write, "write", false, "do it, instead of only counting; needs --reason")
+	c.flags.BoolVar(&w.write, "write", false, "apply instead of counting; needs --reason")
 	c.flags.IntVar(&w.rate, "rate", 0,
-		"how many `events` to change in a second at most; 0 for no limit")
+		"maximum number of `events` to change per second; 0 for no limit")
 	return w
 }
 
@@ -41,8 +43,9 @@ func (c *call) carryOut(
 	ctx context.Context, w *writing, selection string, changes ...change,
 ) error {
 	if w.rate < 0 {
-		return errors.New("--rate: give the number of events in a second, or 0 for no limit")
+		return errors.New("--rate must not be negative; use 0 for no limit")
 	}
+	selection = cmp.Or(selection, "all")
 	totals, total := make([]int, len(changes)), 0
 	for i, ch := range changes {
 		n, err := ch.count(ctx)
@@ -52,7 +55,7 @@ func (c *call) carryOut(
 		totals[i], total = n, total+n
 	}
 	if total == 0 && !c.json {
-		fmt.Fprintf(c.Stderr, "Nothing matches %s.\n", selection)
+		fmt.Fprintf(c.Stderr, "Nothing matches the selection: %s.\n", oneLine(selection))
 	}
 	if !w.write {
 		for i, ch := range changes {
@@ -70,14 +73,25 @@ func (c *call) carryOut(
 		before := w.action.Events
 		err := c.make(ctx, ch, w, &p, total)
 		if err != nil {
-			return fmt.Errorf("%s: %d of %d events were %s before this: %w: the same command does "+
-				"the rest", c.command.name, w.action.Events, total, ch.done, err)
+			return fmt.Errorf("%s: stopped after %d of %d events were %s: %w; run the same "+
+				"command to finish%s", c.command.name, w.action.Events, total, ch.done, err,
+				c.windowAdvice())
 		}
 		if err := c.printResult(ch, w.action.Events-before, true); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// windowAdvice warns that a repeated --newer would miss the oldest events.
+func (c *call) windowAdvice() (advice string) {
+	c.flags.Visit(func(f *flag.Flag) {
+		if f.Name == "newer" {
+			advice = " (--newer counts back from now, so add the time that has passed)"
+		}
+	})
+	return advice
 }
 
 // make makes a change.
@@ -120,7 +134,7 @@ func (c *call) printResult(ch change, n int, written bool) error {
 		fmt.Fprintf(c.Stdout, "%s %s %s.\n", subject, were, ch.done)
 		return nil
 	}
-	fmt.Fprintf(c.Stdout, "%s would be %s. To do it, add --write and --reason.\n", subject, ch.done)
+	fmt.Fprintf(c.Stdout, "%s would be %s. To apply, add --write and --reason.\n", subject, ch.done)
 	return nil
 }
 
@@ -160,37 +174,45 @@ func (p *pace) wait(ctx context.Context, done int, tell func()) error {
 	}
 }
 
-// changeEvents completes a change of the events that are in a state and match a filter. Apply is
-// called with a page of them, and returns how many it has changed.
-func (c *call) changeEvents(
-	ch change, state storage.State, f storage.Filter,
-	apply func(context.Context, []storage.EventStatus) (int, error),
-) change {
-	ch.count = func(ctx context.Context) (n int, err error) {
+// inBatches returns a change.next that selects all its rows before it changes any. Rows that match
+// later, such as a replayed event that dies again, are left alone whatever the clock says.
+func inBatches[T any](
+	selectAll func(context.Context) ([]T, error), apply func(context.Context, []T) (int, error),
+) func(context.Context, int) (int, bool, error) {
+	var rows []T
+	return func(ctx context.Context, limit int) (n int, more bool, err error) {
+		if rows == nil {
+			if rows, err = selectAll(ctx); err != nil || len(rows) == 0 {
+				return 0, false, err
+			}
+		}
+		batch := rows[:min(limit, len(rows))]
+		rows = rows[len(batch):]
+		n, err = apply(ctx, batch)
+		return n, len(rows) > 0, err
+	}
+}
+
+// counter returns a change.count for the events that are in a state and match a filter.
+func (c *call) counter(state storage.State, f storage.Filter) func(context.Context) (int, error) {
+	return func(ctx context.Context) (n int, err error) {
 		r, err := c.Store.CountEvents(ctx, storage.CountEventsParams{State: state, Filter: f})
 		for _, group := range r.Counts {
 			n += group.Events
 		}
 		return n, err
 	}
-	p := storage.FindEventsParams{State: state, Filter: f}
-	ch.next = func(ctx context.Context, limit int) (int, bool, error) {
-		p.Limit = limit
-		page, err := c.Store.FindEvents(ctx, p)
-		if err != nil || len(page.Events) == 0 {
-			return 0, false, err
-		}
-		p.After = page.End(p.After)
-		n, err := apply(ctx, page.Events)
-		return n, len(page.Events) == limit, err
-	}
-	return ch
 }
 
-func positions(events []storage.EventStatus) []storage.Position {
-	at := make([]storage.Position, len(events))
-	for i := range events {
-		at[i] = events[i].Position
-	}
-	return at
+// eachEvent visits the events that are in a state and match a filter, without their payloads.
+func (c *call) eachEvent(
+	ctx context.Context, state storage.State, f storage.Filter, visit func(*storage.EventStatus),
+) error {
+	p := storage.FindEventsParams{State: state, Filter: f, Limit: changeSize}
+	return c.eachPage(ctx, p, func(events []storage.EventStatus) (bool, error) {
+		for i := range events {
+			visit(&events[i])
+		}
+		return true, nil
+	})
 }

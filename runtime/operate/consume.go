@@ -11,9 +11,10 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Subscriber hands messages to a consumer.
+// Subscriber delivers messages to a consumer. If it also has the method
+// CheckOrder(context.Context) error, verify calls it and reports any error as a warning.
 type Subscriber interface {
-	// Run returns once ctx has ended and the messages under way are handled, or if it fails.
+	// Run blocks until it fails, or until ctx is done and the running handlers have returned.
 	Run(ctx context.Context) error
 }
 
@@ -62,7 +63,7 @@ func (c *call) consumers() ([]string, error) {
 	}
 	all := slices.Sorted(maps.Keys(c.Consumers))
 	if len(all) == 0 {
-		return nil, errors.New("consume: this program runs no consumers: " +
+		return nil, errors.New("consume: this program runs no consumers; " +
 			"set operate.Config.Consumers")
 	}
 	if len(names) == 0 {
@@ -72,7 +73,7 @@ func (c *call) consumers() ([]string, error) {
 	names = slices.Compact(names)
 	for _, name := range names {
 		if !slices.Contains(all, name) {
-			return nil, fmt.Errorf("consume: there is no consumer %q here, but %s", name,
+			return nil, fmt.Errorf("consume: unknown consumer %q; choose from %s", name,
 				strings.Join(all, ", "))
 		}
 	}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -17,69 +19,112 @@ func runEventsRetry(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	waiting := func(events []storage.EventStatus) (found []storage.EventStatus) {
-		for i := range events {
-			e := &events[i]
-			if !e.NextAt.IsZero() && (e.Attempts > 0 || e.Error != "") {
-				found = append(found, *e)
-			}
+	var failed []storage.Position
+	err = c.eachEvent(ctx, storage.StatePending, f, func(e *storage.EventStatus) {
+		if !e.NextAt.IsZero() && (e.Attempts > 0 || e.Error != "") {
+			failed = append(failed, e.Position)
 		}
-		return found
+	})
+	if err != nil {
+		return err
 	}
-	ch := c.changeEvents(change{
-		one:  "event that waits for its next attempt",
-		many: "events that wait for their next attempt", done: "made due",
-	}, storage.StatePending, f,
-		func(ctx context.Context, events []storage.EventStatus) (int, error) {
-			r, err := c.Store.RetryEvents(ctx,
-				storage.RetryEventsParams{At: positions(waiting(events))})
-			return r.Retried, err
-		})
-	ch.count = func(ctx context.Context) (n int, err error) {
-		p := storage.FindEventsParams{State: storage.StatePending, Filter: f, Limit: pageSize}
-		err = c.eachPage(ctx, p, func(events []storage.EventStatus) (bool, error) {
-			n += len(waiting(events))
-			return true, nil
-		})
-		return n, err
-	}
-	return c.carryOut(ctx, w, f.String(), ch)
+	return c.carryOut(ctx, w, f.String(), change{
+		one: "failed event", many: "failed events", done: "made due",
+		count: func(context.Context) (int, error) { return len(failed), nil },
+		next: inBatches(
+			func(context.Context) ([]storage.Position, error) { return failed, nil },
+			func(ctx context.Context, at []storage.Position) (int, error) {
+				r, err := c.Store.RetryEvents(ctx, storage.RetryEventsParams{At: at})
+				return r.Retried, err
+			}),
+	})
 }
 
-func runEventsReplay(ctx context.Context, c *call) error {
-	s, w := c.selectionFlags(), c.writingFlags()
-	consumer := c.flags.String("consumer", "",
-		"the `name` of the one consumer that gets the events")
-	again := c.flags.Bool("again", false,
-		"have it apply also what it has applied before, instead of only what it has missed")
-	f, err := c.selectedToChange(ctx, s)
+// replay is one run of events replay.
+type replay struct {
+	*call
+	filter           storage.Filter
+	consumer, reason string
+	again            bool
+}
+
+func runEventsReplay(ctx context.Context, c *call) (err error) {
+	s, w, r := c.selectionFlags(), c.writingFlags(), &replay{call: c}
+	c.textFilter(&r.consumer, "consumer", "`name` of the consumer that receives the events")
+	c.flags.BoolVar(&r.again, "again", false,
+		"also apply events that the consumer has already applied, once per distinct --reason")
+	r.filter, err = c.selectedToChange(ctx, s)
 	switch {
 	case err != nil:
 		return err
-	case *consumer == "":
-		return errors.New("events replay: which consumer has to handle them? Say so by --consumer")
-	case strings.ContainsFunc(*consumer, unicode.IsSpace):
-		return fmt.Errorf("events replay: no consumer is called %q", *consumer)
+	case r.consumer == "":
+		return errors.New("events replay: --consumer is required")
+	case strings.ContainsFunc(r.consumer, unicode.IsSpace) || oneLine(r.consumer) != r.consumer:
+		return fmt.Errorf("events replay: %q is not a valid consumer name", r.consumer)
 	}
-	ch := change{
-		one: "published event", many: "published events", done: "published again for " + *consumer,
+	r.reason = strings.TrimSpace(w.reason)
+	if c.Consumers[r.consumer] == nil {
+		fmt.Fprintf(c.Stderr, "The name %q is unchecked: this program does not run that consumer. "+
+			"If it is misspelt, every consumer ignores the replay.\n", r.consumer)
 	}
-	ch = c.changeEvents(ch, storage.StatePublished, f,
-		func(ctx context.Context, events []storage.EventStatus) (int, error) {
-			p := storage.RepublishEventsParams{Consumer: *consumer}
-			for _, e := range events {
-				r := storage.RepublishedEvent{Position: e.Position, At: e.At}
-				if *again { // versions of one event share the id, and are applied once
-					r.ReplayID = uuid.NewSHA1(w.action.ID, e.ID[:])
-				}
-				p.Events = append(p.Events, r)
-			}
-			r, err := c.Store.RepublishEvents(ctx, p)
-			if errors.Is(err, storage.ErrUnsupported) {
-				err = fmt.Errorf("%w: the catalogue needs a relay.retention", err)
-			}
-			return r.Enqueued, err
+	selection := "consumer=" + r.consumer
+	if r.again {
+		selection += " again"
+		fmt.Fprintln(c.Stderr, "The consumer applies each event once per --reason. Keep the "+
+			"reason to resume a replay; change it to apply the events another time.")
+	}
+	return c.carryOut(ctx, w, strings.TrimSpace(selection+" "+r.filter.String()), change{
+		one: "published event", many: "published events", done: "published again for " + r.consumer,
+		count: c.counter(storage.StatePublished, r.filter), next: inBatches(r.selectAll, r.enqueue),
+	})
+}
+
+// retained identifies a published event. It is small because a replay holds one for every event.
+type retained struct {
+	storage.Position
+	at     time.Time
+	policy *storage.Policy
+}
+
+func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
+	shared := map[storage.Policy]*storage.Policy{}
+	err = r.eachEvent(ctx, storage.StatePublished, r.filter, func(e *storage.EventStatus) {
+		// Published events are stored without their policy, so it comes from the catalogue.
+		t, known := r.typeOf(e.Type, e.Version)
+		policy := storage.Policy{
+			Strict:        t.Ordering == outbox.OrderingStrict,
+			Unordered:     known && t.Ordering == outbox.OrderingNone && e.Key != "",
+			MaxAttempts:   int32(t.Retry.MaxAttempts),
+			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay,
+		}
+		if shared[policy] == nil {
+			shared[policy] = &policy
+		}
+		events = append(events, retained{e.Position, e.At, shared[policy]})
+	})
+	return events, err
+}
+
+func (r *replay) enqueue(ctx context.Context, events []retained) (int, error) {
+	p := storage.RepublishEventsParams{Consumer: r.consumer}
+	for _, e := range events {
+		p.Events = append(p.Events, storage.RepublishedEvent{
+			Position: e.Position, At: e.at, Base: *e.policy, ReplayID: r.id(e.Event),
 		})
-	selection := "consumer=" + *consumer + " " + f.String()
-	return c.carryOut(ctx, w, selection, ch)
+	}
+	result, err := r.Store.RepublishEvents(ctx, p)
+	if errors.Is(err, storage.ErrUnsupported) {
+		err = fmt.Errorf("%w: set relay.retention in the catalogue", err)
+	}
+	return result.Enqueued, err
+}
+
+// id returns the replay id of an event, or zero without --again. It does not depend on the run, so
+// the inbox deduplicates a command that is repeated, resumed or run twice at once. Inboxes store
+// these ids: do not change the formula.
+func (r *replay) id(event outbox.ID) outbox.ID {
+	if !r.again {
+		return outbox.ID{}
+	}
+	return uuid.NewSHA1(event, []byte("replay "+r.consumer+" "+r.reason))
 }

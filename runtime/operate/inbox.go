@@ -20,14 +20,14 @@ func (c *call) inbox() (inbox.Operator, error) {
 }
 
 func (s *selection) consumerFlag(c *call) {
-	c.flags.StringVar(&s.consumer, "consumer", "", "messages of the consumer of this `name`")
+	c.textFilter(&s.consumer, "consumer", "select by consumer `name`")
 }
 
 func runInboxList(ctx context.Context, c *call) error {
 	s := c.selectionFlags()
 	s.consumerFlag(c)
-	limit := c.flags.Int("limit", 50, "how many `messages` to list at most; 0 for all")
-	after := c.flags.Int64("after", 0, "go on after a list that has ended with this `number`")
+	limit := c.flags.Int("limit", 50, "maximum number of `messages` to list; 0 for all")
+	after := c.flags.Int64("after", 0, "continue from the `number` printed by the previous list")
 	operator, err := c.inbox()
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func messageNote(d *inbox.DeadMessage) string {
 	case d.Replaying:
 		return "replaying"
 	case d.Blocking:
-		return "key waits"
+		return "blocks key"
 	}
 	return "-"
 }
@@ -130,7 +130,7 @@ func runInboxShow(ctx context.Context, c *call) error {
 		more = len(page.Messages) == p.Limit
 	}
 	if r.found == 0 {
-		return errors.New("no consumer of the service has given up on such an event")
+		return errors.New("dead message not found")
 	}
 	return nil
 }
@@ -196,7 +196,6 @@ func (c *call) changeMessages(
 		return err
 	}
 	f := inbox.Filter{Filter: selected, Consumer: s.consumer}
-	p := inbox.ListDeadMessagesParams{Filter: f}
 	return c.carryOut(ctx, w, f.String(), change{
 		one: "dead message", many: "dead messages", done: done,
 		count: func(ctx context.Context) (n int, err error) {
@@ -206,21 +205,28 @@ func (c *call) changeMessages(
 			}
 			return n, err
 		},
-		next: func(ctx context.Context, limit int) (int, bool, error) {
-			p.Limit = limit
-			page, err := operator.ListDeadMessages(ctx, p)
-			if err != nil || len(page.Messages) == 0 {
-				return 0, false, err
-			}
-			numbers := make([]int64, len(page.Messages))
-			for i := range page.Messages {
-				numbers[i] = page.Messages[i].Number
-			}
-			p.After = numbers[len(numbers)-1]
-			n, err := apply(ctx, operator, numbers)
-			return n, len(numbers) == limit, err
-		},
+		next: inBatches(
+			func(ctx context.Context) ([]int64, error) { return messageNumbers(ctx, operator, f) },
+			func(ctx context.Context, numbers []int64) (int, error) {
+				return apply(ctx, operator, numbers)
+			}),
 	})
+}
+
+// messageNumbers returns the numbers of the dead messages that match f, in ascending order.
+func messageNumbers(ctx context.Context, o inbox.Operator, f inbox.Filter) ([]int64, error) {
+	var numbers []int64
+	p := inbox.ListDeadMessagesParams{Filter: f, Limit: changeSize}
+	for {
+		page, err := o.ListDeadMessages(ctx, p)
+		for i := range page.Messages {
+			p.After = page.Messages[i].Number
+			numbers = append(numbers, p.After)
+		}
+		if err != nil || len(page.Messages) < p.Limit {
+			return numbers, err
+		}
+	}
 }
 
 // deadMessagesJSON is how --json prints the dead messages of a consumer and type.
@@ -245,7 +251,7 @@ func (c *call) printInbox(ctx context.Context, limit int, now time.Time) error {
 	t := newTable(c.Stdout)
 	if !c.json {
 		fmt.Fprintln(c.Stdout)
-		t.row("CONSUMER", "TYPE", "DEAD MESSAGES", "OLDEST", "KEYS WAIT FOR")
+		t.row("CONSUMER", "TYPE", "DEAD MESSAGES", "OLDEST", "BLOCKING")
 	}
 	for _, n := range r.Counts {
 		typeName := storage.TypeName(n.Type, int(n.Version))

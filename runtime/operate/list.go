@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,35 +39,40 @@ func (c *call) eachPage(
 }
 
 func runDeadList(ctx context.Context, c *call) error {
-	return c.list(ctx, func() storage.State { return storage.StateDead })
+	return c.list(ctx, func() (storage.State, error) { return storage.StateDead, nil })
 }
 
 func runEventsList(ctx context.Context, c *call) error {
 	delayed := c.flags.Bool("delayed", false,
-		"events that are published later, instead of those that are due")
+		"list delayed events instead of pending ones")
 	published := c.flags.Bool("published", false,
-		"events that were published, and are kept for relay.retention")
-	return c.list(ctx, func() storage.State {
+		"list the published events kept by relay.retention")
+	return c.list(ctx, func() (storage.State, error) {
 		switch {
+		case *published && *delayed:
+			return "", errors.New("events list: --published and --delayed cannot be combined")
 		case *published:
-			return storage.StatePublished
+			return storage.StatePublished, nil
 		case *delayed:
-			return storage.StateDelayed
+			return storage.StateDelayed, nil
 		}
-		return storage.StatePending
+		return storage.StatePending, nil
 	})
 }
 
 // list prints the events of a state that the flags select.
-func (c *call) list(ctx context.Context, state func() storage.State) error {
+func (c *call) list(ctx context.Context, state func() (storage.State, error)) error {
 	s := c.selectionFlags()
-	limit := c.flags.Int("limit", 50, "how many `events` to list at most; 0 for all")
-	after := c.flags.String("after", "", "go on after a list that has ended with this `place`")
+	limit := c.flags.Int("limit", 50, "maximum number of `events` to list; 0 for all")
+	after := c.flags.String("after", "", "continue from the `cursor` printed by the previous list")
 	f, now, err := c.selected(ctx, s)
 	if err != nil {
 		return err
 	}
-	p := storage.FindEventsParams{State: state(), Filter: f, Limit: min(*limit, pageSize)}
+	p := storage.FindEventsParams{Filter: f, Limit: min(*limit, pageSize)}
+	if p.State, err = state(); err != nil {
+		return err
+	}
 	if *limit <= 0 {
 		p.Limit = pageSize
 	}
@@ -120,7 +126,7 @@ func (c *call) printListed(t table, e *storage.EventStatus, now time.Time, first
 func note(e *storage.EventStatus, now time.Time) string {
 	switch {
 	case e.Blocking:
-		return "key waits"
+		return "blocks key"
 	case !e.NextAt.IsZero():
 		return "due in " + age(e.NextAt.Sub(now))
 	}
@@ -142,7 +148,7 @@ func parsePlace(text string) (p storage.PageEnd, err error) {
 		p.Seq, err = strconv.ParseInt(seq, 10, 64)
 	}
 	if err != nil {
-		return p, fmt.Errorf("--after: %q is not what a list has ended with", text)
+		return p, fmt.Errorf("--after: %q is not a cursor printed by a list command", text)
 	}
 	return p, nil
 }
@@ -159,7 +165,7 @@ func runEventsShow(ctx context.Context, c *call) error {
 // revealFlags has the flags of commands that show payloads.
 func (c *call) revealFlags() (reveal *bool, r *record) {
 	return c.flags.Bool("reveal", false,
-		"show personal data, too: this is recorded, and needs --reason"), c.recordFlags()
+		"include personal data and log the access; needs --reason"), c.recordFlags()
 }
 
 // selectedToShow is selected for commands that show payloads: it refuses to show all.
@@ -168,13 +174,13 @@ func (c *call) selectedToShow(
 ) (f storage.Filter, now time.Time, err error) {
 	f, now, err = c.selected(ctx, s)
 	if err == nil && len(f.IDs) == 0 {
-		err = fmt.Errorf("%s: which events? Give their ids", c.command.name)
+		err = fmt.Errorf("%s: expected one or more event ids", c.command.name)
 	}
 	return f, now, err
 }
 
-// show prints events with their payloads. Published events are looked for last, and only if there
-// is nothing else, since there may be many.
+// show prints events with their payloads. Published events are looked for last, and only for ids
+// not found elsewhere, since there may be many.
 func (c *call) show(ctx context.Context, states ...storage.State) error {
 	reveal, r := c.revealFlags()
 	f, now, err := c.selectedToShow(ctx, &selection{})
@@ -186,9 +192,13 @@ func (c *call) show(ctx context.Context, states ...storage.State) error {
 			return err
 		}
 	}
+	found := map[outbox.ID]bool{}
 	for _, state := range states {
-		if state == storage.StatePublished && r.found > 0 {
-			break
+		if state == storage.StatePublished {
+			f.IDs = slices.DeleteFunc(f.IDs, func(id outbox.ID) bool { return found[id] })
+			if len(f.IDs) == 0 {
+				break
+			}
 		}
 		p := storage.FindEventsParams{
 			State: state, Filter: f, Limit: payloadPageSize, Payloads: true,
@@ -200,7 +210,7 @@ func (c *call) show(ctx context.Context, states ...storage.State) error {
 				}
 			}
 			for i := range events {
-				r.found++
+				found[events[i].ID] = true
 				if err := c.printShown(&events[i], now, *reveal); err != nil {
 					return false, err
 				}
@@ -211,8 +221,8 @@ func (c *call) show(ctx context.Context, states ...storage.State) error {
 			return err
 		}
 	}
-	if r.found == 0 {
-		return errors.New("there is no such event: it was published, discarded or never committed")
+	if len(found) == 0 {
+		return errors.New("event not found; it may be published, discarded or uncommitted")
 	}
 	return nil
 }
@@ -265,7 +275,7 @@ func (c *call) checkPayload(t table, m *outbox.Message) {
 
 func (c *call) printPayload(payload json.RawMessage) error {
 	var indented bytes.Buffer
-	if err := json.Indent(&indented, payload, "", "  "); err != nil {
+	if err := json.Indent(&indented, bytes.TrimSpace(payload), "", "  "); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s\n\n", indented.Bytes())

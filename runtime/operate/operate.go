@@ -1,4 +1,4 @@
-// Package operate is a command line for the operators of an outbox. A service links it with its
+// Package operate provides command-line tools for operating an outbox. A service links it with its
 // generated store, so that the commands know the service's events:
 //
 //	func main() {
@@ -9,7 +9,7 @@
 //		operate.Main(operate.Config{Store: events.NewStore(pool), Types: events.PayloadTypes()})
 //	}
 //
-// The commands change nothing without --write, and record who has changed what, and why.
+// Commands that edit, replay or delete data require --write, and log the operator and the reason.
 package operate
 
 import (
@@ -28,26 +28,25 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Store is what generated stores implement.
+// Store is the interface that generated stores implement.
 type Store interface {
 	storage.Store
 	storage.Operator
 }
 
-// Config says what the commands work on.
+// Config connects the commands to a service.
 type Config struct {
 	Store Store
-	// Types describes the service's events: the result of PayloadTypes of the generated package.
+	// Types describes the service's events. Use the generated package's PayloadTypes.
 	Types []outbox.PayloadType
-	// Publisher connects to the broker. The commands relay and verify call it. Without it, there is
-	// no command relay, and verify does not ask the broker. Verify asks for the topics only if the
-	// publisher is a TopicChecker, and for the size of messages if it is an outbox.SizeLimiter, as
-	// those of packages outboxnats and outboxkafka are.
+	// Publisher connects to the broker. If it is nil, the relay command fails and verify skips the
+	// broker. Verify checks topics if the publisher is a TopicChecker, and message sizes if it is
+	// an outbox.SizeLimiter. The outboxnats and outboxkafka publishers are both.
 	Publisher func(context.Context) (outbox.Publisher, error)
-	// Relay configures the relay of the command relay.
+	// Relay configures the relay command.
 	Relay outbox.Config
-	// Consumers connect consumers to the broker, by their names. The command consume calls the
-	// functions and runs the subscribers, such as those of packages outboxnats and outboxkafka.
+	// Consumers maps each consumer's name to a function that connects it to the broker. The consume
+	// command runs the subscribers. Verify calls the functions but does not run the subscribers.
 	Consumers map[string]func(context.Context) (Subscriber, error)
 	// Setup, if set, prepares the broker, for example by creating topics. The relay and consume
 	// commands call it first, with a timeout of one minute. They log and retry errors that wrap
@@ -55,32 +54,30 @@ type Config struct {
 	Setup func(context.Context) error
 }
 
-// TopicChecker is implemented by publishers that can say whether the broker has a place for the
-// messages of a topic.
+// TopicChecker is implemented by publishers that can check a topic on the broker.
 type TopicChecker interface {
-	// CheckTopic returns an error if messages of the topic would not be accepted now, or could be
-	// lost.
+	// CheckTopic returns an error if the broker would reject, or could lose, the topic's messages.
 	CheckTopic(ctx context.Context, topic string) error
 }
 
-// Process is what a command uses of its process.
+// Process holds a command's arguments, standard streams and user.
 type Process struct {
 	Args   []string // without the program's name
 	Stdin  io.Reader
 	Stdout io.Writer
 	Stderr io.Writer
-	User   string // who calls the command, unless --as says so
+	User   string // the default for --as
 }
 
-// The exit codes of Run.
+// Exit codes returned by Run.
 const (
 	ExitOK       = 0
-	ExitProblems = 1 // verify has found problems
-	ExitFailed   = 2 // the command failed, or was called in a way that it does not understand
+	ExitProblems = 1 // verify found problems
+	ExitFailed   = 2 // the command failed, or its arguments were invalid
 )
 
-// Main runs the command that the process's arguments name, until it is done or a signal interrupts
-// it, and ends the process.
+// Main runs the command given by os.Args and exits. SIGINT or SIGTERM cancels the command; a second
+// signal ends the process immediately.
 func Main(c Config) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
@@ -113,27 +110,25 @@ type command struct {
 }
 
 var commands = []command{
-	{"status", "", "what waits, since when, and which relays are at work", runStatus},
-	{"dead list", "[ID…]", "dead letters, the oldest first", runDeadList},
-	{"dead show", "ID…", "everything about dead letters, with their payloads", runDeadShow},
+	{"status", "", "show the backlog, its age and the running relays", runStatus},
+	{"dead list", "[ID…]", "list dead letters, oldest first", runDeadList},
+	{"dead show", "ID…", "show dead letters and their payloads", runDeadShow},
 	{"dead replay", "[ID…]", "publish dead letters again", runDeadReplay},
 	{"dead discard", "[ID…]", "delete dead letters", runDeadDiscard},
 	{"dead edit", "ID", "replace the payload of a dead letter", runDeadEdit},
-	{"inbox list", "[ID…]", "messages that consumers gave up on, the oldest first", runInboxList},
-	{"inbox show", "ID…", "everything about them, with their payloads", runInboxShow},
-	{"inbox replay", "[ID…]", "have their consumers handle them again", runInboxReplay},
-	{"inbox discard", "[ID…]", "delete them: their events count as handled", runInboxDiscard},
-	{"events list", "[ID…]", "events that are not published yet, or are kept", runEventsList},
-	{"events show", "ID…", "where events stand, with their payloads", runEventsShow},
-	{"events retry-now", "[ID…]", "try events at once that wait for their next attempt",
-		runEventsRetry},
-	{"events replay", "[ID…]", "publish events again, for one consumer only", runEventsReplay},
-	{"purge", "", "delete what is old, and nobody needs any more", runPurge},
-	{"log", "", "what operators did, who, and why", runLog},
-	{"verify", "", "compare the database and what is in it with this release", runVerify},
-	{"relay", "", "publish events until the process is told to end", runRelay},
-	{"consume", "[NAME…]", "run all consumers, or some, until the process is told to end",
-		runConsume},
+	{"inbox list", "[ID…]", "list the consumers' dead messages, oldest first", runInboxList},
+	{"inbox show", "ID…", "show dead messages and their payloads", runInboxShow},
+	{"inbox replay", "[ID…]", "pass dead messages to their consumers again", runInboxReplay},
+	{"inbox discard", "[ID…]", "delete dead messages and mark them as handled", runInboxDiscard},
+	{"events list", "[ID…]", "list pending, delayed or published events", runEventsList},
+	{"events show", "ID…", "show events, their state and their payloads", runEventsShow},
+	{"events retry-now", "[ID…]", "retry failed events immediately", runEventsRetry},
+	{"events replay", "[ID…]", "publish events again for one consumer", runEventsReplay},
+	{"purge", "", "delete old events, dead letters, inbox records or log entries", runPurge},
+	{"log", "", "list operator actions, newest first", runLog},
+	{"verify", "", "check the database and the broker against this release", runVerify},
+	{"relay", "", "publish events until interrupted", runRelay},
+	{"consume", "[NAME…]", "run the named consumers, or all, until interrupted", runConsume},
 }
 
 // call is a command that is being run.
@@ -151,9 +146,10 @@ var errHelp = errors.New("help")
 // errProblems ends the command verify if it has found problems, which it has printed.
 var errProblems = errors.New("there are problems")
 
-// Run runs the command that p.Args name, and returns the exit code of the process. Errors are
+// Run runs the command given by p.Args and returns an exit code for the process. Errors are
 // written to p.Stderr.
 func Run(ctx context.Context, c Config, p Process) int {
+	p.Stdout, p.Stderr = escaper{p.Stdout}, escaper{p.Stderr}
 	err := run(ctx, c, p)
 	switch {
 	case err == nil, errors.Is(err, errHelp):
@@ -168,7 +164,7 @@ func Run(ctx context.Context, c Config, p Process) int {
 func run(ctx context.Context, c Config, p Process) error {
 	if len(p.Args) == 0 {
 		usage(p.Stderr)
-		return errors.New("which command?")
+		return errors.New("no command given")
 	}
 	if first := p.Args[0]; first == "help" || first == "-h" || first == "--help" {
 		usage(p.Stdout)
@@ -184,15 +180,15 @@ func run(ctx context.Context, c Config, p Process) error {
 		call.flags = flag.NewFlagSet(command.name, flag.ContinueOnError)
 		call.flags.SetOutput(io.Discard) // parse reports errors and help
 		call.flags.BoolVar(&call.json, "json", false,
-			"one JSON object a line, for scripts")
+			"print one JSON object per line")
 		return command.run(ctx, call)
 	}
-	return fmt.Errorf("there is no command %q: help lists them all",
+	return fmt.Errorf("unknown command %q; run help for a list",
 		strings.Join(p.Args[:min(2, len(p.Args))], " "))
 }
 
 func usage(w io.Writer) {
-	fmt.Fprint(w, "Commands for the outbox of a service. Each has more to say with --help.\n\n")
+	fmt.Fprint(w, "Operate a service's outbox. Run a command with --help to see its flags.\n\n")
 	t := newTable(w)
 	for _, c := range commands {
 		t.row("  "+strings.TrimSpace(c.name+" "+c.args), c.summary)
@@ -209,10 +205,10 @@ func (c *call) parse() (args []string, err error) {
 			c.help()
 			return nil, errHelp
 		} else if err != nil {
-			return nil, fmt.Errorf("%s: %w: --help lists the flags", c.command.name, err)
+			return nil, fmt.Errorf("%s: %w; see --help", c.command.name, err)
 		}
 		if c.flags.NArg() == 0 {
-			return args, nil
+			return args, c.checkValues()
 		}
 		args, rest = append(args, c.flags.Arg(0)), c.flags.Args()[1:]
 	}
@@ -222,7 +218,7 @@ func (c *call) parse() (args []string, err error) {
 func (c *call) parseAlone() error {
 	args, err := c.parse()
 	if err == nil && len(args) > 0 {
-		err = fmt.Errorf("%s: it takes no argument, and was given %q", c.command.name, args[0])
+		err = fmt.Errorf("%s: unexpected argument %q", c.command.name, args[0])
 	}
 	return err
 }

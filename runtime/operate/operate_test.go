@@ -361,7 +361,7 @@ func (narrower) EventKey() string            { return "" }
 func TestMistakesAreExplained(t *testing.T) {
 	w := newWorld(t)
 	for line, want := range map[string]string{
-		"":                           "which command",
+		"":                           "no command given",
 		"dead":                       "help",
 		"dead lits":                  `"dead lits"`,
 		"dead list --nonsense":       "--help",
@@ -419,7 +419,7 @@ func TestWhatIsPurgedIsRecordedOnce(t *testing.T) {
 	w.kill(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "b", N: 2})
 	w.run(operate.ExitOK, "dead discard --type none --write --reason test")
 	out, _ := w.run(operate.ExitOK, "purge --dead 1ns --log 1ns")
-	w.contains(out, "2 dead letters would be deleted", "1 record of an operator would be deleted")
+	w.contains(out, "2 dead letters would be deleted", "1 log entry would be deleted")
 	out, _ = w.run(operate.ExitOK, "purge --dead 1ns --log 1h --json --write --reason old")
 	w.contains(out, `{"what":"dead","events":2,"written":true}`,
 		`{"what":"log","events":0,"written":true}`)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+	"unicode"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -31,11 +32,35 @@ func (t table) flush() { _ = t.w.Flush() }
 // oneLine replaces control characters, so that no event can move the terminal's cursor.
 func oneLine(text string) string {
 	return strings.Map(func(r rune) rune {
-		if r < ' ' || r >= 0x7f && r < 0xa0 {
+		if isControl(r) {
 			return ' '
 		}
 		return r
 	}, text)
+}
+
+// isControl reports whether r can control a terminal, break a line or reorder the text around it.
+func isControl(r rune) bool {
+	return unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp)
+}
+
+// escaper writes control characters other than newline and tab as JSON escapes, so JSON keeps its
+// meaning, and replaces invalid UTF-8. Each write must end on a character boundary.
+type escaper struct{ w io.Writer }
+
+func (e escaper) Write(p []byte) (int, error) {
+	var out strings.Builder
+	for _, r := range string(p) {
+		if r != '\n' && r != '\t' && isControl(r) {
+			fmt.Fprintf(&out, `\u%04x`, r)
+		} else {
+			out.WriteRune(r)
+		}
+	}
+	if _, err := io.WriteString(e.w, out.String()); err != nil {
+		return 0, err
+	}
+	return len(p), nil
 }
 
 // shorten cuts text after n characters.

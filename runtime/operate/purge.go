@@ -3,6 +3,8 @@ package operate
 import (
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -26,29 +28,29 @@ func (c *call) purgeFlags() []*purgeable {
 	all := []*purgeable{
 		{
 			flag: "published", what: storage.PurgePublished,
-			help:   "published events of this `age`, although relay.retention would keep them",
+			help:   "delete published events older than this `age`, regardless of relay.retention",
 			change: change{one: "published event", many: "published events"},
 		},
 		{
 			flag: "dead", what: storage.PurgeDead,
-			help:   "dead letters of this `age`, except those for which a key waits",
+			help:   "delete dead letters older than this `age`, unless they block a key",
 			change: change{one: "dead letter", many: "dead letters"},
 		},
 		{
 			flag: "inbox",
-			help: "records of this `age` of what consumers have handled: if such an event is " +
-				"delivered again, it has its effect again",
-			change: change{one: "record of the inbox", many: "records of the inbox"},
+			help: "delete inbox records older than this `age`, so that their events are applied " +
+				"again if redelivered",
+			change: change{one: "inbox record", many: "inbox records"},
 		},
 		{
-			flag: "log", what: storage.PurgeActions, help: "what operators did at this `age`",
-			change: change{one: "record of an operator", many: "records of operators"},
+			flag: "log", what: storage.PurgeActions,
+			help:   "delete log entries older than this `age`",
+			change: change{one: "log entry", many: "log entries"},
 		},
 	}
 	for _, p := range all {
 		p.change.what, p.change.done = p.flag, "deleted"
-		c.flags.Func(p.flag, p.help+": 90m, 36h, 7d",
-			func(text string) (err error) { p.age, err = parseAge(text); return err })
+		c.ageFilter(&p.age, p.flag, p.help)
 	}
 	return all
 }
@@ -71,7 +73,7 @@ func runPurge(ctx context.Context, c *call) error {
 		before := state.Now.Add(-p.age)
 		selection = append(selection, p.flag+"<"+before.UTC().Format(time.RFC3339))
 		if p.what != "" {
-			changes = append(changes, c.purge(p, before))
+			changes = append(changes, untilGone(c.purge(p, before)))
 			continue
 		}
 		operator, err := c.inbox()
@@ -79,15 +81,49 @@ func runPurge(ctx context.Context, c *call) error {
 		case err != nil:
 			return err
 		case p.age < shortestMemory:
-			return errors.New("purge: --inbox is at least 1h: brokers deliver events again")
+			return errors.New("purge: --inbox must be at least 1h, as brokers redeliver events")
 		}
-		changes = append(changes, forget(p, operator))
+		changes = append(changes, untilGone(forget(p, operator)))
 	}
 	if len(changes) == 0 {
-		return errors.New("purge: what? Give the least age of what is to be deleted, such as " +
-			"--dead 90d; --help lists the rest")
+		return errors.New("purge: nothing selected; pass an age, such as --dead 90d, or see --help")
 	}
 	return c.carryOut(ctx, w, strings.Join(selection, " "), changes...)
+}
+
+// A purge fails after purgePasses passes without progress, purgePause apart.
+const (
+	purgePasses = 20
+	purgePause  = 500 * time.Millisecond
+)
+
+// untilGone repeats a deletion until its count is zero. Stores skip rows that another process has
+// locked, so the end of a pass does not prove that the rows are gone.
+func untilGone(ch change) change {
+	next, passes, fewest := ch.next, 0, math.MaxInt
+	ch.next = func(ctx context.Context, limit int) (int, bool, error) {
+		n, more, err := next(ctx, limit)
+		if err != nil || more {
+			return n, more, err
+		}
+		left, err := ch.count(ctx)
+		if err != nil || left == 0 {
+			return n, false, err
+		}
+		if left < fewest {
+			passes, fewest = 0, left
+		}
+		if passes++; passes == purgePasses {
+			return n, false, fmt.Errorf("cannot delete %d of the %s, which another process may "+
+				"have locked", left, ch.many)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(purgePause):
+		}
+		return n, true, ctx.Err()
+	}
+	return ch
 }
 
 // purge returns the change that deletes what is older than a time.
@@ -95,6 +131,9 @@ func (c *call) purge(p *purgeable, before time.Time) change {
 	call := func(ctx context.Context, q storage.PurgeParams) (int, error) {
 		q.What, q.Before = p.what, before
 		r, err := c.Store.Purge(ctx, q)
+		if p.what == storage.PurgePublished && errors.Is(err, storage.ErrUnsupported) {
+			err = fmt.Errorf("%w: --published needs relay.retention in the catalogue", err)
+		}
 		return r.Rows, err
 	}
 	p.change.count = func(ctx context.Context) (int, error) {
@@ -111,8 +150,11 @@ func (c *call) purge(p *purgeable, before time.Time) change {
 func forget(p *purgeable, operator inbox.Operator) change {
 	var consumers []inbox.HandledCount
 	var after outbox.ID
+	start := time.Now()
 	p.change.count = func(ctx context.Context) (n int, err error) {
-		r, err := operator.CountHandled(ctx, inbox.CountHandledParams{Retention: p.age})
+		// A recount leaves out records that have reached the age since the start.
+		r, err := operator.CountHandled(ctx,
+			inbox.CountHandledParams{Retention: p.age + time.Since(start)})
 		for _, count := range r.Counts {
 			if count.Events > 0 {
 				n, consumers = n+count.Events, append(consumers, count)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -21,8 +22,8 @@ type record struct {
 
 func (c *call) recordFlags() *record {
 	r := &record{}
-	c.flags.StringVar(&r.reason, "reason", "", "why you do this: `text` for the log")
-	c.flags.StringVar(&r.actor, "as", c.User, "who you are: a `name` for the log")
+	c.flags.StringVar(&r.reason, "reason", "", "`reason` to record in the log")
+	c.flags.StringVar(&r.actor, "as", c.User, "operator `name` to record in the log")
 	return r
 }
 
@@ -31,10 +32,9 @@ func (r *record) begin(ctx context.Context, c *call, selection string) error {
 	r.reason, r.actor = strings.TrimSpace(r.reason), strings.TrimSpace(r.actor)
 	switch {
 	case r.reason == "":
-		return fmt.Errorf("%s: say why, with --reason: it is recorded", c.command.name)
+		return fmt.Errorf("%s: --reason is required for the log", c.command.name)
 	case r.actor == "":
-		return fmt.Errorf("%s: say who you are, with --as NAME: it is recorded, and the system "+
-			"does not know it", c.command.name)
+		return fmt.Errorf("%s: the user is unknown; pass --as NAME for the log", c.command.name)
 	}
 	id, err := uuid.NewV7()
 	if err != nil {
@@ -58,15 +58,18 @@ func (r *record) add(ctx context.Context, n int) error {
 	r.action.Events += n
 	_, err := r.store.RecordAction(ctx, storage.RecordActionParams{Action: r.action})
 	if errors.Is(err, storage.ErrUnsupported) {
-		return fmt.Errorf("%w: run outboxgen generate, and apply the migration", err)
+		return fmt.Errorf("%w; run outboxgen generate and apply the migration", err)
 	}
 	return err
 }
 
 func runLog(ctx context.Context, c *call) error {
-	limit := c.flags.Int("limit", 50, "how many `commands` to list at most")
+	limit := c.flags.Int("limit", 50, "maximum number of `entries` to list; 0 for all")
 	if err := c.parseAlone(); err != nil {
 		return err
+	}
+	if *limit <= 0 {
+		*limit = math.MaxInt32
 	}
 	list, err := c.Store.ListActions(ctx, storage.ListActionsParams{Limit: *limit})
 	if err != nil {
@@ -88,7 +91,7 @@ type actionJSON struct {
 func (c *call) printLog(actions []storage.Action) error {
 	t := newTable(c.Stdout)
 	if len(actions) > 0 && !c.json {
-		t.row("WHEN", "WHO", "COMMAND", "EVENTS", "WHICH", "WHY")
+		t.row("TIME", "OPERATOR", "COMMAND", "EVENTS", "SELECTION", "REASON")
 	}
 	for _, a := range actions {
 		if c.json {
@@ -105,7 +108,7 @@ func (c *call) printLog(actions []storage.Action) error {
 	}
 	t.flush()
 	if len(actions) == 0 && !c.json {
-		fmt.Fprintln(c.Stdout, "No operator has changed anything yet.")
+		fmt.Fprintln(c.Stdout, "No operator actions are recorded.")
 	}
 	return nil
 }

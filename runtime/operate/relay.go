@@ -12,7 +12,7 @@ func runRelay(ctx context.Context, c *call) error {
 		return err
 	}
 	if c.Publisher == nil {
-		return errors.New("relay: this program has no broker: set operate.Config.Publisher")
+		return errors.New("relay: this program has no publisher; set operate.Config.Publisher")
 	}
 	if ready, err := c.setUp(ctx); !ready {
 		return err

@@ -112,7 +112,7 @@ func TestIfOneConsumerEndsSoDoTheOthers(t *testing.T) {
 		t.Errorf("got exit code %d and %q", code, errs)
 	}
 	if code, errs = consume(t.Context(), waits, waits, "stok"); code != operate.ExitFailed ||
-		!strings.Contains(errs, `"stok" here, but billing, stock`) {
+		!strings.Contains(errs, `"stok"; choose from billing, stock`) {
 		t.Errorf("got exit code %d and %q", code, errs)
 	}
 }

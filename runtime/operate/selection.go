@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -25,18 +26,15 @@ type selection struct {
 
 func (c *call) selectionFlags() *selection {
 	s := &selection{}
-	c.flags.StringVar(&s.typeName, "type", "",
-		"events of this `type`: order.placed, or order.placed@1 for one version")
-	c.flags.StringVar(&s.filter.Topic, "topic", "", "events of this `topic`")
-	c.flags.StringVar(&s.filter.Key, "key", "", "events with this `key`")
-	c.flags.StringVar(&s.filter.Error, "error", "",
-		"events whose last error contains this `text`; capitals count")
-	c.flags.Func("older",
-		"events that died, were enqueued or were published longer ago than this `time`: 90m, 7d",
-		func(text string) (err error) { s.older, err = parseAge(text); return err })
-	c.flags.Func("newer",
-		"events that died, were enqueued or were published within this `time`: 90m, 36h, 7d",
-		func(text string) (err error) { s.newer, err = parseAge(text); return err })
+	c.textFilter(&s.typeName, "type",
+		"select by `type`: order.placed, or order.placed@1 for one version")
+	c.textFilter(&s.filter.Topic, "topic", "select by `topic`")
+	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
+	c.ageFilter(&s.older, "older",
+		"select events that died, were enqueued or were published more than this `duration` ago")
+	c.ageFilter(&s.newer, "newer",
+		"select events that died, were enqueued or were published within this `duration`")
 	return s
 }
 
@@ -45,13 +43,13 @@ func parseAge(text string) (time.Duration, error) {
 	if days, found := strings.CutSuffix(text, "d"); found {
 		n, err := strconv.ParseUint(days, 10, 16)
 		if err != nil || n == 0 {
-			return 0, errors.New("write whole days, such as 7d")
+			return 0, errors.New("expected a positive whole number of days, such as 7d")
 		}
 		return time.Duration(n) * 24 * time.Hour, nil
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 {
-		return 0, errors.New("write a time such as 90m, 36h or 7d")
+		return 0, errors.New("expected a positive duration, such as 90m, 36h or 7d")
 	}
 	return d, nil
 }
@@ -66,6 +64,9 @@ func (s *selection) complete(now time.Time, ids []string) (storage.Filter, error
 		if err != nil {
 			return f, fmt.Errorf("--type: %w", err)
 		}
+		if version > math.MaxInt32 {
+			return f, fmt.Errorf("--type: version %d is too large", version)
+		}
 		f.Type, f.Version = name, int32(version)
 	}
 	if s.older != 0 {
@@ -77,7 +78,7 @@ func (s *selection) complete(now time.Time, ids []string) (storage.Filter, error
 	for _, text := range ids {
 		id, err := uuid.Parse(text)
 		if err != nil {
-			return f, fmt.Errorf("%q is not the id of an event, which looks like %s",
+			return f, fmt.Errorf("%q is not an event id; expected a UUID, such as %s",
 				text, uuid.Max)
 		}
 		f.IDs = append(f.IDs, id)
@@ -95,7 +96,7 @@ func (c *call) now(ctx context.Context) (time.Time, error) {
 	if _, unread := c.Store.ListShards(ctx, storage.ListShardsParams{}); unread != nil {
 		return time.Time{}, err
 	}
-	fmt.Fprintf(c.Stderr, "No relay could work like this, and ages are by this machine's clock: "+
+	fmt.Fprintf(c.Stderr, "Ages use the local clock, and a relay could not use this connection: "+
 		"%v\n", err)
 	return time.Now(), nil
 }
@@ -115,20 +116,16 @@ func (c *call) selected(ctx context.Context, s *selection) (storage.Filter, time
 }
 
 // selectedToChange is selected for commands that change events: it refuses to select all unless
-// asked to. Dead letters that die from now on are left out, so that what is replayed and dies again
-// is not replayed for ever.
+// asked to.
 func (c *call) selectedToChange(ctx context.Context, s *selection) (storage.Filter, error) {
-	c.flags.BoolVar(&s.all, "all", false, "all events, if nothing else selects some")
-	f, now, err := c.selected(ctx, s)
+	c.flags.BoolVar(&s.all, "all", false, "select everything if no id or filter is given")
+	f, _, err := c.selected(ctx, s)
 	if err != nil {
 		return f, err
 	}
 	if f.String() == "" && s.consumer == "" && !s.all {
-		return f, fmt.Errorf("%s: which events? Give ids, a filter such as --type, or --all",
+		return f, fmt.Errorf("%s: nothing selected; pass ids, a filter such as --type, or --all",
 			c.command.name)
-	}
-	if f.Before.IsZero() {
-		f.Before = now
 	}
 	return f, nil
 }

@@ -57,9 +57,9 @@ type relaysJSON struct {
 const countLimit = 10_000
 
 func runStatus(ctx context.Context, c *call) error {
-	byShard := c.flags.Bool("shards", false, "a line for each shard instead of each type")
+	byShard := c.flags.Bool("shards", false, "group by shard instead of by type")
 	all := c.flags.Bool("all", false,
-		"count everything, instead of up to 10,000 events of each state")
+		"count all events instead of at most 10,000 per state")
 	if err := c.parseAlone(); err != nil {
 		return err
 	}
@@ -98,14 +98,16 @@ func runStatus(ctx context.Context, c *call) error {
 		err = c.printTypes(counts, now)
 	}
 	if cut {
-		fmt.Fprintf(c.Stderr, "Only %d events of each state were counted: --all counts "+
+		fmt.Fprintf(c.Stderr, "Only %d events per state were counted; use --all to count "+
 			"everything.\n", limit)
 	}
 	if err == nil {
 		err = c.printInbox(ctx, limit, now)
 	}
 	if err == nil {
-		err = c.printRelays(shards.Shards)
+		// Types includes imported events, but shards exist only once a relay has run.
+		publishes := len(counts) > 0 || len(c.Types) > 0 && len(shards.Shards) > 0
+		err = c.printRelays(shards.Shards, publishes)
 	}
 	if err != nil {
 		return err
@@ -123,7 +125,7 @@ func (c *call) printTypes(counts []storage.EventCount, now time.Time) error {
 		types[key].add(e, now)
 	}
 	if len(types) == 0 && !c.json {
-		fmt.Fprintln(c.Stdout, "No event waits, and there are no dead letters.")
+		fmt.Fprintln(c.Stdout, "No pending events or dead letters.")
 		return nil
 	}
 	list := slices.SortedFunc(maps.Values(types), func(a, b *tally) int {
@@ -173,7 +175,7 @@ func (c *call) printTallies(list []*tally, names []any, cells func(*tally) []any
 	return nil
 }
 
-func (c *call) printRelays(shards []storage.ShardStatus) error {
+func (c *call) printRelays(shards []storage.ShardStatus, publishes bool) error {
 	v, relays := relaysJSON{Shards: len(shards)}, map[outbox.ID]bool{}
 	for _, s := range shards {
 		if !s.Alive {
@@ -186,10 +188,11 @@ func (c *call) printRelays(shards []storage.ShardStatus) error {
 	switch {
 	case c.json:
 		return c.printJSON(v)
+	case v.Relays == 0 && !publishes: // the service needs no relay
 	case v.Relays == 0:
-		fmt.Fprintln(c.Stdout, "\nNo relay is at work: nothing is published.")
+		fmt.Fprintln(c.Stdout, "\nNo relay is running, so no events are being published.")
 	default:
-		fmt.Fprintf(c.Stdout, "\nRelays at work: %d. Shards without one: %d of %d.\n",
+		fmt.Fprintf(c.Stdout, "\nRunning relays: %d. Unowned shards: %d of %d.\n",
 			v.Relays, v.Free, v.Shards)
 	}
 	return nil
@@ -212,7 +215,7 @@ func (c *call) printUnreachable(ctx context.Context) error {
 	}
 	table := newTable(c.Stdout)
 	if !c.json {
-		fmt.Fprintln(c.Stdout, "\nTopics that cannot be reached, so that their events wait:")
+		fmt.Fprintln(c.Stdout, "\nUnreachable topics (their events stay pending):")
 		table.row("TOPIC", "FOR", "RELAY", "ERROR")
 	}
 	for _, t := range r.Topics {

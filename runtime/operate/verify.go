@@ -34,6 +34,7 @@ type findingJSON struct {
 	Check   string `json:"check"`
 	OK      bool   `json:"ok"`
 	Problem string `json:"problem,omitempty"`
+	Warning string `json:"warning,omitempty"`
 }
 
 // storedJSON is how --json prints how many events there are in a state, for outboxgen retire.
@@ -66,11 +67,31 @@ func (v *verification) report(check string, problems ...string) error {
 	return nil
 }
 
+// warn is like report for findings that do not change the exit code.
+func (v *verification) warn(check string, warnings []string) error {
+	if len(warnings) == 0 {
+		return v.report(check)
+	}
+	for _, w := range warnings {
+		if !v.json {
+			fmt.Fprintf(v.Stdout, "WARNING  %s: %s\n", check, oneLine(w))
+		} else if err := v.printJSON(findingJSON{Check: check, OK: true, Warning: w}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func runVerify(ctx context.Context, c *call) error {
 	sample := c.flags.Int("sample", 1000,
-		"how many `payloads` of each type and state to read at most; 0 for all")
+		"maximum number of `payloads` to check per type and state; 0 for all")
+	consumers := c.flags.Bool("consumers", true,
+		"connect the consumers, without running them, and check that they keep key order")
 	if err := c.parseAlone(); err != nil {
 		return err
+	}
+	if !*consumers {
+		c.Consumers = nil
 	}
 	v := &verification{call: c}
 	state, err := c.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
@@ -88,6 +109,7 @@ func runVerify(ctx context.Context, c *call) error {
 		func(context.Context) error { return v.clock(state.Now) },
 		v.notifications,
 		v.topics,
+		v.subscribers,
 		func(ctx context.Context) error { return v.payloads(ctx, *sample) },
 	} {
 		if err := check(ctx); err != nil {
@@ -102,8 +124,8 @@ func runVerify(ctx context.Context, c *call) error {
 
 func (v *verification) clock(now time.Time) error {
 	if offset := time.Since(now).Abs(); offset > maxClockOffset {
-		return v.report("clock", fmt.Sprintf("this machine's clock and the database's differ by "+
-			"%s: set both by NTP", offset.Round(time.Second)))
+		return v.report("clock", fmt.Sprintf("the local and database clocks differ by "+
+			"%s; synchronise them with NTP", offset.Round(time.Second)))
 	}
 	return v.report("clock")
 }
@@ -115,12 +137,13 @@ func (v *verification) notifications(ctx context.Context) error {
 	arrived := false
 	_, err := v.Store.Listen(ctx, storage.ListenParams{
 		Ready: func() { arrived = true; cancel() }, Ring: func() {},
+		Direct: v.Relay.DirectConnection,
 	})
 	if arrived || errors.Is(err, storage.ErrUnsupported) {
 		return v.report("notifications")
 	}
-	return v.report("notifications", fmt.Sprintf("%v: events of other processes are published up "+
-		"to a PollInterval later", err))
+	return v.report("notifications", fmt.Sprintf("%v; events from other processes arrive up "+
+		"to one PollInterval late", err))
 }
 
 func (v *verification) topics(ctx context.Context) error {
@@ -160,6 +183,31 @@ func (v *verification) checkTopics(
 		}
 	}
 	return problems
+}
+
+// subscribers connects each consumer, without running it, and checks that it keeps key order.
+func (v *verification) subscribers(ctx context.Context) error {
+	if len(v.Consumers) == 0 {
+		return nil
+	}
+	var warnings []string
+	for _, name := range slices.Sorted(maps.Keys(v.Consumers)) {
+		ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+		s, err := v.Consumers[name](ctx)
+		if checker, ok := s.(orderChecker); ok && err == nil {
+			err = checker.CheckOrder(ctx)
+		}
+		cancel()
+		if err != nil {
+			warnings = append(warnings, fmt.Sprintf("consumer %s: %v", name, err))
+		}
+	}
+	return v.warn("consumers", warnings) // a single replica keeps order without protection
+}
+
+// orderChecker is a Subscriber that can report that key order is not protected.
+type orderChecker interface {
+	CheckOrder(context.Context) error
 }
 
 // payloads reads what is in the database with the code of this release: what waits, what is dead,
@@ -212,7 +260,7 @@ func (v *verification) group(
 	name := storage.TypeName(g.name, int(g.version))
 	t, known := v.typeOf(g.name, g.version)
 	if !known {
-		return fmt.Sprintf("%s: %d %s, and this release does not know the type: keep it in the "+
+		return fmt.Sprintf("%s: %d %s, and this release does not know the type; keep it in the "+
 			"catalogue until they are gone", name, events, g.state), nil
 	}
 	read, unreadable, first, err := v.read(ctx, storage.FindEventsParams{
@@ -222,8 +270,8 @@ func (v *verification) group(
 	if err != nil || unreadable == 0 {
 		return "", err
 	}
-	return fmt.Sprintf("%s: %d %s; this release has tried to read %d payloads of them, and cannot "+
-		"read %d: %v", name, events, g.state, read, unreadable, first), nil
+	return fmt.Sprintf("%s: %d %s; this release cannot read %d of the %d payloads checked: %v",
+		name, events, g.state, unreadable, read, first), nil
 }
 
 // read checks the payloads of events, up to sample, and returns the first error.

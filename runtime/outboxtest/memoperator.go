@@ -11,6 +11,19 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
+// memLetter is a dead letter that has left the outbox.
+type memLetter struct {
+	storage.DeadLetter
+	policy storage.Policy
+}
+
+// moved returns the row as a dead letter with the seq at which it was first enqueued.
+func (r *memRow) moved() memLetter {
+	d := memLetter{r.letter(), r.Policy}
+	d.Seq = cmp.Or(r.origin, r.Seq)
+	return d
+}
+
 // status returns where a row stands that is no dead letter.
 func (r *memRow) status(state storage.State) storage.EventStatus {
 	e := storage.EventStatus{
@@ -140,12 +153,13 @@ func (s *MemStore) ReplayDeadLetters(
 	for _, r := range blocking {
 		r.Attempts, r.replays = 0, r.replays+1
 	}
-	slices.SortFunc(dead, func(a, b storage.DeadLetter) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(dead, func(a, b memLetter) int { return cmp.Compare(a.Seq, b.Seq) })
 	for _, d := range dead {
 		s.seq++
 		at := storage.Position{Shard: d.Shard, Seq: s.seq, Event: d.ID}
 		s.insert(&memRow{
-			Item: storage.Item{Message: d.Message, Position: at}, replays: d.Replays + 1,
+			Item:    storage.Item{Message: d.Message, Position: at, Policy: d.policy},
+			replays: d.Replays + 1, origin: d.Seq,
 		})
 	}
 	s.doorbell.Ring()
@@ -168,7 +182,7 @@ func (s *MemStore) DiscardDeadLetters(
 // takeDead removes dead letters, and makes those due that keep their place.
 func (s *MemStore) takeDead(
 	ids []outbox.ID, at []storage.Position,
-) (taken []storage.DeadLetter, blocking []*memRow) {
+) (taken []memLetter, blocking []*memRow) {
 	named := func(id outbox.ID, seq int64) bool {
 		return slices.Contains(ids, id) || slices.ContainsFunc(at, func(p storage.Position) bool {
 			return p.Event == id && p.Seq == seq
@@ -180,7 +194,7 @@ func (s *MemStore) takeDead(
 			blocking = append(blocking, r)
 		}
 	}
-	s.dead = slices.DeleteFunc(s.dead, func(d storage.DeadLetter) bool {
+	s.dead = slices.DeleteFunc(s.dead, func(d memLetter) bool {
 		found := named(d.ID, d.Seq)
 		if found {
 			taken = append(taken, d)
@@ -241,7 +255,7 @@ func (s *MemStore) Purge(
 	switch p.What {
 	case storage.PurgeDead:
 		s.dead = slices.DeleteFunc(s.dead,
-			func(d storage.DeadLetter) bool { return purges(d.DiedAt) })
+			func(d memLetter) bool { return purges(d.DiedAt) })
 	case storage.PurgeActions:
 		s.actions = slices.DeleteFunc(s.actions,
 			func(a storage.Action) bool { return purges(a.BeganAt) })

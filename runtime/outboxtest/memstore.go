@@ -38,7 +38,7 @@ type MemStore struct {
 	relays map[outbox.ID]time.Time // the end of each lease
 	rows   map[int64]*memRow       // by seq
 	order  [][]int64               // committed seqs of each shard, ascending
-	dead   []storage.DeadLetter
+	dead   []memLetter
 	later  []*memRow // delayed events
 
 	actions     []storage.Action // of operators
@@ -56,6 +56,7 @@ type memRow struct {
 	diedAt    time.Time // of a dead letter that keeps its place
 	lastError string
 	replays   int32
+	origin    int64 // the first seq of a replayed dead letter
 }
 
 var (
@@ -369,7 +370,7 @@ func (s *MemStore) Settle(
 	for _, d := range p.DeadLetters {
 		if r := settled(d.Position); r != nil {
 			r.die(d)
-			s.dead = append(s.dead, r.letter())
+			s.dead = append(s.dead, r.moved())
 			s.remove(r.Position)
 			result.DeadLetters++
 		}
@@ -402,7 +403,10 @@ func (r *memRow) letter() storage.DeadLetter {
 
 // letters returns all dead letters, the oldest first.
 func (s *MemStore) letters() []storage.DeadLetter {
-	all := slices.Clone(s.dead)
+	var all []storage.DeadLetter
+	for _, d := range s.dead {
+		all = append(all, d.DeadLetter)
+	}
 	for _, r := range s.rows {
 		if !r.diedAt.IsZero() {
 			letter := r.letter()

@@ -42,7 +42,9 @@ type service struct {
 
 // TestScripts plays every script on a database of its own.
 func TestScripts(t *testing.T) {
-	for _, script := range []string{"minute", "edit", "verify", "inbox", "purge"} {
+	for _, script := range []string{
+		"minute", "edit", "verify", "inbox", "purge", "order", "clock",
+	} {
 		// A connection pooler needs one of the later modes.
 		for _, mode := range []pgx.QueryExecMode{
 			pgx.QueryExecModeCacheStatement, pgx.QueryExecModeExec, pgx.QueryExecModeSimpleProtocol,
@@ -155,6 +157,7 @@ func play(t *testing.T, script string, s *service) {
 			"handled":   s.witness.handledThese,
 			"damage":    s.damages,
 			"oldest":    s.oldest,
+			"rewind":    s.rewinds,
 			"later":     s.later,
 			"sql": func(ts *testscript.TestScript, _ bool, args []string) {
 				ts.Check(s.sql(context.Background(), args[0]))
@@ -230,6 +233,16 @@ func (s *service) later(ts *testscript.TestScript, _ bool, _ []string) {
 	} {
 		ts.Check(s.sql(context.Background(),
 			fmt.Sprintf("UPDATE %s SET %s = %[2]s - %s", table, column, s.hour)))
+	}
+}
+
+// rewinds moves stored times an hour ahead, as if the clock had been set back.
+func (s *service) rewinds(ts *testscript.TestScript, _ bool, _ []string) {
+	for table, column := range map[string]string{
+		"outbox_dead": "died_at", "inbox_dead": "died_at", "outbox": "died_at",
+	} {
+		ts.Check(s.sql(context.Background(),
+			fmt.Sprintf("UPDATE %s SET %s = %[2]s + %s", table, column, s.hour)))
 	}
 }
 

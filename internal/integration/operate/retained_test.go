@@ -73,7 +73,32 @@ func TestTablesWithAPrefixAndARetention(t *testing.T) {
 			t.Fatal(err)
 		}
 		publishAndLook(t, operate.Config{Store: store, Types: sqlite.PayloadTypes()})
+		checkClockSetBack(t, pool, store)
 	})
+}
+
+// checkClockSetBack adds an old published event behind a recent one, and selects each by age.
+func checkClockSetBack(t *testing.T, pool *sql.DB, store operate.Store) {
+	t.Helper()
+	_, err := pool.ExecContext(t.Context(), `INSERT INTO app_outbox_sent
+		SELECT NULL, shard, seq + 1, randomblob(16), type, version, topic, 'old', payload,
+			content_type, headers, causation_id, attempts, 0, 0 FROM app_outbox_sent`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range [][2]string{
+		{"events list --published --json --older 1h", `"key":"old"`},
+		{"events list --published --json --newer 1h", `"key":"a"`},
+		{"purge --published 1h --rate 7 --write --reason test", "1 published event was"},
+	} {
+		var out strings.Builder
+		operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+			Args: strings.Fields(step[0]), Stdout: &out, Stderr: &out, User: "ada",
+		})
+		if !strings.Contains(out.String(), step[1]) {
+			t.Errorf("%s: got %q, want %q", step[0], &out, step[1])
+		}
+	}
 }
 
 // publishAndLook publishes the event that waits, and runs commands.

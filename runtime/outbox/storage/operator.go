@@ -15,7 +15,8 @@ type Operator interface {
 	ListDeadLetters(context.Context, ListDeadLettersParams) (ListDeadLettersResult, error)
 	// ReplayDeadLetters has dead letters published again. One that is Blocking is tried again in
 	// its place; any other is moved back into the outbox, after the events that are pending there.
-	// They keep their ids, and their attempts are counted from 0.
+	// They keep their ids, and their attempts are counted from 0. One that dies again gets its
+	// first Seq back, so that Seq orders the dead letters of a key.
 	ReplayDeadLetters(context.Context, ReplayDeadLettersParams) (ReplayDeadLettersResult, error)
 	// DiscardDeadLetters deletes dead letters. The relay removes one that is Blocking, and goes on
 	// with its key.

@@ -15,11 +15,15 @@ type RepublishedEvent struct {
 	// ReplayID is Message.ReplayID. Without it, the consumer applies the event only if it has not
 	// done so before.
 	ReplayID ID
+	// Base holds the ordering and retry settings of the event's type.
+	Base Policy
 }
 
 // Policy returns the policy with which the event is enqueued.
 func (e *RepublishedEvent) Policy(consumer string) Policy {
-	return Policy{OnlyFor: consumer, ReplayID: e.ReplayID}
+	p := e.Base
+	p.OnlyFor, p.ReplayID = consumer, e.ReplayID
+	return p
 }
 
 // RepublishEventsResult has the number of events that were enqueued.

@@ -333,13 +333,13 @@ func (s *Store) diagnose(ctx context.Context) (problems []string, err error) {
 		}
 		if n == 0 {
 			problems = append(problems,
-				"the index "+index+" is missing: create it as schema.sql says")
+				"the index "+index+" is missing: create it as in schema.sql")
 		}
 	}
 	moved, err := s.db.KeysMove(ctx, Shards)
 	if moved != 0 {
-		problems = append(problems, "the catalogue has another number of shards than the relays "+
-			"at work, and keys whose events wait would move: let the outbox run empty first")
+		problems = append(problems, "the catalogue changes the number of shards, which would "+
+			"move keys that have pending events: drain the outbox first")
 	}
 	return problems, err
 }

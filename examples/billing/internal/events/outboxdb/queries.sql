@@ -329,13 +329,14 @@ WHERE available_at = 9223372036854775807 AND id IN (SELECT unhex(i.value) FROM j
   AND (CAST(@seqs AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s));
 
 -- name: CopyFromDead :exec
+-- The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.created_at, d.replays + 1,
-       nullif(p.value, '')
+       CASE WHEN p.value GLOB 'origin=*' THEN p.value ELSE rtrim('origin=' || d.seq || ' ' || coalesce(p.value, '')) END
 FROM (SELECT * FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
   AND (CAST(@seqs AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s))) AS d
 CROSS JOIN json_each('[' || replace(json_quote(d.policy), ' | ', '","') || ']') AS p
-ORDER BY d.seq;
+ORDER BY CASE WHEN p.value GLOB 'origin=*' THEN CAST(substr(p.value, 8) AS INTEGER) ELSE d.seq END;
 
 -- name: DiscardDead :execrows
 DELETE FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)

@@ -208,11 +208,11 @@ func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([][]b
 const copyFromDead = `-- name: CopyFromDead :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.created_at, d.replays + 1,
-       nullif(p.value, '')
+       CASE WHEN p.value GLOB 'origin=*' THEN p.value ELSE rtrim('origin=' || d.seq || ' ' || coalesce(p.value, '')) END
 FROM (SELECT id, shard, seq, type, version, topic, "key", payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(?1 AS TEXT)) AS i)
   AND (CAST(?2 AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(?2 AS TEXT)) AS s))) AS d
 CROSS JOIN json_each('[' || replace(json_quote(d.policy), ' | ', '","') || ']') AS p
-ORDER BY d.seq
+ORDER BY CASE WHEN p.value GLOB 'origin=*' THEN CAST(substr(p.value, 8) AS INTEGER) ELSE d.seq END
 `
 
 type CopyFromDeadParams struct {
@@ -220,6 +220,7 @@ type CopyFromDeadParams struct {
 	Seqs string
 }
 
+// The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
 func (q *Queries) CopyFromDead(ctx context.Context, arg CopyFromDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyFromDead, arg.Ids, arg.Seqs)
 	return err

@@ -28,12 +28,7 @@ func (s *Store) FindEvents(
 	if p.Payloads {
 		q.Payloads = 1
 	}
-	if p.State == storage.StatePublished {
-		var err error
-		if q.SentFrom, q.SentTo, err = s.sentWithin(ctx, q.Since, q.Before); err != nil {
-			return storage.FindEventsResult{}, fmt.Errorf("outbox: find events: %w", explain(err))
-		}
-	}
+	q.SentTo = 1<<63 - 1 // a time does not bound the numbers: the clock may have been set back
 	rows, err := s.db.FindEvents(ctx, q)
 	if err != nil {
 		return storage.FindEventsResult{}, fmt.Errorf("outbox: find events: %w", explain(err))
@@ -339,13 +334,13 @@ func (s *Store) diagnose(ctx context.Context) (problems []string, err error) {
 		}
 		if n == 0 {
 			problems = append(problems,
-				"the index "+index+" is missing: create it as schema.sql says")
+				"the index "+index+" is missing: create it as in schema.sql")
 		}
 	}
 	moved, err := s.db.KeysMove(ctx, Shards)
 	if moved != 0 {
-		problems = append(problems, "the catalogue has another number of shards than the relays "+
-			"at work, and keys whose events wait would move: let the outbox run empty first")
+		problems = append(problems, "the catalogue changes the number of shards, which would "+
+			"move keys that have pending events: drain the outbox first")
 	}
 	return problems, err
 }

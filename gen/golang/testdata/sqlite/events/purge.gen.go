@@ -59,7 +59,7 @@ func purge(ctx context.Context, db *outboxdb.Queries, p storage.PurgeParams) (in
 	case storage.PurgeActions:
 		return db.PurgeActions(ctx, outboxdb.PurgeActionsParams{Before: before, Count: count})
 	case storage.PurgePublished:
-		return db.PurgeSent(ctx, outboxdb.PurgeSentParams{Before: before, Count: count})
+		return db.PurgeSentBefore(ctx, outboxdb.PurgeSentBeforeParams{Before: before, Count: count})
 	}
 	return 0, storage.ErrUnsupported
 }

@@ -5,7 +5,6 @@ package events
 import (
 	"context"
 	"fmt"
-	"sort"
 
 	"github.com/outboxgen/outboxgen/internal/integration/goldens/sqlite/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -32,23 +31,6 @@ func (s *Store) purgeUnretained(ctx context.Context) error {
 		})
 	}
 	return err
-}
-
-// sentWithin returns the numbers between which published events are that were published between two
-// times. Numbers ascend with time, so that no index is needed.
-func (s *Store) sentWithin(ctx context.Context, since, before int64) (from, to int64, err error) {
-	last, err := s.db.LastSent(ctx)
-	first := func(time int64) int64 {
-		return int64(sort.Search(int(last)+1, func(number int) bool {
-			if err != nil {
-				return true
-			}
-			var at int64
-			at, err = s.db.SentAt(ctx, int64(number))
-			return at >= time
-		}))
-	}
-	return first(since), first(before), err
 }
 
 // RepublishEvents implements storage.Operator.

@@ -362,13 +362,14 @@ WHERE available_at = 9223372036854775807 AND id IN (SELECT unhex(i.value) FROM j
   AND (CAST(@seqs AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s));
 
 -- name: CopyFromDead :exec
+-- The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.created_at, d.replays + 1,
-       nullif(p.value, '')
+       CASE WHEN p.value GLOB 'origin=*' THEN p.value ELSE rtrim('origin=' || d.seq || ' ' || coalesce(p.value, '')) END
 FROM (SELECT * FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
   AND (CAST(@seqs AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s))) AS d
 CROSS JOIN json_each('[' || replace(json_quote(d.policy), ' | ', '","') || ']') AS p
-ORDER BY d.seq;
+ORDER BY CASE WHEN p.value GLOB 'origin=*' THEN CAST(substr(p.value, 8) AS INTEGER) ELSE d.seq END;
 
 -- name: DiscardDead :execrows
 DELETE FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
@@ -388,7 +389,7 @@ WHERE seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s) AND id IN
   AND died_at IS NULL AND (attempts > 0 OR last_error <> '') AND available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER);
 
 -- name: LastSent :one
--- Published events are found by their numbers, which ascend with time.
+-- The store does not use LastSent and SentAt. They remain for programs that call them.
 SELECT CAST(coalesce(max(number), 0) AS INTEGER) AS number FROM "outbox_sent";
 
 -- name: SentAt :one
@@ -399,6 +400,11 @@ SELECT sent_at FROM "outbox_sent" WHERE number >= @number ORDER BY number LIMIT 
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type, e.headers, e.causation_id, e.created_at, CAST(@policy AS TEXT)
 FROM "outbox_sent" e WHERE e.number = @number AND e.id = @id;
+
+-- name: PurgeSentBefore :execrows
+-- Unlike PurgeSent, it also finds old events behind newer ones, as there are after the clock was set back.
+DELETE FROM "outbox_sent" WHERE number IN (
+    SELECT s.number FROM "outbox_sent" s WHERE s.sent_at < @before ORDER BY s.number LIMIT @count);
 
 -- name: CountSent :one
 SELECT count(*) FROM "outbox_sent" WHERE sent_at < @before;

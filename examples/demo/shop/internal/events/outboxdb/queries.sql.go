@@ -219,11 +219,11 @@ func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([][]b
 const copyFromDead = `-- name: CopyFromDead :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.created_at, d.replays + 1,
-       nullif(p.value, '')
+       CASE WHEN p.value GLOB 'origin=*' THEN p.value ELSE rtrim('origin=' || d.seq || ' ' || coalesce(p.value, '')) END
 FROM (SELECT id, shard, seq, type, version, topic, "key", payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "outbox_dead" WHERE id IN (SELECT unhex(i.value) FROM json_each(CAST(?1 AS TEXT)) AS i)
   AND (CAST(?2 AS TEXT) = '[]' OR seq IN (SELECT s.value FROM json_each(CAST(?2 AS TEXT)) AS s))) AS d
 CROSS JOIN json_each('[' || replace(json_quote(d.policy), ' | ', '","') || ']') AS p
-ORDER BY d.seq
+ORDER BY CASE WHEN p.value GLOB 'origin=*' THEN CAST(substr(p.value, 8) AS INTEGER) ELSE d.seq END
 `
 
 type CopyFromDeadParams struct {
@@ -231,6 +231,7 @@ type CopyFromDeadParams struct {
 	Seqs string
 }
 
+// The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
 func (q *Queries) CopyFromDead(ctx context.Context, arg CopyFromDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyFromDead, arg.Ids, arg.Seqs)
 	return err
@@ -1456,7 +1457,7 @@ const lastSent = `-- name: LastSent :one
 SELECT CAST(coalesce(max(number), 0) AS INTEGER) AS number FROM "outbox_sent"
 `
 
-// Published events are found by their numbers, which ascend with time.
+// The store does not use LastSent and SentAt. They remain for programs that call them.
 func (q *Queries) LastSent(ctx context.Context) (int64, error) {
 	row := q.db.QueryRowContext(ctx, lastSent)
 	var number int64
@@ -2075,6 +2076,25 @@ type PurgeSentParams struct {
 // The first events are the oldest, so that no others have to be looked at.
 func (q *Queries) PurgeSent(ctx context.Context, arg PurgeSentParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, purgeSent, arg.Count, arg.Before)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
+}
+
+const purgeSentBefore = `-- name: PurgeSentBefore :execrows
+DELETE FROM "outbox_sent" WHERE number IN (
+    SELECT s.number FROM "outbox_sent" s WHERE s.sent_at < ?1 ORDER BY s.number LIMIT ?2)
+`
+
+type PurgeSentBeforeParams struct {
+	Before int64
+	Count  int64
+}
+
+// Unlike PurgeSent, it also finds old events behind newer ones, as there are after the clock was set back.
+func (q *Queries) PurgeSentBefore(ctx context.Context, arg PurgeSentBeforeParams) (int64, error) {
+	result, err := q.db.ExecContext(ctx, purgeSentBefore, arg.Before, arg.Count)
 	if err != nil {
 		return 0, err
 	}

@@ -447,17 +447,18 @@ WHERE seq = ANY (ARRAY(SELECT b.seq FROM "outbox_shard" s CROSS JOIN LATERAL (
 
 -- name: ReplayDead :many
 -- This one and the next return rows, so that they are planned as reads are: by the key, however many dead letters the
--- server believes there are.
+-- server believes there are. The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
 WITH replayed AS (
     DELETE FROM "outbox_dead" WHERE id = ANY ((@ids::text[])::uuid[]) AND (@seqs::bigint[] IS NULL OR seq IN (SELECT unnest(@seqs::bigint[]))) RETURNING *
 )
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, replays, policy)
 SELECT r.shard, r.id, r.type, r.version, r.topic, r.key, r.payload, r.content_type, r.headers, r.causation_id, r.created_at,
-       COALESCE(r.replays, 0) + 1, NULLIF(p.policy, '')
+       COALESCE(r.replays, 0) + 1,
+       CASE WHEN p.policy LIKE 'origin=%' THEN p.policy ELSE concat_ws(' ', 'origin=' || r.seq, NULLIF(p.policy, '')) END
 FROM replayed r CROSS JOIN LATERAL (
     SELECT DISTINCT a.policy FROM unnest(COALESCE(string_to_array(NULLIF(r.policy, ''), ' | '), ARRAY[NULL::text])) AS a(policy)
 ) AS p
-ORDER BY r.seq
+ORDER BY COALESCE(substring(p.policy, '^origin=([0-9]{1,18})')::bigint, r.seq)
 RETURNING id;
 
 -- name: DiscardDead :many
@@ -523,8 +524,8 @@ WHERE r.unreachable <> '' AND NOT r.expired AND r.expires_at > clock_timestamp()
 SELECT clock_timestamp()::timestamptz AS now;
 
 -- name: Diagnose :many
--- What a relay works without, and should not.
-SELECT ('the index ' || i.name || ' is missing: create it as schema.sql says')::text AS problem
+-- Problems for the verify command, each with its fix.
+SELECT ('the index ' || i.name || ' is missing: create it as in schema.sql')::text AS problem
 FROM (SELECT unnest(ARRAY['"outbox_read"', '"outbox_retry"', '"outbox_causation"',
           '"outbox_delayed_due"', '"outbox_dead_order"', '"outbox_dead_type_order"',
           '"outbox_dead_key_order"', '"outbox_action_began"', '"inbox_attempt_failed"', '"inbox_dead_number"',
@@ -532,7 +533,7 @@ FROM (SELECT unnest(ARRAY['"outbox_read"', '"outbox_retry"', '"outbox_causation"
           '"inbox_dead_waiting"']) AS name) AS i
 WHERE to_regclass(i.name) IS NULL
 UNION ALL
-SELECT 'the catalogue has another number of shards than the relays at work, and keys whose events wait would move: let the outbox run empty first'
+SELECT 'the catalogue changes the number of shards, which would move keys that have pending events: drain the outbox first'
 WHERE EXISTS (SELECT FROM "outbox" o WHERE o.shard >= @shards::integer)
    OR EXISTS (SELECT FROM "outbox") AND (SELECT max(s.shard) + 1 FROM "outbox_shard" s) < @shards::integer
 UNION ALL
@@ -540,7 +541,43 @@ SELECT 'the role ' || current_user || ' may not ' || r.privilege || ' on ' || t.
 FROM (SELECT unnest(ARRAY['"outbox"', '"outbox_delayed"', '"outbox_dead"',
           '"outbox_relay"', '"outbox_shard"']) AS name) AS t
 CROSS JOIN (SELECT unnest(ARRAY['SELECT', 'INSERT', 'UPDATE', 'DELETE']) AS privilege) AS r
-WHERE NOT has_table_privilege(t.name, r.privilege);
+WHERE NOT has_table_privilege(t.name, r.privilege)
+UNION ALL
+SELECT DISTINCT 'row-level security on ' || t.name || ' can hide or refuse rows for the role ' || current_user
+       || ': give the role a policy with USING (true) WITH CHECK (true), and no restrictive policy'
+FROM (VALUES ('"outbox"', 'rawd'), ('"outbox_delayed"', 'rawd'), ('"outbox_dead"', 'rawd'),
+             ('"outbox_relay"', 'rawd'), ('"outbox_shard"', 'raw'), ('"outbox_action"', 'rawd'),
+             ('"outbox_meta"', 'r'), ('"outbox_schema"', 'r'),
+             ('"inbox"', 'rad'), ('"inbox_attempt"', 'rawd'), ('"inbox_dead"', 'rawd')) AS t(name, commands)
+JOIN (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(command, privilege) ON strpos(t.commands, c.command) > 0
+WHERE row_security_active(t.name) AND has_table_privilege(t.name, c.privilege) AND (
+    SELECT bool_or(p.polpermissive AND x.open) AND bool_and(p.polpermissive OR x.open)
+    FROM pg_catalog.pg_policy p CROSS JOIN LATERAL (
+        SELECT pg_get_expr(COALESCE(CASE c.command WHEN 'a' THEN p.polwithcheck END, p.polqual), p.polrelid) = 'true' AS open) AS x
+    WHERE p.polrelid = t.name::regclass AND p.polcmd::text IN ('*', c.command)
+      AND EXISTS (SELECT FROM unnest(p.polroles) AS r WHERE r = 0 OR pg_has_role(r, 'USAGE'))) IS NOT TRUE
+UNION ALL
+SELECT 'the view ' || c.oid::regclass::text || ' shows other roles the payloads that row-level security hides: revoke their SELECT, or '
+       || '(from PostgreSQL 15) run ALTER VIEW ' || c.oid::regclass::text || ' SET (security_invoker = true)'
+FROM pg_catalog.pg_class c
+WHERE c.oid = to_regclass('"outbox_status"') AND EXISTS (
+      SELECT FROM aclexplode(c.relacl) AS a WHERE a.privilege_type = 'SELECT' AND a.grantee <> c.relowner
+        AND NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.grantee AND (r.rolsuper OR r.rolbypassrls))
+        AND NOT EXISTS (SELECT FROM pg_catalog.pg_policy p WHERE p.polrelid = '"outbox"'::regclass AND p.polpermissive
+            AND p.polcmd IN ('*', 'r') AND a.grantee = ANY (p.polroles) AND pg_get_expr(p.polqual, p.polrelid) = 'true'))
+  AND NOT EXISTS (SELECT FROM unnest(c.reloptions) AS o WHERE o ~* '^security_invoker=(t|y|on|1)')
+  AND EXISTS (SELECT FROM pg_catalog.pg_class t WHERE t.relrowsecurity AND t.oid IN (
+      '"outbox"'::regclass, '"outbox_dead"'::regclass))
+UNION ALL
+SELECT format('the sequence %s was reset or is behind its rows, so new rows can collide or go out of order: stop the writers and run SELECT setval(%L, %s)',
+              s.name, s.name, s.used)
+FROM (SELECT '"outbox_seq"'::text AS name,
+             GREATEST((SELECT max(o.seq) FROM "outbox" o), (SELECT max(d.seq) FROM "outbox_dead" d)) AS used
+      UNION ALL
+      SELECT pg_get_serial_sequence('"outbox_delayed"', 'number'), max(d.number) FROM "outbox_delayed" d
+      UNION ALL
+      SELECT pg_get_serial_sequence('"inbox_dead"', 'number'), max(d.number) FROM "inbox_dead" d) AS s
+WHERE CASE WHEN has_sequence_privilege(s.name, 'SELECT, USAGE') THEN s.used > COALESCE(pg_sequence_last_value(s.name::regclass), 0) END;
 
 -- name: CountBacklog :many
 -- Figures, by topic: how many events wait, how many of those for another attempt, and since when, of the first so many; how many dead letters

@@ -1,0 +1,89 @@
+package failures_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
+)
+
+func TestEventsReplayAppliesEachEventOncePerReason(t *testing.T) {
+	t.Parallel()
+	w, store := retaining(t)
+	w.exec(`CREATE TABLE booked (n bigint)`)
+	local := outboxlocal.NewPublisher(outboxlocal.PublisherConfig{},
+		inbox.New[pgx.Tx]("books", store, map[string]inbox.Route[pgx.Tx]{
+			"thing.happened@1": func(ctx context.Context, tx pgx.Tx, m *outbox.Message) error {
+				_, err := tx.Exec(ctx, `INSERT INTO booked VALUES ($1)`, number(m))
+				return err
+			},
+		}))
+	relay := func(p outbox.Publisher) {
+		r, err := outbox.NewRelay(store, p, quick())
+		w.must(err)
+		_, err = r.RunOnce(t.Context())
+		w.must(err)
+	}
+	tx := w.begin()
+	for n := range int64(8) {
+		_, err := store.Enqueue(t.Context(), tx, prefixed.ThingHappenedV1{Entity: "a", N: n})
+		w.must(err)
+	}
+	w.must(tx.Commit(t.Context()))
+	relay(local)
+	w.exec(`TRUNCATE booked`) // which the replay is to repair
+
+	reason := "repair"
+	replay := func(ctx context.Context) string {
+		var out strings.Builder
+		operate.Run(ctx, operate.Config{Store: store, Types: prefixed.PayloadTypes()}, operate.Process{
+			Args: strings.Fields(
+				"events replay --consumer books --all --again --rate 8 --write --reason " + reason),
+			Stdout: &out, Stderr: &out, User: "operator",
+		})
+		return out.String()
+	}
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	said := make(chan string, 1)
+	go func() { said <- replay(ctx) }()
+	w.eventually("the replay starts", func() bool {
+		return query[int](w, `SELECT count(*) FROM messaging.app_outbox`) > 0
+	})
+	interrupt()
+	t.Log(<-said)
+	replay(t.Context()) // resumed
+	replay(t.Context()) // repeated
+	relay(local)
+	w.equal("effects", query[[]int64](w, `SELECT array_agg(n ORDER BY n) FROM booked`),
+		"[0 1 2 3 4 5 6 7]")
+	reason = "another"
+	replay(t.Context())
+	relay(local)
+	w.equal("effects after a new reason", query[int](w, `SELECT count(*) FROM booked`), 16)
+}
+
+func TestEventsReplayKeepsTheCataloguePolicy(t *testing.T) {
+	t.Parallel()
+	w, store := retaining(t)
+	w.exec(`INSERT INTO messaging.app_outbox_sent
+		(shard, seq, id, type, version, topic, key, payload, content_type, attempts, created_at)
+		SELECT 0, v, gen_random_uuid(), 'thing.happened', v, 'things', 'a', '{}', '', 0, now()
+		FROM generate_series(1, 2) AS v`) // version 2 is not in the catalogue
+	strict := outbox.PayloadTypeOf[prefixed.ThingHappenedV1]()
+	strict.Ordering, strict.Retry = outbox.OrderingStrict, outbox.Retry{MaxAttempts: 3}
+	operate.Run(t.Context(), operate.Config{Store: store, Types: []outbox.PayloadType{strict}},
+		operate.Process{
+			Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
+			Stdout: t.Output(), Stderr: t.Output(), User: "operator",
+		})
+	w.equal("policies",
+		query[string](w, `SELECT string_agg(policy, ', ' ORDER BY seq) FROM messaging.app_outbox`),
+		"strict attempts=3 onlyfor=books, onlyfor=books")
+}

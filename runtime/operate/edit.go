@@ -1,0 +1,166 @@
+package operate
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+func runDeadEdit(ctx context.Context, c *call) error {
+	s, r := &selection{}, c.recordFlags()
+	c.textFilter(&s.typeName, "type",
+		"the dead letter's `type`, if several versions share the id")
+	file := c.flags.String("payload", "", "`file` containing the new payload; - for standard input")
+	write := c.flags.Bool("write", false, "store the payload after checking it; needs --reason")
+	f, _, err := c.selected(ctx, s)
+	if err != nil {
+		return err
+	}
+	letter, err := c.single(ctx, f)
+	if err != nil {
+		return err
+	}
+	payload, err := c.newPayload(*file, letter)
+	if err != nil {
+		return err
+	}
+	if !*write {
+		if c.json {
+			return c.printJSON(resultJSON{Events: 1})
+		}
+		fmt.Fprintf(c.Stdout, "Consumers of this release can read the new payload of %s %s. "+
+			"To store it, add --write and --reason.\n", letter.TypeName(), letter.ID)
+		return nil
+	}
+	if err := r.begin(ctx, c, f.String()); err != nil {
+		return err
+	}
+	done, err := c.Store.EditDeadLetter(ctx, storage.EditDeadLetterParams{
+		At: letter.Position, Payload: payload,
+	})
+	switch {
+	case err != nil:
+		return err
+	case !done.Edited:
+		return errors.New("dead edit: the dead letter has just been replayed or discarded")
+	}
+	if err := r.add(ctx, 1); err != nil {
+		return err
+	}
+	if c.json {
+		return c.printJSON(resultJSON{Events: 1, Written: true})
+	}
+	fmt.Fprintf(c.Stdout, "The new payload is stored. To publish it: dead replay %s\n", letter.ID)
+	return nil
+}
+
+// single returns the dead letter that a filter selects, of which there must be one.
+func (c *call) single(ctx context.Context, f storage.Filter) (*storage.EventStatus, error) {
+	if len(f.IDs) != 1 {
+		return nil, fmt.Errorf("%s: expected exactly one id", c.command.name)
+	}
+	found, err := c.Store.FindEvents(ctx, storage.FindEventsParams{
+		State: storage.StateDead, Filter: f, Limit: 2, Payloads: true,
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case len(found.Events) == 0:
+		return nil, errors.New("dead letter not found")
+	case len(found.Events) > 1:
+		return nil, fmt.Errorf("%s and %s share this id; choose one with --type",
+			found.Events[0].TypeName(), found.Events[1].TypeName())
+	}
+	return &found.Events[0], nil
+}
+
+// newPayload reads a payload, and refuses one that consumers could not read.
+func (c *call) newPayload(file string, letter *storage.EventStatus) ([]byte, error) {
+	t, ok := c.typeOf(letter.Type, letter.Version)
+	if !ok {
+		return nil, fmt.Errorf("cannot check the payload: this release does not know %s; "+
+			"use a release that does", letter.TypeName())
+	}
+	var data []byte
+	var err error
+	switch file {
+	case "":
+		err = errors.New("dead edit: --payload is required")
+	case "-":
+		data, err = io.ReadAll(c.Stdin)
+	default:
+		data, err = os.ReadFile(file)
+	}
+	if err != nil {
+		return nil, err
+	}
+	data = bytes.TrimSpace(data)
+	if err := checkNotShown(data, letter); err != nil {
+		return nil, fmt.Errorf("dead edit: %w", err)
+	}
+	if t.MaxBytes > 0 && len(data) > t.MaxBytes {
+		return nil, fmt.Errorf("the new payload is %d bytes, but the catalogue limits %s to "+
+			"%d (max_bytes)", len(data), letter.TypeName(), t.MaxBytes)
+	}
+	if err := t.Check(data); err != nil {
+		return nil, fmt.Errorf("the new payload is not a valid %s: %w", letter.TypeName(), err)
+	}
+	return data, nil
+}
+
+// checkNotShown refuses a payload that still contains parts of the output of dead show.
+func checkNotShown(data []byte, letter *storage.EventStatus) error {
+	edited := decoded(data)
+	if m, ok := edited.(map[string]any); ok && m["id"] == letter.ID.String() &&
+		m["state"] == string(storage.StateDead) && m["type"] == letter.TypeName() {
+		return errors.New(`the file holds the whole output of dead show; pass only its "payload"`)
+	}
+	stored := maskedPaths(decoded(letter.Payload), "payload")
+	for _, path := range maskedPaths(edited, "payload") {
+		if !slices.Contains(stored, path) {
+			return fmt.Errorf("%s contains the mask %q, which would overwrite the real value; "+
+				"edit the payload from dead show --reveal", oneLine(path), outbox.Hidden)
+		}
+	}
+	return nil
+}
+
+// decoded returns the JSON value in data, or nil if there is none.
+func decoded(data []byte) (value any) {
+	d := json.NewDecoder(bytes.NewReader(data))
+	d.UseNumber()
+	if d.Decode(&value) != nil {
+		return nil
+	}
+	return value
+}
+
+// maskedPaths returns the sorted paths of the strings in value that contain the privacy mask.
+func maskedPaths(value any, path string) (paths []string) {
+	switch value := value.(type) {
+	case string:
+		if strings.Contains(value, outbox.Hidden) {
+			return []string{path}
+		}
+	case []any:
+		for i, element := range value {
+			paths = append(paths, maskedPaths(element, path+"/"+strconv.Itoa(i))...)
+		}
+	case map[string]any:
+		for name, member := range value {
+			paths = append(paths, maskedPaths(member, path+"/"+name)...)
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}
