@@ -240,8 +240,9 @@ func (q *Queries) CopyFromDelayed(ctx context.Context, numbers string) error {
 const copyToDead = `-- name: CopyToDead :exec
 INSERT INTO "outbox_dead"
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
-SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, CAST(?1 AS INTEGER), CAST(?2 AS TEXT),
-       created_at, replays, policy
+SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) AS INTEGER) ELSE seq END, -- see CopyFromDead
+       type, version, topic, key, payload, content_type, headers, causation_id, CAST(?1 AS INTEGER), CAST(?2 AS TEXT),
+       created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
 FROM "outbox" o WHERE o.seq = ?3 AND (o.id = ?4 OR length(CAST(?4 AS BLOB)) = 0)
 ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
     replays = excluded.replays, policy = CASE

@@ -263,13 +263,16 @@ WITH owned AS MATERIALIZED (
     DELETE FROM "outbox" o
     WHERE o.seq = ANY (@seqs::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND (@ids::uuid[] IS NULL OR o.id = ANY (@ids::uuid[]))
-    RETURNING o.*
+    -- A replayed dead letter gets its first seq back: see ReplayDead.
+    RETURNING o.id, o.shard, o.seq, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.created_at, o.replays,
+              COALESCE(substring(o.policy, '^origin=([0-9]{1,18})')::bigint, o.seq) AS origin,
+              NULLIF(regexp_replace(o.policy, '^origin=[0-9]+ ?', ''), '') AS policy
 )
 INSERT INTO "outbox_dead" AS l
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
 -- A producer that ran twice has enqueued an id twice. An event that was published again for several consumers has another
 -- policy for each: the dead letter has all of them.
-SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard, d.seq, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard, d.origin, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
        d.causation_id, r.attempts, r.error, d.created_at, d.replays,
        CASE WHEN min(COALESCE(d.policy, '')) OVER same = max(COALESCE(d.policy, '')) OVER same THEN d.policy
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END

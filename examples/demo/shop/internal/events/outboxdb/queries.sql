@@ -138,8 +138,9 @@ WHERE seq = @seq AND (id = @id OR length(CAST(@id AS BLOB)) = 0);
 -- policy for each: the dead letter has all of them.
 INSERT INTO "outbox_dead"
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
-SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, CAST(@attempts AS INTEGER), CAST(@last_error AS TEXT),
-       created_at, replays, policy
+SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) AS INTEGER) ELSE seq END, -- see CopyFromDead
+       type, version, topic, key, payload, content_type, headers, causation_id, CAST(@attempts AS INTEGER), CAST(@last_error AS TEXT),
+       created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
 FROM "outbox" o WHERE o.seq = @seq AND (o.id = @id OR length(CAST(@id AS BLOB)) = 0)
 ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
     replays = excluded.replays, policy = CASE
