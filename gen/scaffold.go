@@ -117,12 +117,9 @@ func (s Scaffold) Catalogue() ([]byte, error) {
 func (s Scaffold) Example() ([]output.Write, error) {
 	var files []output.Write
 	for _, name := range []string{"main.go", "main_test.go"} {
-		code, err := s.render(name + ".tmpl")
-		if err == nil {
-			code, err = format.Source(code)
-		}
+		code, err := s.renderGo(name+".tmpl", s)
 		if err != nil {
-			return nil, fmt.Errorf("scaffold: %w", err)
+			return nil, err
 		}
 		files = append(files, output.Write{Path: name, Data: code})
 	}
@@ -130,31 +127,22 @@ func (s Scaffold) Example() ([]output.Write, error) {
 	return append(files, output.Write{Path: "db/migrations/00001_orders.sql", Data: tables}), err
 }
 
-// Brokers are those for which Scaffold.Relay can write a program. With none, the program has all
-// commands but relay.
-var Brokers = []string{"nats", "none"}
-
-// Relay returns a program in a directory, relative to the catalogue, that is the service's relay
-// and has the commands of its operators.
-func (s Scaffold) Relay(dir, broker string) (output.Write, error) {
-	program, err := s.renderWith("relay.go.tmpl", struct {
-		Scaffold
-		Command, Broker string
-	}{s, path.Base(dir), broker})
-	if err == nil {
-		program, err = format.Source(program)
-	}
+func (s Scaffold) renderGo(name string, values any) ([]byte, error) {
+	code, err := s.renderWith(name, values)
 	if err != nil {
-		return output.Write{}, fmt.Errorf("scaffold: %w", err)
+		return nil, err
 	}
-	return output.Write{Path: path.Join(dir, "main.go"), Data: program}, nil
+	if code, err = format.Source(code); err != nil {
+		return nil, fmt.Errorf("scaffold: %s: %w", name, err)
+	}
+	return code, nil
 }
 
 func (s Scaffold) render(name string) ([]byte, error) { return s.renderWith(name, s) }
 
 func (s Scaffold) renderWith(name string, values any) ([]byte, error) {
 	t, err := template.New(name).Option("missingkey=error").
-		Funcs(template.FuncMap{"quote": quote}).ParseFS(templates.FS, "scaffold/"+name)
+		Funcs(template.FuncMap{"quote": quote}).ParseFS(templates.FS, "scaffold/*.tmpl")
 	if err != nil {
 		return nil, fmt.Errorf("scaffold: %w", err)
 	}

@@ -12,15 +12,15 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// writeRelay writes the program that is the relay of an existing catalogue's service into dir,
-// which is relative to the catalogue.
+// writeRelay writes the relay program for an existing catalogue into dir, which is relative to it.
 func writeRelay(ctx context.Context, env Env, file, dir, broker string) error {
 	at := absolute(env, file)
 	data, err := output.ReadFile(at)
 	if err != nil {
 		return fmt.Errorf("--relay needs a catalogue: %s: %w", file, err)
 	}
-	s, err := gen.ScaffoldOf(catalogue.Read(file, data, os.DirFS(filepath.Dir(at))))
+	text := catalogue.Read(file, data, os.DirFS(filepath.Dir(at)))
+	s, err := gen.ScaffoldOf(text)
 	if err != nil {
 		return err
 	}
@@ -28,25 +28,33 @@ func writeRelay(ctx context.Context, env Env, file, dir, broker string) error {
 		return err
 	}
 	dir = path.Clean(filepath.ToSlash(dir))
-	program, err := s.Relay(dir, broker)
+	c, _ := text.Parse() // ScaffoldOf has reported any error
+	files, err := s.RelayWithConsumers(dir, broker, c.Consumers)
 	if err != nil {
 		return err
 	}
-	if err := create(ctx, env, file, []output.Write{program}); err != nil {
+	if err := create(ctx, env, file, files); err != nil {
 		return err
 	}
-	fmt.Fprintf(env.Stdout, relaySteps, program.Path, dir)
-	if broker != "none" {
-		fmt.Fprintln(env.Stdout, "The relay itself is the command relay.")
+	for _, f := range files {
+		fmt.Fprintln(env.Stdout, "wrote", f.Path)
+	}
+	fmt.Fprintf(env.Stdout, relaySteps, dir, brokerSteps[broker])
+	if len(files) > 1 {
+		fmt.Fprintf(env.Stdout, "Implement the handlers in %s, then run the consume command.\n",
+			files[1].Path)
 	}
 	return nil
 }
 
-const relaySteps = `wrote %[1]s
-
-Next, fetch what it imports, and ask it what it can do:
+const relaySteps = `
+Next, fetch its dependencies and list its commands:
   go mod tidy
-  go run ./%[2]s help
-DATABASE_URL names the database. The command consume runs the consumers that you add to the program
-as operate.Config.Consumers.
-`
+  go run ./%s help
+Set DATABASE_URL to the database.
+%s`
+
+var brokerSteps = map[string]string{
+	"nats":  "Set NATS_URL, then run the relay command to publish events.\n",
+	"kafka": "Set KAFKA_BROKERS (host:port,...), then run the relay command to publish events.\n",
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/output"
 )
 
 // TestWrittenProgramsCompile checks what outboxgen init --relay writes, for every engine and every
@@ -25,16 +26,26 @@ func TestWrittenProgramsCompile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s, err := gen.ScaffoldOf(catalogue.Read("outbox.yaml", data, os.DirFS(dir)))
+		text := catalogue.Read("outbox.yaml", data, os.DirFS(dir))
+		c, _ := text.Parse()
+		s, err := gen.ScaffoldOf(text)
 		if err != nil {
 			t.Fatal(err)
 		}
 		s.Import = "github.com/outboxgen/outboxgen/internal/fixtures/" + example + "/events"
+		var files []output.Write
 		for _, broker := range gen.Brokers {
 			program, err := s.Relay("written/"+engine+"/"+broker, broker)
 			if err != nil {
 				t.Fatal(err)
 			}
+			full, err := s.RelayWithConsumers("consuming/"+engine+"/"+broker, broker, c.Consumers)
+			if err != nil {
+				t.Fatal(err)
+			}
+			files = append(append(files, program), full...)
+		}
+		for _, program := range files {
 			file := filepath.Join(t.TempDir(), "main.go")
 			if err := os.WriteFile(file, program.Data, 0o600); err != nil {
 				t.Fatal(err)

@@ -1,0 +1,115 @@
+package gen
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/output"
+)
+
+// Brokers lists the brokers that Scaffold.Relay supports. With none, the program has only the
+// operator commands.
+var Brokers = []string{"nats", "none", "kafka"}
+
+// Relay returns a program that runs the service's relay and operator commands. Its directory is
+// relative to the catalogue.
+func (s Scaffold) Relay(dir, broker string) (output.Write, error) {
+	files, err := s.RelayWithConsumers(dir, broker, nil)
+	if err != nil {
+		return output.Write{}, err
+	}
+	return files[0], nil
+}
+
+// RelayWithConsumers is like Relay, but the program also runs consumers if it has a broker. Their
+// handlers are in a second file, and return errors until the user implements them.
+func (s Scaffold) RelayWithConsumers(
+	dir, broker string, consumers []*catalogue.Consumer,
+) ([]output.Write, error) {
+	if !slices.Contains(Brokers, broker) {
+		return nil, fmt.Errorf("scaffold: unknown broker %q; use one of %s", broker,
+			strings.Join(Brokers, ", "))
+	}
+	v := relayView{Scaffold: s, Command: path.Base(dir), Broker: broker}
+	if broker != "none" {
+		for _, c := range consumers {
+			v.addConsumer(c)
+		}
+	}
+	code, err := s.renderGo("relay.go.tmpl", v)
+	files := []output.Write{{Path: path.Join(dir, "main.go"), Data: code}}
+	if err != nil || len(v.Consumers) == 0 {
+		return files, err
+	}
+	code, err = s.renderGo("consumers.go.tmpl", v)
+	return append(files, output.Write{Path: path.Join(dir, "consumers.go"), Data: code}), err
+}
+
+// relayView is the data for the relay's templates.
+type relayView struct {
+	Scaffold
+	Command, Broker string
+	Consumers       []consumerView
+	Imports         []string // import specs for other services' events
+}
+
+type consumerView struct {
+	*catalogue.Consumer
+	Handler     string // name of the Go type
+	Group       string // includes the service, as two services may use one consumer name
+	Topics      []string
+	ManualLifts []*catalogue.Lift
+}
+
+func (v *relayView) addConsumer(c *catalogue.Consumer) {
+	name := []rune(c.GoName)
+	name[0] = unicode.ToLower(name[0])
+	view := consumerView{
+		Consumer: c, Handler: string(name) + "Handler", Group: v.Topic() + "." + c.Identity(),
+	}
+	for _, e := range c.Handles {
+		view.Topics = appendNew(view.Topics, e.Topic)
+		if e.Import != nil {
+			v.Imports = appendNew(v.Imports,
+				packageAlias(e)+" "+strconv.Quote(path.Join(v.Import, e.Import.Name)))
+		}
+	}
+	for _, l := range c.Lifts {
+		view.Topics = appendNew(view.Topics, l.From.Topic)
+		if l.Copied == nil {
+			view.ManualLifts = append(view.ManualLifts, l)
+		}
+	}
+	v.Consumers = append(v.Consumers, view)
+}
+
+// EventsImport imports the generated package as events, since its own name, such as outbox, may
+// clash with another import.
+func (v relayView) EventsImport() string {
+	if v.Package == "events" {
+		return v.ImportSpec()
+	}
+	return "events " + strconv.Quote(v.Import)
+}
+
+// Type returns the qualified Go type of an event.
+func (relayView) Type(e *catalogue.Event) string { return packageAlias(e) + "." + e.GoName }
+
+func packageAlias(e *catalogue.Event) string {
+	if e.Import == nil {
+		return "events"
+	}
+	return e.Import.Name + "events"
+}
+
+func appendNew(list []string, s string) []string {
+	if slices.Contains(list, s) {
+		return list
+	}
+	return append(list, s)
+}

@@ -1,0 +1,43 @@
+#!/bin/sh
+# Usage: scripts/release.sh VERSION
+#
+# Makes every module require its siblings at VERSION, commits that, and tags all modules.
+# Users' builds ignore our replace directives, so requirements and tags must agree.
+# The script pushes nothing; it prints the command that does.
+set -eu
+
+fail() {
+	echo "release: $*" >&2
+	exit 1
+}
+
+[ $# -eq 1 ] || fail "usage: scripts/release.sh VERSION"
+version=$1
+number='(0|[1-9][0-9]*)'
+label="($number|[0-9]*[A-Za-z-][0-9A-Za-z-]*)"
+echo "$version" | grep -Eqx "v[01]\.$number\.$number(-$label(\.$label)*)?" ||
+	fail "$version is not a v0 or v1 version such as v0.1.0 or v1.2.0-rc.1"
+
+cd "$(dirname "$0")/.."
+changes=$(git status --porcelain)
+[ -z "$changes" ] || fail "the working tree has changes; commit them first"
+
+root=$(sed -n 's/^module //p' go.mod)
+files=$(git ls-files go.mod '*/go.mod' ':!*/testdata/*')
+tags=$(for file in $files; do echo "${file%go.mod}$version"; done)
+for tag in $tags; do
+	[ -z "$(git tag --list "$tag")" ] || fail "tag $tag exists; choose a new version"
+done
+
+for file in $files; do
+	for sibling in $(grep -Eo "$root(/[^ ]+)? v" "$file" | cut -d ' ' -f 1); do
+		go mod edit -require="$sibling@$version" "$file"
+	done
+done
+git diff --quiet || git commit --quiet --all --message "Release $version"
+
+# One transaction creates all tags or none.
+for tag in $tags; do echo "create refs/tags/$tag HEAD"; done | git update-ref --stdin
+
+echo "Tagged $version. To publish it:"
+echo "  git push --atomic origin HEAD" $tags
