@@ -1,0 +1,105 @@
+//go:build unix && servers
+
+package install_test
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// services holds the programs of two services. The maps give each broker's executable.
+type services struct {
+	dir                            string
+	load                           string
+	orders, oldBilling, newBilling map[string]string
+}
+
+// buildServices installs orders from git and billing from zips. The old billing is built before
+// orders has ledger.posted; the new one handles it.
+func buildServices(t *testing.T) services {
+	s := services{dir: t.TempDir()}
+	git, testdata := fromGit(t, release(t)), shell{dir: "testdata"}
+	orders := installService(t, git, filepath.Join(s.dir, "orders"))
+	billing := installService(t, fromZips(t, git), filepath.Join(s.dir, "billing"))
+	tool := orders.build(t, root+"/cmd/outboxgen")
+
+	ordersYAML, billingYAML := testdata.read(t, "orders.yaml"), testdata.read(t, "billing.yaml")
+	withoutLedger, _, _ := strings.Cut(ordersYAML, "  ledger.posted@1:")
+	orders.write(t, "outbox.yaml", withoutLedger)
+	s.oldBilling = billing.scaffold(t, tool, billingYAML)
+	s.orders = orders.scaffold(t, tool, ordersYAML)
+	s.newBilling = billing.scaffold(t, tool,
+		strings.Replace(billingYAML, "handles: [", "handles: [orders:ledger.posted@1, ", 1))
+	orders.write(t, "load/main.go", testdata.read(t, "load/main.go"))
+	s.load = orders.build(t, "./load")
+	return s
+}
+
+// installService uses this module's third-party versions, which are already compiled.
+func installService(t *testing.T, r route, dir string) module {
+	m := r.newModule(t, dir)
+	edit := []string{"go", "mod", "edit"}
+	for _, required := range regexp.MustCompile(`(?m)^\t(\S+) (v\S+)`).
+		FindAllStringSubmatch(shell{}.read(t, "../go.mod"), -1) {
+		if !strings.HasPrefix(required[1], root) {
+			edit = append(edit, "-require="+required[1]+"@"+required[2])
+		}
+	}
+	m.run(t, edit...)
+	m.write(t, "go.sum", shell{}.read(t, "../go.sum"))
+	m.run(t, "go", "get", "-tool", root+"/cmd/outboxgen@latest")
+	return m
+}
+
+var handlerStub = regexp.MustCompile(`return errors.New\(.*`)
+
+const handler = `_, err := tx.Exec(ctx, "INSERT INTO effects (key, n) VALUES ($1, $2)",
+		e.Account, e.N)
+	return errors.Join(err)`
+
+// scaffold builds the output of init --relay for each broker, changing only the handlers' bodies.
+func (m module) scaffold(t *testing.T, tool, catalogue string) map[string]string {
+	sqlc := shell{dir: "../../../tools"}.run(t, "go", "tool", "-n", "sqlc")
+	m.write(t, "outbox.yaml", catalogue)
+	m.run(t, tool, "generate", "--sqlc", sqlc)
+	check(t, os.RemoveAll(filepath.Join(m.dir, "cmd")))
+	for broker := range brokers {
+		m.run(t, tool, "init", "--relay", "cmd/"+broker, "--broker", broker)
+		file := "cmd/" + broker + "/consumers.go"
+		m.write(t, file, handlerStub.ReplaceAllLiteralString(m.read(t, file), handler))
+	}
+	m.run(t, "go", "mod", "tidy")
+	programs := map[string]string{}
+	for broker := range brokers {
+		programs[broker] = m.build(t, "./cmd/"+broker)
+	}
+	return programs
+}
+
+// build compiles a package from the installed files and returns the output's path. The build cache
+// is keyed by directory, so building in the private module cache would recompile every dependency.
+// Instead it uses the shared cache, and a scratch go.mod that points to our installed modules.
+func (m module) build(t *testing.T, pkg string) string {
+	scratch, goMod := shell{dir: t.TempDir()}, m.read(t, "go.mod")
+	for _, module := range installable {
+		goMod += "replace " + module + " => " + filepath.Join(m.cache, module+"@"+version) + "\n"
+	}
+	scratch.write(t, "go.mod", goMod)
+	scratch.write(t, "go.sum", m.read(t, "go.sum"))
+	out := filepath.Join(scratch.dir, "out")
+	shell{m.dir, []string{"GOWORK=off"}}.run(t, "go", "build", "-ldflags=-s -w", "-o", out,
+		"-modfile", filepath.Join(scratch.dir, "go.mod"), pkg)
+	return out
+}
+
+func (s shell) with(env ...string) shell { return shell{s.dir, slices.Concat(s.env, env)} }
+
+func (s shell) read(t *testing.T, name string) string {
+	data, err := os.ReadFile(filepath.Join(s.dir, name))
+	check(t, err)
+	return string(data)
+}
