@@ -14,34 +14,57 @@ import (
 	"time"
 )
 
-// TestTheReadmesQuickStartWorks runs the commands of the quick start as they stand in the README,
-// in an empty directory. The module under test takes the place of a release, as the README says.
 func TestTheReadmesQuickStartWorks(t *testing.T) {
 	t.Parallel()
+	steps, _, found := strings.Cut(shellBlocks(t, "README.md")[1], "go run . ")
+	if !found {
+		t.Fatalf("the quick start does not run the program:\n%s", steps)
+	}
+	dir := t.TempDir()
+	runSteps(t, dir, `cd "$clone"`, strings.ReplaceAll(steps, "../orders", "'"+dir+"/orders'"))
+	runUntil(t, quickStart(t, dir+"/orders", "exec go run ."), "reserved stock for order ")
+}
+
+func TestGettingStartedCommandsWork(t *testing.T) {
+	t.Parallel()
+	steps := []string{"go mod init shop.example/orders", "git init"}
+	for _, block := range shellBlocks(t, "docs/getting-started.md") {
+		if strings.Contains(block, "origin/main") {
+			steps = append(steps, "git add .",
+				"git -c user.name=test -c user.email=test@example.com commit -m generated",
+				"git update-ref refs/remotes/origin/main HEAD")
+		}
+		steps = append(steps, block)
+	}
+	runSteps(t, t.TempDir(), steps...)
+}
+
+// shellBlocks returns the sh code blocks of a page.
+func shellBlocks(t *testing.T, page string) (blocks []string) {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("../..", page))
+	for _, m := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllSubmatch(text, -1) {
+		blocks = append(blocks, string(m[1]))
+	}
+	if len(blocks) < 2 {
+		t.Fatalf("%s: got %d blocks, %v", page, len(blocks), err)
+	}
+	return blocks
+}
+
+// runSteps runs shell commands with $clone set to this repository, and stops at the first failure.
+func runSteps(t *testing.T, dir string, steps ...string) {
+	t.Helper()
 	top, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile(filepath.Join(top, "README.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks := regexp.MustCompile("(?s)```sh\n(go mod init .*?)go run \\.[^\n]*\n```.*?```sh\n(.*?)```").
-		FindStringSubmatch(string(readme))
-	if blocks == nil {
-		t.Fatal("the README has no quick start, or no replacement for a release")
-	}
-	const release = "go get -tool github.com/outboxgen/outboxgen/cmd/outboxgen@latest\n"
-	steps := strings.Replace(blocks[1], release, blocks[2], 1)
-	steps = strings.Replace(steps, "/path/to/the/clone", top, 1)
-	if !strings.Contains(steps, top) {
-		t.Fatalf("the module under test is not used in:\n%s", steps)
-	}
-	dir := t.TempDir()
-	if out, err := quickStart(t, dir, "set -e\n"+steps).CombinedOutput(); err != nil {
+	// set -e ignores a failure on the left of &&.
+	cmd := quickStart(t, dir, "set -ex\n"+strings.ReplaceAll(strings.Join(steps, "\n"), "&&", ";"))
+	cmd.Env = append(cmd.Env, "clone="+top, "GIT_CONFIG_GLOBAL="+os.DevNull)
+	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	runUntil(t, quickStart(t, dir, "exec go run ."), "reserved stock for order ")
 }
 
 // quickStart returns a shell that finds a built sqlc, and modules that were downloaded before.

@@ -43,7 +43,7 @@ func TestTheDocumentedCataloguesAreSound(t *testing.T) {
 	}
 }
 
-// The mistake that the README shows is reported as it says, in the catalogue that it shows.
+// getting-started.md shows the diagnostic for a mistake in the README's catalogue.
 func TestTheReadmesMistakeIsReportedLikeThat(t *testing.T) {
 	t.Parallel()
 	readme := readDoc(t, "README.md")
@@ -54,8 +54,8 @@ func TestTheReadmesMistakeIsReportedLikeThat(t *testing.T) {
 	if err := diag.WriteText(&b, list, map[string][]byte{"outbox.yaml": mistaken}); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(readme, "\n```\n"+b.String()+"```\n") {
-		t.Errorf("the README lacks:\n%s", &b)
+	if !strings.Contains(readDoc(t, "docs/getting-started.md"), "\n```\n"+b.String()+"```\n") {
+		t.Errorf("getting-started.md lacks:\n%s", &b)
 	}
 }
 

@@ -2,9 +2,10 @@ package cloudevents
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"iter"
-	"strconv"
 	"strings"
 	"time"
 
@@ -18,10 +19,16 @@ import (
 type Record struct {
 	Topic     string
 	Headers   iter.Seq2[string, string]
+	Key       []byte // the broker's own key, if any
 	Body      []byte
 	MessageID string    // assigned by the producer, such as Nats-Msg-Id; may be empty
 	Position  string    // unique within the topic, such as partition and offset
-	Time      time.Time // stored with the message; distinguishes a topic that was created again
+	Time      time.Time // stored with the message
+}
+
+// identity distinguishes r from the record at its position in an earlier topic of the same name.
+func (r Record) identity() string {
+	return fmt.Sprintf("%s/%d/%x/%x", r.Position, r.Time.UnixNano(), r.Key, sha256.Sum256(r.Body))
 }
 
 // DecodeRecord returns the Message and Err of a subscribe.Delivery. The error is that of Decode,
@@ -31,7 +38,7 @@ func (b Binding) DecodeRecord(r Record) (*outbox.Message, error) {
 	p := b.parse(r.Headers, r.Body)
 	m, err := p.event(r.Topic)
 	if err != nil {
-		m = p.foreign(r.Topic, r.MessageID, r.Position+"/"+strconv.FormatInt(r.Time.UnixNano(), 10))
+		m = p.foreign(r.Topic, r.MessageID, r.identity())
 		m.Type, m.Version, _ = eventType(p.values)
 		if payload, err := Data(m); m.Type != "" && err == nil && p.envelope != nil {
 			m.Payload, m.ContentType = payload, ""

@@ -107,11 +107,16 @@ func TestInvalidEventKeepsTypeAndPayload(t *testing.T) {
 }
 
 func TestReusedPositionGetsANewID(t *testing.T) {
-	r := cloudevents.Record{Headers: maps.All(map[string]string{}), Position: "0/0"}
-	first, _ := kafka.DecodeRecord(r)
-	r.Time = time.Unix(1, 0)
-	if second, _ := kafka.DecodeRecord(r); first.ID == second.ID {
-		t.Error("two messages have the same id")
+	ids := map[outbox.ID]bool{}
+	for _, r := range []cloudevents.Record{
+		{}, {}, {Time: time.Unix(1, 0)}, {Key: []byte("a")}, {Body: []byte("a")},
+	} {
+		r.Headers, r.Position = maps.All(map[string]string{}), "0/0"
+		m, _ := kafka.DecodeRecord(r)
+		ids[m.ID] = true
+	}
+	if len(ids) != 4 {
+		t.Errorf("got %d ids, want 4", len(ids))
 	}
 }
 

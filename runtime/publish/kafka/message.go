@@ -35,7 +35,7 @@ func recordOf(m *outbox.Message) (*kgo.Record, error) {
 // a record key. The event shares no memory with the record, as that would retain its whole batch.
 func eventOf(r *kgo.Record) (*outbox.Message, error) {
 	m, err := binding.DecodeRecord(cloudevents.Record{
-		Topic: r.Topic, Headers: headers(r), Body: bytes.Clone(r.Value),
+		Topic: r.Topic, Headers: headers(r), Key: r.Key, Body: bytes.Clone(r.Value),
 		Position: fmt.Sprint(r.Partition, "/", r.Offset), Time: r.Timestamp,
 	})
 	if m.Key == "" || errors.Is(err, cloudevents.ErrForeign) {
