@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
@@ -17,17 +18,54 @@ import (
 const contractName = "CONTRACT.md"
 
 // addContract adds the contract, which reviewers read in place of the generated code. The lock has
-// no hash of it: nearly every change would change that, too.
+// no hash of it, because nearly every change would alter that.
 func (g *generator) addContract() {
 	name := path.Join(g.catalogue.Go.Dir, contractName)
-	text := fmt.Sprintf("<!-- %s -->\n# Contract of %s\n\nWhat others rely on. `outboxgen diff` "+
-		"says what a change means for them.\n\n```text\n%s\n```\n", output.Marker,
-		g.catalogue.Service, strings.Join(compat.Contract(g.next.Model), "\n"))
+	text := fmt.Sprintf("<!-- %s -->\n# Contract of %s\n\nOther services rely on these "+
+		"definitions. `outboxgen diff` explains how a change affects them.\n\n```text\n%s```\n",
+		output.Marker, g.catalogue.Service, contractBlocks(g.catalogue, g.next.Model))
 	if before, err := fs.ReadFile(g.Dir, name); err == nil && sameLines(string(before), text) {
 		text = string(before) // A merge may have left them in another order, or a line twice.
 	}
 	g.add(name, []byte(text), output.Marker)
 	g.next.Files[name] = ""
+}
+
+// contractBlocks returns a block of lines for each declaration. As in the lock, blocks are in the
+// catalogue's order and between constant lines, so that changes to different ones merge cleanly.
+func contractBlocks(c *catalogue.Catalogue, m lock.Model) string {
+	var b strings.Builder
+	block := func(heading string, part lock.Model) {
+		b.WriteString(strings.Join(append([]string{heading}, compat.Contract(part)...), "\n"))
+		b.WriteString("\n\n")
+	}
+	inline := map[*catalogue.Event][]string{}
+	for _, t := range c.Types {
+		inline[t.Event] = append(inline[t.Event], t.Name)
+	}
+	block("# Events", lock.Model{})
+	for _, e := range c.Events {
+		block("## "+e.TypeName(), lock.Model{
+			Events: pick(m.Events, e.TypeName()), Types: pick(m.Types, inline[e]...),
+		})
+	}
+	block("# Types", lock.Model{})
+	for _, name := range inline[nil] {
+		block("## "+name, lock.Model{Types: pick(m.Types, name)})
+	}
+	block("# Consumers", lock.Model{})
+	for _, consumer := range c.Consumers {
+		block("## "+consumer.Name, lock.Model{Consumers: pick(m.Consumers, consumer.Name)})
+	}
+	return b.String()
+}
+
+func pick[V any](all map[string]V, names ...string) map[string]V {
+	picked := map[string]V{}
+	for _, name := range names {
+		picked[name] = all[name]
+	}
+	return picked
 }
 
 // sameLines reports whether two texts have the same lines, in any order and number.

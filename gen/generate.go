@@ -94,6 +94,7 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 	g := &generator{
 		Input: in, catalogue: c, old: old, next: lock.New(path.Base(in.File), c), result: &r,
 	}
+	g.next.Model.Remember(old.Model)
 	emitted := parallel.Start(g.emitGo) // which takes longest
 	if old.Catalogue != "" {
 		r.Changes = compat.Compare(old.Model, g.next.Model)

@@ -57,5 +57,11 @@ func (s *Store) QueueOrderPlacedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id", "customer_id", "total", "note", "placed_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"order_id",
+		"customer_id",
+		"total",
+		"note",
+		"placed_at",
+	))
 }

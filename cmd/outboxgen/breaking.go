@@ -92,6 +92,7 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		result.changes = append(compat.Migrations(old.migrations, locked.migrations),
 			result.changes...)
 	}
+	compat.Since(old.model, result.changes)
 	for _, d := range compat.Accept(result.changes, c.Exceptions, time.Now()) {
 		// The lock follows each generate, and knows nothing of the change that is agreed on.
 		if against != "" || d.Rule != diag.ExceptionUnused {

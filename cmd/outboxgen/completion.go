@@ -1,10 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
@@ -109,31 +110,40 @@ func argumentsOf(ctx context.Context, command string, env Env) []string {
 		defer s.close()
 		text, err := s.read()
 		if err != nil || command == "retire" {
-			return text.EventNames()
+			return matching(text.EventNames(), eventName)
 		}
 		names := []string{"all"}
 		for _, i := range text.Imports {
 			names = append(names, i.Name)
 		}
-		return names
+		return matching(names, importName)
 	}
 	return nil
 }
 
-var flagLine = regexp.MustCompile(`(?m)^  -([a-z-]+)`)
+// The names in a catalogue that has not been checked can contain shell syntax.
+var (
+	eventName  = regexp.MustCompile(`^` + snakeCase + `(\.` + snakeCase + `)+@[1-9][0-9]{0,3}$`)
+	importName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)
+)
 
-// flagsOf returns the flags of a command, as its help says them.
+const snakeCase = `[a-z][a-z0-9]*(_[a-z0-9]+)*`
+
+func matching(names []string, valid *regexp.Regexp) []string {
+	return slices.DeleteFunc(names, func(name string) bool { return !valid.MatchString(name) })
+}
+
+// flagsOf returns the flags of a command.
 func flagsOf(ctx context.Context, command string) []string {
 	c, ok := find(command)
 	if !ok {
 		return nil
 	}
-	var help bytes.Buffer
-	_, _ = c.run(ctx, []string{"--help"}, Env{Stdout: &help, Stderr: &help})
 	flags := []string{"--help"}
-	for _, m := range flagLine.FindAllStringSubmatch(help.String(), -1) {
-		flags = append(flags, "--"+m[1])
-	}
+	_, _ = c.run(ctx, []string{"--help"}, Env{
+		Stdout: io.Discard, Stderr: io.Discard,
+		visitFlag: func(f *flag.Flag) { flags = append(flags, "--"+f.Name) },
+	})
 	slices.Sort(flags)
 	return flags
 }

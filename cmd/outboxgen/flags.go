@@ -24,6 +24,10 @@ func newFlags(env Env, synopsis, text string) flags {
 }
 
 func (f flags) help() {
+	if f.env.visitFlag != nil {
+		f.VisitAll(f.env.visitFlag)
+		return
+	}
 	fmt.Fprintf(f.env.Stdout, "Usage: outboxgen %s\n\n%s\n", f.synopsis, strings.TrimSpace(f.text))
 	found := false
 	f.VisitAll(func(*flag.Flag) { found = true })

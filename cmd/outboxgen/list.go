@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 const listHelp = `
@@ -40,7 +41,7 @@ func runList(ctx context.Context, args []string, env Env) (int, error) {
 		return exitProblems, s.report(list, text.Files)
 	}
 	if format.value == "json" {
-		enc := json.NewEncoder(env.Stdout)
+		enc := json.NewEncoder(escape.JSON(env.Stdout))
 		enc.SetEscapeHTML(false)
 		enc.SetIndent("", "  ")
 		return failedIf(enc.Encode(lock.Normalise(parsed)))
@@ -93,7 +94,7 @@ func writeList(w io.Writer, c *catalogue.Catalogue) error {
 
 func firstLine(doc string) string {
 	line, _, _ := strings.Cut(doc, "\n")
-	return line
+	return escape.Line(line)
 }
 
 func whatIs(t *catalogue.Type) string {

@@ -79,7 +79,9 @@ func (p place) release(name string) (*release, error) {
 	c, list := r.text.Parse()
 	switch {
 	case c != nil:
-		r.model = lock.Normalise(c)
+		m := lock.Normalise(c)
+		m.Removed = r.model.Removed
+		r.model = m
 	case locked == nil:
 		return nil, fmt.Errorf("%s cannot be compared with, since it has mistakes: line %d: %s",
 			r.text.Name, list[0].Pos.Line, list[0].Message)

@@ -24,6 +24,9 @@ type Env struct {
 	Dir            string // of relative paths; "" for the process's own
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
+
+	// visitFlag, if set, receives a command's flags when help is requested, and none is printed.
+	visitFlag func(*flag.Flag)
 }
 
 // Do runs a command and returns its exit code.

@@ -54,7 +54,7 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 		}},
 	{"headers", kindMapping, false, "headers that every event has, such as {tenant: shop}",
 		func(d *decoder, p source.Pair, e *eventDraft) {
-			e.Headers = d.headers(p.Value)
+			e.Headers, e.headerPairs = d.headers(p.Value), p.Value.Pairs
 		}},
 	{"reserved", kindList, false, "names of former fields, which no field may have again",
 		func(d *decoder, p source.Pair, e *eventDraft) {

@@ -89,6 +89,7 @@ type eventDraft struct {
 	orderingWord  word
 	reservedWords []word
 	previousWords []word
+	headerPairs   []source.Pair
 }
 
 type consumerDraft struct {

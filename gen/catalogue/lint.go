@@ -18,6 +18,7 @@ func lint(c *draft, list *diag.List) {
 var lints = []func(*linter){
 	(*linter).empty, (*linter).docs, (*linter).tense, (*linter).unhandled, (*linter).money,
 	(*linter).unused, (*linter).loops, (*linter).forgotten, (*linter).numbers, (*linter).keys,
+	(*linter).headers,
 	(*linter).silence, // the last
 }
 
@@ -38,6 +39,27 @@ func (l *linter) docs() {
 		if e.Doc == "" {
 			l.list.Add(diag.New(diag.LintEventDoc, e.Pos, "%s has no doc", e.TypeName()).
 				WithHelp("write what has happened, for those who handle it"))
+		}
+	}
+}
+
+// headers reports headers that one publisher rejects. They are not errors, because the catalogue
+// does not name its broker and they work on the other one.
+func (l *linter) headers() {
+	for _, e := range l.eventDrafts {
+		for _, p := range e.headerPairs {
+			var broker string
+			switch name := strings.ToLower(p.Key.Text); {
+			case name == "content-type", strings.HasPrefix(name, "ce_"):
+				broker = "Kafka"
+			case strings.HasPrefix(name, "nats-"):
+				broker = "NATS"
+			default:
+				continue
+			}
+			l.list.Add(diag.New(diag.LintHeaderBroker, p.Key.Pos,
+				"header %q is reserved on %s, where every %s would become a dead letter",
+				p.Key.Text, broker, e.TypeName()).WithHelp("rename or remove the header"))
 		}
 	}
 }

@@ -8,6 +8,7 @@ package catalogue
 import (
 	"reflect"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
@@ -39,6 +40,11 @@ type Exception struct {
 	Reason  string
 	Until   time.Time // the last day, in UTC; the zero Time for no end
 	Pos     diag.Pos
+}
+
+// String returns the rule, subject and reason, which together identify an exception.
+func (x Exception) String() string {
+	return x.Rule + " " + x.Subject + ": " + strings.Join(strings.Fields(x.Reason), " ")
 }
 
 // Go says where generated code goes.

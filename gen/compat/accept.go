@@ -1,15 +1,25 @@
 package compat
 
 import (
+	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// Accept lets the changes through that the catalogue's exceptions name. It returns an error for
-// each exception that has expired, which lets nothing through, and a warning for each that no
-// change needs.
+// Since records that changes were made after old, so that Accept does not apply old's exceptions
+// to them. Compare does this for the changes it returns.
+func Since(old lock.Model, changes []Change) {
+	for i := range changes {
+		changes[i].spent = old.Exceptions
+	}
+}
+
+// Accept marks the changes that the catalogue's exceptions allow. An exception covers one change:
+// it allows nothing if the old catalogue already had it, or if it has expired. Accept returns an
+// error for each expired exception and a warning for each unused one.
 func Accept(changes []Change, exceptions []catalogue.Exception, today time.Time) diag.List {
 	var list diag.List
 	for i := range exceptions {
@@ -22,11 +32,18 @@ func Accept(changes []Change, exceptions []catalogue.Exception, today time.Time)
 				WithHelp("remove it, or agree on another day"))
 			continue
 		}
-		used := false
+		used, key := false, x.String()
 		for j := range changes {
-			if c := &changes[j]; c.Rule == x.Rule && c.Subject == x.Subject {
-				c.Accepted, used = x, true
+			c := &changes[j]
+			if c.Rule != x.Rule || c.Subject != x.Subject {
+				continue
 			}
+			used = true
+			if !slices.Contains(c.spent, key) {
+				c.Accepted = x
+				continue
+			}
+			c.Help = "its exception belongs to an earlier change: give a new reason to allow it"
 		}
 		if !used {
 			list.Add(diag.New(diag.ExceptionUnused, x.Pos, "nothing breaks %s at %s any more",

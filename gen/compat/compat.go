@@ -7,6 +7,7 @@ package compat
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // Breaks is the set of those that a change breaks.
@@ -61,6 +63,10 @@ type Change struct {
 
 	// The keys that lead to it in the new and in the old catalogue. A nil was is the same as at.
 	at, was []string
+	// spent are the exceptions that the old catalogue already had.
+	spent []string
+	// reserved marks a removal that is only a warning if it breaks no reader.
+	reserved bool
 }
 
 // nowhere is the place in the old catalogue of what is new.
@@ -74,13 +80,23 @@ func (c Change) Breaking() bool {
 // Compare returns what differs between two models: what is breaking first, then warnings, then what
 // breaks nobody, each in the order of subjects.
 func Compare(old, next lock.Model) []Change {
-	c := &comparer{old: old, next: next, pairs: map[[2]string]bool{}, before: versions(old),
-		after: versions(next)}
+	c := &comparer{old: old, next: next, before: versions(old), after: versions(next)}
+	c.pairs = newTypePairs()
+	c.indexEvents()
 	c.consumerNames = c.renamedConsumers()
 	c.settings()
 	c.types()
 	c.events()
 	c.consumers()
+	c.methods()
+	Since(old, c.changes)
+	for i := range c.changes {
+		change := &c.changes[i]
+		change.Text, change.Help = escape.Line(change.Text), escape.Line(change.Help)
+		if change.reserved && change.Breaks&wire == 0 {
+			change.Severity = diag.Warning
+		}
+	}
 	slices.SortStableFunc(c.changes, func(a, b Change) int {
 		return cmp.Or(cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.Subject, b.Subject))
 	})
@@ -89,6 +105,9 @@ func Compare(old, next lock.Model) []Change {
 
 // OfImport returns changes of another service's catalogue as those of its import.
 func OfImport(name string, changes []Change) []Change {
+	changes = slices.DeleteFunc(changes, func(c Change) bool {
+		return c.Rule == diag.FieldDefaultNotZero // Only producers are affected.
+	})
 	for i := range changes {
 		c := &changes[i]
 		c.Subject, c.Text = name+":"+c.Subject, name+": "+c.Text
@@ -113,7 +132,11 @@ type comparer struct {
 	reached       map[string][]string // the events that have a type in the old model
 	renamed       map[string]string   // types that have another name, and nothing else: new by old
 	consumerNames map[string]string   // consumers that have another name: new by old
-	pairs         map[[2]string]bool  // structs of two names that are being compared
+	eventNames    map[string]string   // events of the new model, by their previous names
+	hasConsumer   map[string]bool     // events that a consumer of the new model handles
+	pairs         *typePairs
+	// structural compares named types by their content even if their names are equal.
+	structural bool
 }
 
 // fine adds a change that breaks nobody.
@@ -144,7 +167,16 @@ func keys[V any](a, b map[string]V) []string {
 
 // without returns the elements of a that b lacks.
 func without(a, b []string) []string {
-	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
+	inB := setOf(slices.Values(b))
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return inB[s] })
+}
+
+func setOf(names iter.Seq[string]) map[string]bool {
+	set := map[string]bool{}
+	for name := range names {
+		set[name] = true
+	}
+	return set
 }
 
 // below returns the path to a key below a place in the catalogue.

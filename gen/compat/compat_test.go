@@ -185,18 +185,13 @@ func TestIncidentsAreCaughtAsTheySay(t *testing.T) {
 	}
 }
 
-func TestTheDocumentationHasEveryRuleAndIncident(t *testing.T) {
+func TestTheDocumentationHasEveryIncident(t *testing.T) {
 	t.Parallel()
-	data, err := os.ReadFile("../../docs/compatibility.md")
+	data, err := os.ReadFile("../../docs/evolution.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	doc := string(data)
-	for _, r := range diag.Rules() {
-		if r.Category.Compares() && !strings.Contains(doc, "| `"+r.ID+"` | "+r.Purpose) {
-			t.Errorf("docs/compatibility.md lacks %s, or says something else of it", r.ID)
-		}
-	}
 	files, err := filepath.Glob("testdata/incidents/[0-9]*.txtar")
 	if err != nil {
 		t.Fatal(err)
@@ -210,7 +205,7 @@ func TestTheDocumentationHasEveryRuleAndIncident(t *testing.T) {
 		row, _, _ = strings.Cut(row, "\n")
 		if m := caughtBy.FindSubmatch(archive.Comment); row == "" ||
 			m != nil && !strings.Contains(row, "`"+string(m[1])+"`") {
-			t.Errorf("docs/compatibility.md does not say what catches %s", file)
+			t.Errorf("docs/evolution.md does not say what catches %s", file)
 		}
 	}
 }

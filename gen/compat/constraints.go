@@ -20,6 +20,7 @@ func (c *comparer) constraints(
 ) {
 	for _, name := range keys(before, after) {
 		text := fmt.Sprintf("%s of %s is %s", name, subject, was(before[name], after[name]))
+		text = strings.ReplaceAll(text, conjunction, " and ")
 		a, b := cmp.Or(before[name], ofType[name]), cmp.Or(after[name], ofType[name])
 		if a == b || name != "pattern" && sameNumber(a, b) {
 			continue
@@ -30,8 +31,8 @@ func (c *comparer) constraints(
 			c.breaks(diag.ConstraintTightened, wire, below(at, name), subject, text, o.help)
 		case refusesOld:
 			c.breaks(diag.ConstraintTightened, NewReaders, below(at, name), subject, text, o.help)
-		default:
-			c.loosened(below(at, name), subject, text, name, o.help)
+		case refusesNew:
+			c.breaks(diag.ConstraintLoosened, OldReaders, below(at, name), subject, text, o.help)
 		}
 	}
 }
@@ -42,29 +43,37 @@ func sameNumber(a, b string) bool {
 	return okA && okB && x.Cmp(y) == 0
 }
 
-// loosened adds a limit that lets more through than before. It is an error if readers may have
-// sized something by it.
-func (c *comparer) loosened(at []string, subject, text, name, help string) {
-	c.breaks(diag.ConstraintLoosened, OldReaders, at, subject, text, help)
-	if strings.HasPrefix(name, "max_") || strings.HasPrefix(name, "min_") {
-		c.last().Severity = diag.Error
+// limitsOf returns the limits of a field's values: its own combined with those of its type.
+func limitsOf(m lock.Model, s shape) map[string]string {
+	all := map[string]string{}
+	maps.Copy(all, limits(m.Types[s.name].Constraints))
+	for name, limit := range limits(s.limits) {
+		all[name] = combined(name, all[name], limit)
 	}
+	return all
 }
 
-// limitsOf returns the limits of a field's values: its own and those of its type, of which the
-// stricter one counts.
-func limitsOf(m lock.Model, s shape) map[string]string {
-	strictest := map[string]string{}
-	for _, more := range []map[string]string{
-		limits(m.Types[s.name].Constraints), limits(s.limits),
-	} {
-		for name, limit := range more {
-			if tightened(name, strictest[name], limit) {
-				strictest[name] = limit
-			}
-		}
+// conjunction joins patterns or formats that must all hold. It is not valid UTF-8, so no pattern
+// contains it.
+const conjunction = "\xff"
+
+// combined returns the limit that accepts exactly the values that both a and b accept.
+func combined(name, a, b string) string {
+	switch {
+	case !tightened(name, a, b):
+		return a
+	case !tightened(name, b, a):
+		return b
 	}
-	return strictest
+	x, okA := new(big.Rat).SetString(a)
+	y, okB := new(big.Rat).SetString(b)
+	if name != "multiple_of" || !okA || !okB || y.Sign() == 0 {
+		return min(a, b) + conjunction + max(a, b)
+	}
+	// If x/y is p/q in lowest terms, the least common multiple is x*q.
+	x.Mul(x, new(big.Rat).SetInt(y.Quo(x, y).Denom()))
+	digits, _ := x.FloatPrec()
+	return x.FloatString(digits)
 }
 
 // isFelt reports whether a field of a named scalar takes other values than before, now that a limit
@@ -87,13 +96,15 @@ func (c *comparer) isFelt(name, limit string) bool {
 		return false
 	}
 	for event, e := range c.old.Events {
+		event = cmp.Or(c.renamedEvent(event), event)
 		if feltBy(e.Fields, c.next.Events[event].Fields, c.next.Events[event].Reserved) {
 			return true
 		}
 	}
 	for other, t := range c.old.Types {
+		other = cmp.Or(c.renamed[other], other)
 		if feltBy(t.Fields, c.next.Types[other].Fields, c.next.Types[other].Reserved) ||
-			t.Union != nil && hasValue(t.Union.Of, name) {
+			c.next.Types[other].Union != nil && hasValue(c.next.Types[other].Union.Of, name) {
 			return true
 		}
 	}

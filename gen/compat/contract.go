@@ -3,9 +3,9 @@ package compat
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // Contract returns what others rely on, for reviewers: a line for each event, type, consumer and
@@ -35,6 +35,9 @@ func Contract(m lock.Model) []string {
 	}
 	for _, name := range keys(m.Consumers, nil) {
 		lines = append(lines, name+": handles "+list(handled(m.Consumers[name])))
+	}
+	for i, line := range lines {
+		lines[i] = escape.Line(line)
 	}
 	return lines
 }
@@ -72,10 +75,10 @@ func fieldLines(owner string, fields map[string]lock.Field) []string {
 			case key == "deprecated" || set[key] == "true":
 				about = append(about, key)
 			default:
-				about = append(about, key+" "+oneLine(set[key]))
+				about = append(about, key+" "+set[key])
 			}
 		}
-		lines = append(lines, owner+" "+oneLine(f.JSONName)+": "+list(about))
+		lines = append(lines, owner+" "+f.JSONName+": "+list(about))
 	}
 	return lines
 }
@@ -84,9 +87,7 @@ func limitWords(c *lock.Constraints) []string {
 	var words []string
 	set := limits(c)
 	for _, key := range keys(set, nil) {
-		words = append(words, key+" "+oneLine(set[key]))
+		words = append(words, key+" "+set[key])
 	}
 	return words
 }
-
-func oneLine(s string) string { return strings.ReplaceAll(s, "\n", `\n`) }

@@ -3,6 +3,7 @@ package compat
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,6 +53,7 @@ func (c *comparer) events() {
 			c.addedEvent(name, next, len(before[base]) > 0)
 		}
 	}
+	c.returnedEvents()
 	c.readersFirst()
 }
 
@@ -79,6 +81,7 @@ func (c *comparer) replacedEvent(name, by string, old lock.Event) {
 	if old.Deprecated != "" {
 		c.fine([]string{"events", by}, name, fmt.Sprintf("removes event %s, which was deprecated: "+
 			"consumers take what is left of it for %s", name, by))
+		c.readAs(c.old, name, by, NewReaders, "keep both events")
 		return
 	}
 	c.breaks(diag.EventNoDelete, OldReaders|Source, []string{"events", by}, name,
@@ -86,8 +89,7 @@ func (c *comparer) replacedEvent(name, by string, old lock.Event) {
 			by),
 		"mark it as deprecated first, and enqueue "+by+" as well, until nobody handles "+name)
 	c.last().was = []string{"events", name}
-	c.fields(owner{name: by, at: []string{"events", by, "payload"}, help: "keep both events"},
-		old.Fields, c.next.Events[by].Fields)
+	c.readAs(c.old, name, by, NewReaders, "keep both events")
 }
 
 // formerEvent returns what an event was called in the old catalogue, which may be the same.
@@ -115,13 +117,18 @@ func (c *comparer) derivedFromName(old, next string) {
 }
 
 // renamedEvent returns the event whose former name is that of one that is gone, or "".
-func (c *comparer) renamedEvent(name string) string {
-	for _, to := range keys(c.next.Events, nil) {
-		if slices.Contains(c.next.Events[to].PreviousNames, name) {
-			return to
+func (c *comparer) renamedEvent(name string) string { return c.eventNames[name] }
+
+func (c *comparer) indexEvents() {
+	c.eventNames, c.hasConsumer = map[string]string{}, map[string]bool{}
+	for name, e := range c.next.Events {
+		for _, former := range e.PreviousNames {
+			c.eventNames[former] = name
 		}
 	}
-	return ""
+	for _, consumer := range c.next.Consumers {
+		maps.Copy(c.hasConsumer, setOf(slices.Values(handled(consumer))))
+	}
 }
 
 // isRenamed reports whether an event is what one is called now that is gone.
@@ -176,29 +183,7 @@ func (c *comparer) addedEvent(name string, next lock.Event, hasOthers bool) {
 			"enqueues it", name)
 	}
 	c.fine([]string{"events", name}, name, text)
-	c.sameIDAsBefore(name, next)
-}
-
-// sameIDAsBefore compares what the id of a new version is derived from with the version before. A
-// fact that is enqueued in both has one id, by which consumers know that they have handled it.
-func (c *comparer) sameIDAsBefore(name string, next lock.Event) {
-	base, version := splitVersion(name)
-	for version--; version > 0; version-- {
-		before := joinVersion(base, version)
-		former, ok := c.next.Events[before]
-		if !ok {
-			continue
-		}
-		versions := &comparer{old: c.next, next: c.next}
-		if len(former.ID) > 0 && !versions.isSameID(former, next) {
-			c.breaks(diag.EventSameID, Topology, []string{"events", name, "id"}, name,
-				fmt.Sprintf("the id of %s is %s, and that of %s is %s: consumers would handle a "+
-					"fact again that is enqueued in both versions", name, derived(next.ID), before,
-					derived(former.ID)),
-				"derive it from the same fields; or give the event another name")
-		}
-		return
-	}
+	c.successor(name, next)
 }
 
 // derived says what an event's id is.
@@ -259,7 +244,7 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 	if !c.isSamePath(old, next, old.Key, next.Key) {
 		c.breaks(diag.KeySame, Topology, below(at, "key"), name,
 			fmt.Sprintf("the key of %s is %s: there is no order between old and new events", name,
-				was(old.Key, next.Key)), o.help)
+				was(old.Key, next.Key)), keepKey)
 	}
 	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
 		c.breaks(diag.OrderingSame, Topology, below(at, "ordering"), name,
@@ -267,7 +252,7 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 				was(orKey(old.Ordering), orKey(next.Ordering))),
 			"stored events keep the old one")
 	}
-	if old.GoName != next.GoName && (c.isHandled(name) || len(next.PreviousNames) == 0) {
+	if old.GoName != next.GoName && (c.hasConsumer[name] || len(next.PreviousNames) == 0) {
 		c.breaks(diag.FieldSameGoName, Source, at, name,
 			fmt.Sprintf("%s is called %s in Go, and was %s", name, next.GoName, old.GoName), "")
 	}
@@ -365,16 +350,6 @@ func (c *comparer) formerNames(name string, at []string, old, next lock.Event) {
 	}
 }
 
-// isHandled reports whether a consumer has a method for an event.
-func (c *comparer) isHandled(name string) bool {
-	for _, consumer := range c.next.Consumers {
-		if slices.Contains(handled(consumer), name) {
-			return true
-		}
-	}
-	return false
-}
-
 func orKey(ordering string) string {
 	if ordering == "" {
 		return "key"
@@ -401,7 +376,7 @@ func (c *comparer) size(o owner, at []string, old, next int) {
 	case next != 0 && (old == 0 || next < old):
 		c.fine(below(at, "max_bytes"), o.name, text+": larger payloads are refused at enqueue")
 	default:
-		c.loosened(below(at, "max_bytes"), o.name, text, "max_bytes",
+		c.breaks(diag.ConstraintLoosened, OldReaders, below(at, "max_bytes"), o.name, text,
 			"make sure that every reader and the broker take it; or "+o.help)
 	}
 }

@@ -119,7 +119,7 @@ func alike(fields map[string]lock.Field, f lock.Field, same func(a, b lock.Field
 func (c *comparer) addedField(o owner, name string, f lock.Field) {
 	subject, at := o.name+"."+name, below(o.at, name)
 	switch {
-	case f.Rest:
+	case f.Rest && mayLack(f):
 		c.fine(at, subject, fmt.Sprintf("%s keeps the members that %s does not declare", subject,
 			o.name))
 	case !mayLack(f):
@@ -132,47 +132,76 @@ func (c *comparer) addedField(o owner, name string, f lock.Field) {
 			fmt.Sprintf("new optional field %s, and %s has a later version", subject, o.frozen),
 			"add it to the latest version only")
 		c.last().was = nowhere
-	default:
+	case hasZeroDefault(c.next, f):
 		c.fine(at, subject, fmt.Sprintf("new optional field %s, old readers ignore it", subject))
+	}
+	if !hasZeroDefault(c.next, f) {
+		c.breaks(diag.FieldDefaultNotZero, Source, below(at, "default"), subject,
+			fmt.Sprintf("new field %s has the default %s, but producers that do not set it use "+
+				"Go's zero value", subject, quoted(f.Default)),
+			"make it optional; or set it in every producer and add an exception (breaking.allow)")
+		c.last().was = nowhere
+	}
+}
+
+// hasZeroDefault reports whether a field's default, if any, is the value that a producer writes
+// when it leaves the field unset.
+func hasZeroDefault(m lock.Model, f lock.Field) bool {
+	if f.Default == nil {
+		return true
+	}
+	name := parseShape(f.Type).name
+	switch scalar := cmp.Or(m.Types[name].Type, name); {
+	case scalar == "bool":
+		return *f.Default == "false"
+	case scalars[scalar].kind == "number":
+		return sameNumber(*f.Default, "0")
+	default:
+		return *f.Default == "" && m.Go.Types[name] == ""
 	}
 }
 
 // mayLack reports whether readers take an object without the field.
 func mayLack(f lock.Field) bool {
-	return parseShape(f.Type).optional || f.Default != nil || f.Rest
+	if f.Rest {
+		return limits(f.Constraints)["min_items"] == ""
+	}
+	return parseShape(f.Type).optional || f.Default != nil
 }
 
-// asRest compares a field that one release declares with the rest of the other one, if that has
-// one: its readers take the field for a member of the rest. It reports whether they refuse it.
+// asRest compares a field that only one release declares with the other release's rest field, if
+// any, which reads and can write a member of that name. It reports whether a reader refuses it.
 func (c *comparer) asRest(
 	o owner, name string, f lock.Field, others map[string]lock.Field, isAdded bool,
 ) (refused bool) {
-	for _, rest := range slices.Sorted(maps.Keys(others)) {
-		if !others[rest].Rest || f.Rest {
+	for restName, rest := range others {
+		if !rest.Rest || f.Rest {
 			continue
 		}
-		old, next := *parseShape(others[rest].Type).elem, shapeOf(f)
-		next.optional = false // What is absent is not in the rest.
-		whom := OldReaders
+		old, next := *parseShape(rest.Type).elem, shapeOf(f)
+		next.optional = mayLack(f) && old.optional // For an element, optional means null.
+		keeping, declaring := OldReaders, NewReaders
 		if !isAdded {
-			old, next, whom = next, old, NewReaders
+			old, next, keeping, declaring = next, old, declaring, keeping
 		}
 		var broken Breaks
 		for _, v := range c.compareShapes(old, next) {
-			broken |= v.breaks
+			broken |= v.breaks & wire
 		}
-		subject := o.name + "." + name
-		if broken&whom != 0 {
-			c.breaks(diag.FieldSameType, whom, below(o.at, name), subject,
-				fmt.Sprintf("%s is %s, and readers that do not declare it take it for part of %s, "+
-					"a %s", subject, f.Type, rest, others[rest].Type), o.help)
+		// The member counts as an item of the rest in one release only.
+		items := limits(rest.Constraints)
+		if items["max_items"] != "" {
+			broken |= keeping
+		}
+		if items["min_items"] != "" || len(limits(f.Constraints)) > 0 {
+			broken |= declaring
+		}
+		if broken != 0 {
+			subject := o.name + "." + name
+			c.breaks(diag.FieldSameType, broken, below(o.at, name), subject,
+				fmt.Sprintf("%s is %s, but the other release reads and writes it as part of %s, "+
+					"a %s", subject, f.Type, restName, rest.Type), o.help)
 			return true
-		}
-		if isAdded && broken&NewReaders != 0 {
-			c.breaks(diag.FieldSameType, NewReaders, below(o.at, name), subject,
-				fmt.Sprintf("%s is %s, and stored events may have something else of this name in "+
-					"%s", subject, f.Type, rest), "see whether there are any")
-			c.last().Severity = diag.Warning
 		}
 	}
 	return false
@@ -214,7 +243,7 @@ func (c *comparer) reserved(o owner, at []string, old, next []string) {
 
 // field compares what a field says of itself. Its type and its constraints have rules of their own.
 func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
-	if reflect.DeepEqual(old, next) && p.old == p.next {
+	if !c.structural && reflect.DeepEqual(old, next) && p.old == p.next {
 		return
 	}
 	subject, at := o.name+"."+p.next, below(o.at, p.next)
@@ -242,8 +271,11 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 		case v.rule == diag.FieldRequiredToOptional && old.Default != nil:
 			v.breaks &^= OldReaders
 		}
-		c.breaks(v.rule, v.breaks, below(at, "type"), subject,
-			fmt.Sprintf("%s is %s", subject, was(typeOf(old), typeOf(next))), o.help)
+		text := fmt.Sprintf("%s is %s", subject, was(typeOf(old), typeOf(next)))
+		if c.structural && typeOf(old) == typeOf(next) {
+			text = fmt.Sprintf("%s is %s, whose definition has changed", subject, next.Type)
+		}
+		c.breaks(v.rule, v.breaks, below(at, "type"), subject, text, o.help)
 	}
 	switch isSame := c.isSameType(before, after); {
 	case before.kind != after.kind:

@@ -179,18 +179,18 @@ func TestChangesOfImports(t *testing.T) {
 		{"an import goes", model(both, settled, "old:payment.failed@1"),
 			model(pay, settled, failed), []string{"import old is gone, of shop/payments"}},
 		{"an import comes", model(nil), model(pay, settled), []string{
-			"billing takes pay:payment.settled@1", "import pay is of shop/payments"}},
+			"READERS_FIRST billing", "import pay is of shop/payments"}},
 		{"an import is of another service", model(pay, settled),
 			model(map[string]string{"pay": "shop/money"}, settled),
 			[]string{"SERVICE_SAME pay"}},
 		{"an event of another service is handled, too", from(model(nil, "order.placed@1")),
 			from(model(pay, "order.placed@1", settled), "shop/orders", "shop/payments"),
-			[]string{"billing takes pay:payment.settled@1", "import pay is of shop/payments"}},
+			[]string{"READERS_FIRST billing", "import pay is of shop/payments"}},
 		{"an event is taken of fewer services",
 			from(model(nil, "order.placed@1"), "shop/orders", "shop/tills"),
 			from(model(pay, "order.placed@1", settled), "shop/orders", "shop/payments"),
 			[]string{"CONSUMER_SUBSCRIPTION_NO_DELETE billing",
-				"billing takes pay:payment.settled@1", "import pay is of shop/payments"}},
+				"READERS_FIRST billing", "import pay is of shop/payments"}},
 	} {
 		var got []string
 		for _, change := range compat.Compare(c.old, c.next) {

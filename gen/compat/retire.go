@@ -25,7 +25,7 @@ func Obstacles(m lock.Model, event string) []Obstacle {
 	e := m.Events[event]
 	for _, name := range keys(m.Consumers, nil) {
 		if slices.Contains(m.Consumers[name].Emits, event) {
-			add(name+" emits it", "take it from its emits")
+			add(name+" emits it", "remove it from emits once it is deprecated")
 		}
 	}
 	if e.Deprecated == "" {

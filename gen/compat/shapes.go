@@ -124,6 +124,9 @@ func compareAbsence(old, next shape) verdict {
 // isSameType reports whether two types are one, which may have another name. A change within it is
 // reported there, once.
 func (c *comparer) isSameType(old, next shape) bool {
+	if _, isNamed := c.old.Types[old.name]; isNamed && c.structural {
+		return false
+	}
 	to, isRenamed := c.renamed[old.name]
 	return old.kind == next.kind && old.encode == next.encode &&
 		(old.name == next.name || isRenamed && to == next.name)
@@ -134,11 +137,14 @@ func (c *comparer) compareNames(old, next shape) verdict {
 	if c.isSameType(old, next) {
 		return verdict{}
 	}
-	a, b := c.old.Types[old.name], c.next.Types[next.name]
-	hasMembers := len(a.Fields) > 0 && len(b.Fields) > 0 || a.Union != nil && b.Union != nil
+	a, wasNamed := c.old.Types[old.name]
+	b, isNamed := c.next.Types[next.name]
+	hasMembers := wasNamed && isNamed && form(a) == form(b) && a.Type == "" && len(a.Values) == 0
 	var whom Breaks
 	if hasMembers {
-		whom = c.compareMembers(old.name, next.name, a, b)
+		whom = c.pairs.compare(pair{old.name, next.name}, func() Breaks {
+			return c.compareMembers(next.name, a, b)
+		})
 	} else {
 		whom = refusals(c.old, old, c.next, next)
 	}
@@ -180,14 +186,9 @@ func scalarOf(m lock.Model, name string) string {
 
 // compareMembers compares two structs or two unions of different names by what they are in JSON,
 // and returns whose readers refuse what. It reports personal data that is none any more.
-func (c *comparer) compareMembers(oldName, nextName string, old, next lock.Type) Breaks {
-	names := [2]string{oldName, nextName}
-	if c.pairs[names] {
-		return 0 // It contains itself, and is being compared.
-	}
-	c.pairs[names] = true
-	defer delete(c.pairs, names)
-	inner := &comparer{old: c.old, next: c.next, renamed: c.renamed, pairs: c.pairs}
+func (c *comparer) compareMembers(nextName string, old, next lock.Type) Breaks {
+	inner := *c
+	inner.changes = nil
 	inner.members(owner{name: nextName, at: []string{"types", nextName}}, old, next)
 	var broken Breaks
 	for name, f := range next.Fields {
@@ -197,10 +198,8 @@ func (c *comparer) compareMembers(oldName, nextName string, old, next lock.Type)
 	}
 	for _, change := range inner.changes {
 		broken |= change.Breaks & wire
-		isSaid := slices.ContainsFunc(c.changes, func(other Change) bool {
-			return other.Text == change.Text
-		})
-		if change.Rule == diag.FieldPIIRemoved && !isSaid {
+		isSame := func(other Change) bool { return other.Text == change.Text }
+		if change.Rule == diag.FieldPIIRemoved && !slices.ContainsFunc(c.changes, isSame) {
 			c.changes = append(c.changes, change)
 		}
 	}

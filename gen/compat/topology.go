@@ -308,9 +308,7 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 			fmt.Sprintf("%s does not take %s any more, of which some may be on their way", name,
 				event), help)
 	}
-	for _, event := range without(handled(next), before) {
-		c.fine(below(at, "handles"), name, fmt.Sprintf("%s takes %s", name, event))
-	}
+	c.addedSubscriptions(name, before, handled(next))
 	c.lifts(name, at, old, next)
 	isImplied := hasImpliedSources(c.next, next) &&
 		(len(old.Sources) == 0 || hasImpliedSources(c.old, old))
@@ -331,13 +329,13 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 		{"on_failure", cmp.Or(old.OnFailure, parks), cmp.Or(next.OnFailure, parks)},
 		{"unknown", cmp.Or(old.Unknown, waits), cmp.Or(next.Unknown, waits)},
 		{"batch", number(max(old.Batch, 1)), number(max(next.Batch, 1))},
-		{"emits", list(old.Emits), list(next.Emits)},
 	} {
 		if s.old != s.next {
 			c.fine(below(at, s.key), name,
 				fmt.Sprintf("%s of %s is %s", s.key, name, was(s.old, s.next)))
 		}
 	}
+	c.emits(name, old, next)
 }
 
 // leftovers reports that an event is gone of which a consumer takes another version: it takes what

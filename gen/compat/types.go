@@ -18,6 +18,7 @@ import (
 func (c *comparer) types() {
 	c.renamed = c.renames()
 	c.reached = reach(c.old)
+	targets := setOf(maps.Values(c.renamed))
 	still := reach(c.next)
 	kept := sync.OnceValue(func() map[string][]string { return reach(c.withoutDeprecated()) })
 	for _, name := range keys(c.old.Types, c.next.Types) {
@@ -44,7 +45,7 @@ func (c *comparer) types() {
 		case before:
 			c.breaks(diag.TypeNoDelete, Source, at, name, "removes type "+name,
 				"keep it for as long as code uses it")
-		case !isTarget(c.renamed, name):
+		case !targets[name]:
 			c.fine(at, name, "adds type "+name)
 		}
 		c.tellReach(c.changes[start:], slices.DeleteFunc(slices.Clone(c.reached[name]),
@@ -52,7 +53,8 @@ func (c *comparer) types() {
 				if _, ok := c.next.Events[event]; !ok {
 					event = c.renamedEvent(event)
 				}
-				return !slices.Contains(still[cmp.Or(c.renamed[name], name)], event)
+				_, found := slices.BinarySearch(still[cmp.Or(c.renamed[name], name)], event)
+				return !found
 			}))
 	}
 }
@@ -147,72 +149,11 @@ func (c *comparer) readersOf(events []string) string {
 func reach(m lock.Model) map[string][]string {
 	events := map[string][]string{}
 	for _, name := range slices.Sorted(maps.Keys(m.Events)) {
-		seen := map[string]bool{}
-		var visit func(typeExpr string)
-		visitAll := func(fields map[string]lock.Field) {
-			for _, f := range fields {
-				visit(f.Type)
-			}
+		for used := range m.TypesOf(name) {
+			events[used] = append(events[used], name)
 		}
-		visit = func(typeExpr string) {
-			s := parseShape(typeExpr)
-			for s.elem != nil {
-				s = *s.elem
-			}
-			t, ok := m.Types[s.name]
-			if !ok || seen[s.name] {
-				return
-			}
-			seen[s.name] = true
-			events[s.name] = append(events[s.name], name)
-			visitAll(t.Fields)
-			if t.Union != nil {
-				for _, variant := range t.Union.Of {
-					visit(variant)
-				}
-			}
-		}
-		visitAll(m.Events[name].Fields)
 	}
 	return events
-}
-
-// renames returns the types that are gone and stand there under another name with the same content,
-// by their old names. What is inside of them may have another name, too.
-func (c *comparer) renames() map[string]string {
-	renamed := map[string]string{}
-	for name, t := range c.next.Types {
-		for _, former := range t.PreviousNames {
-			if _, was := c.old.Types[former]; was {
-				renamed[former] = name
-			}
-		}
-	}
-	for {
-		before := len(renamed)
-		gone := byContent(c.old.Types, c.next.Types, renamed)
-		added := byContent(c.next.Types, c.old.Types, nil)
-		for what, names := range gone {
-			if len(names) == 1 && len(added[what]) == 1 && renamed[names[0]] == "" {
-				renamed[names[0]] = added[what][0]
-			}
-		}
-		if len(renamed) == before {
-			return renamed
-		}
-	}
-}
-
-// byContent returns the names of the types that others lack, by their content.
-func byContent(types, others map[string]lock.Type, renamed map[string]string) map[string][]string {
-	names := map[string][]string{}
-	for name, t := range types {
-		if _, ok := others[name]; !ok {
-			what := content(name, t, renamed)
-			names[what] = append(names[what], name)
-		}
-	}
-	return names
 }
 
 // withConstantsOf returns an enum with the constants that it has under its new name: those of
@@ -227,37 +168,6 @@ func withConstantsOf(old, next lock.Type) lock.Type {
 	}
 	old.Values = values
 	return old
-}
-
-// content identifies a type by what it is in JSON, with the new names of the types that it has.
-func content(name string, t lock.Type, renamed map[string]string) string {
-	var b strings.Builder
-	now := func(types string) string {
-		return typeName.ReplaceAllStringFunc(types, func(s string) string {
-			if s == name {
-				return "itself"
-			}
-			return cmp.Or(renamed[s], s)
-		})
-	}
-	rest := t
-	if t.Union != nil {
-		of := maps.Clone(t.Union.Of)
-		for value, name := range of {
-			of[value] = now(name)
-		}
-		rest.Union = &lock.Union{Tag: t.Union.Tag, Of: of}
-	}
-	rest.GoName, rest.Fields, rest.Values = "", nil, nil
-	rest.Deprecated, rest.PreviousNames = "", nil
-	fmt.Fprintf(&b, "%q %q", attributes(rest), slices.Sorted(maps.Keys(t.Values)))
-	for _, name := range slices.Sorted(maps.Keys(t.Fields)) {
-		f := t.Fields[name]
-		f.GoName, f.PII, f.Deprecated, f.PreviousNames = "", false, "", nil
-		f.Type = now(f.Type)
-		fmt.Fprintf(&b, " %q %q", name, attributes(f))
-	}
-	return b.String()
 }
 
 // typeName matches the names in a type of a field.
@@ -392,9 +302,7 @@ func (c *comparer) values(o owner, old, next lock.Type) {
 			c.breaks(diag.EnumValueNoDelete, whom, at, subject,
 				fmt.Sprintf("removes the value %s of %s, %s", value, name, why),
 				"keep it, and stop writing it")
-			if slices.Contains(next.Reserved, value) {
-				c.last().Severity = diag.Warning
-			}
+			c.last().reserved = slices.Contains(next.Reserved, value)
 		case !before && old.Open:
 			c.fine(at, subject, fmt.Sprintf("new value %s of %s, old readers keep it", value, name))
 		case !before:

@@ -36,9 +36,7 @@ func (c *comparer) union(o owner, at []string, old, next lock.Type) {
 				"%s is tagged as %s, and was as %s", before, retagged[before], value), o.help)
 		case wasThere:
 			c.removedVariant(at, subject, next.Open)
-			if slices.Contains(next.Reserved, value) {
-				c.last().Severity = diag.Warning
-			}
+			c.last().reserved = slices.Contains(next.Reserved, value)
 		case retagged[now] != "": // It is reported under its old value.
 		case old.Open:
 			c.fine(at, subject, fmt.Sprintf("new form %s, old readers keep it", subject))

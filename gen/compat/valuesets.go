@@ -153,7 +153,7 @@ func (reader valueSet) takes(writer valueSet) bool {
 }
 
 // tightened reports whether the new limit refuses a value that the old one let through. "" is no
-// limit. Of a limit that is no number, such as a pattern, it is not known, and assumed.
+// limit. Any new pattern or format is assumed to refuse something.
 func tightened(name, old, next string) bool {
 	if old == "" || next == "" {
 		return next != ""
@@ -162,11 +162,13 @@ func tightened(name, old, next string) bool {
 	b, okB := new(big.Rat).SetString(next)
 	switch {
 	case !okA || !okB || name == "pattern":
-		return true
+		return len(without(strings.Split(next, conjunction), strings.Split(old, conjunction))) > 0
 	case strings.HasPrefix(name, "min"):
 		return b.Cmp(a) > 0
 	case strings.HasPrefix(name, "max"):
 		return b.Cmp(a) < 0
+	case b.Sign() == 0: // the constant 0
+		return a.Sign() != 0
 	default: // multiple_of
 		return !a.Quo(a, b).IsInt()
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // noChange is what a comparison says that has found nothing.
@@ -12,6 +14,7 @@ const noChange = "no contract change"
 
 // Line returns the change on one line, for people.
 func (c Change) Line() string {
+	c.Text = escape.Line(c.Text)
 	switch {
 	case c.Breaking():
 		return fmt.Sprintf("BREAKING: %s [%s]", c.Text, c.Rule)
@@ -92,14 +95,16 @@ func (c Change) markdown() string {
 // markdownEscaper keeps names and texts of the catalogue from being read as Markdown or HTML, and
 // order.placed@1 from mentioning somebody.
 var markdownEscaper = func() *strings.Replacer {
-	pairs := []string{"\n", " ", "&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;"}
+	pairs := []string{"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;"}
 	for _, r := range "\\`*_{}[]()#|~$!" {
 		pairs = append(pairs, string(r), `\`+string(r))
 	}
 	return strings.NewReplacer(pairs...)
 }()
 
-func escapeMarkdown(s string) string { return markdownEscaper.Replace(s) }
+func escapeMarkdown(s string) string {
+	return markdownEscaper.Replace(escape.Line(strings.ReplaceAll(s, "\n", " ")))
+}
 
 // WriteJSON prints the changes as one JSON object: {"changes": [...]}. What is empty is absent.
 func WriteJSON(w io.Writer, changes []Change) error {
@@ -124,7 +129,7 @@ func WriteJSON(w io.Writer, changes []Change) error {
 		}
 		out.Changes = append(out.Changes, x)
 	}
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(escape.JSON(w))
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(out)

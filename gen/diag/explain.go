@@ -22,9 +22,10 @@ func Example(rule string) string {
 
 const rulesIntroduction = `# Rules
 
-What outboxgen can say of a catalogue, and an example of each. ` + "`outboxgen explain RULE`" + ` prints the same on a terminal,
-` + "`outboxgen rules`" + ` the table. An error keeps code from being generated; a warning does not, and a hint (info) is
-printed for machines only.
+These are the rules that outboxgen checks. ` + "`outboxgen rules`" + ` lists them, and
+` + "`outboxgen explain RULE`" + ` prints one. An error stops code generation; a warning or a hint
+(info) does not. The json, source, topology, storage and exception rules apply to
+[changes between two catalogues](evolution.md); their errors fail ` + "`outboxgen breaking`" + `.
 `
 
 // WriteRulesMarkdown writes docs/rules.md.

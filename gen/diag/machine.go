@@ -6,6 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // WriteJSON prints the whole list, sorted, as one JSON object: {"diagnostics": [...]}. Lines and
@@ -27,7 +29,7 @@ func WriteJSON(w io.Writer, list List) error {
 		}
 		out.Diagnostics = append(out.Diagnostics, j)
 	}
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(escape.JSON(w))
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(out)
@@ -124,5 +126,5 @@ var (
 		"%2C")
 )
 
-func escapeData(s string) string     { return dataEscaper.Replace(s) }
-func escapeProperty(s string) string { return propertyEscaper.Replace(s) }
+func escapeData(s string) string     { return escape.Line(dataEscaper.Replace(s)) }
+func escapeProperty(s string) string { return escape.Line(propertyEscaper.Replace(s)) }

@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/url"
 	"slices"
+
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // WriteSARIF prints the whole list, sorted, as a log of SARIF 2.1.0, which code scanning reads.
@@ -29,7 +31,7 @@ func WriteSARIF(w io.Writer, list List) error {
 		}
 		run.Results = append(run.Results, result)
 	}
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(escape.JSON(w))
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(struct {

@@ -30,7 +30,7 @@ func TestSARIFHasTheRulesThatItRefersTo(t *testing.T) {
             {
               "id": "FIELD_SAME_TYPE",
               "shortDescription": {
-                "text": "a field keeps its type"
+                "text": "a field's type must not change"
               }
             }
           ]

@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // Terminal is a Writer that understands the colours of ECMA-48. WriteText uses them on it.
@@ -196,5 +198,6 @@ func blanks(text []rune) string {
 
 // printable returns a message on one line, without what a terminal would obey.
 func printable(s string) string {
-	return strings.TrimRight(display([]rune(strings.ReplaceAll(s, "\n", " "))), " ")
+	s = strings.ToValidUTF8(strings.ReplaceAll(s, "\n", " "), "\ufffd")
+	return strings.TrimRight(escape.Line(s), " ")
 }

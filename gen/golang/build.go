@@ -5,6 +5,7 @@ import (
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/dialect"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // What follows are the building blocks that the constructs are made of.
@@ -105,7 +106,7 @@ func try(call, result jen.Code, zeros ...jen.Code) *jen.Statement {
 //
 //	`^[A-Z]{3}$`
 func rawString(s string) *jen.Statement {
-	if !strconv.CanBackquote(s) {
+	if !strconv.CanBackquote(s) || escape.Line(s) != s {
 		return jen.Lit(s)
 	}
 	return jen.Id("`" + s + "`")

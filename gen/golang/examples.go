@@ -5,6 +5,7 @@ import (
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // examplesSource is example_gen_test.go: an example of each payload, which documentation shows and
@@ -33,7 +34,8 @@ func (g *generator) examplesSource() source {
 func (g *generator) example(e *catalogue.Event) jen.Code {
 	values := sampler{of: func(name string) *jen.Statement { return jen.Qual(g.importPath, name) }}
 	members, json, ok := values.fields(e.Fields)
-	if !ok {
+	output := "{" + strings.Join(json, ",") + "}"
+	if !ok || escape.Line(output) != output { // A comment cannot escape control characters.
 		return nil
 	}
 	literal := values.of(e.GoName).Values()
@@ -44,6 +46,6 @@ func (g *generator) example(e *catalogue.Event) jen.Code {
 		jen.Id("e").Op(":=").Add(literal),
 		jen.List(jen.Id("data"), jen.Err()).Op(":=").Add(payload("Marshal")).Call(jen.Id("e")),
 		jen.Qual("fmt", "Println").Call(jen.String().Call(jen.Id("data")), jen.Err()),
-		jen.Comment("Output: {"+strings.Join(json, ",")+"} <nil>"),
+		jen.Comment("Output: "+output+" <nil>"),
 	)
 }

@@ -25,27 +25,35 @@ func (g *generator) payloadTypesSource() source {
 	return source{name: "payloadtypes.gen.go", declarations: []jen.Code{variable, function}}
 }
 
-// addPayloadType makes, with the names of the members that hold no personal data:
+// addPayloadType makes, with the names of the members that hold no personal data, each on its own
+// line so that additions from two branches merge:
 //
 //	func init() {
-//		payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id"))
+//		payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+//			"order_id",
+//		))
 //	}
 func (g *generator) addPayloadType(e *catalogue.Event) jen.Code {
 	var members []jen.Code
-	for _, path := range publicMembers(e.Fields, "", nil) {
+	budget := maxExpanded
+	for _, path := range publicMembers(e.Fields, "", nil, &budget) {
 		members = append(members, jen.Lit(path))
 	}
-	description := outbox("PayloadTypeOf").Types(g.payloadType(e)).Call(members...)
+	description := outbox("PayloadTypeOf").Types(g.payloadType(e)).Add(argumentLines(members...))
 	return jen.Func().Id("init").Params().Block(
 		jen.Id("payloadTypes").Op("=").Append(jen.Id("payloadTypes"), description))
 }
+
+// maxExpanded limits how many structs with personal data are searched for public members.
+// Types that refer to each other have exponentially many paths. Further members are masked.
+const maxExpanded = 1000
 
 // publicMembers returns the paths of the members that hold no personal data. That of a struct
 // without any stands for all of its members. Within are the types around the fields: one that
 // contains itself is not followed again, and neither is one in a map, whose keys could be taken for
 // members.
 func publicMembers(
-	fields []*catalogue.Field, prefix string, within []*catalogue.Type,
+	fields []*catalogue.Field, prefix string, within []*catalogue.Type, budget *int,
 ) (paths []string) {
 	for _, f := range fields {
 		if f.PII || f.Rest {
@@ -60,9 +68,10 @@ func publicMembers(
 			if t.Union.Tag != "" && !inMap {
 				paths = append(paths, path+"/"+step.Replace(t.Union.Tag))
 			}
-		case !inMap && !slices.Contains(within, t):
+		case !inMap && !slices.Contains(within, t) && *budget > 0:
+			*budget--
 			within := append(slices.Clip(within), t)
-			paths = append(paths, publicMembers(t.Fields, path+"/", within)...)
+			paths = append(paths, publicMembers(t.Fields, path+"/", within, budget)...)
 		}
 	}
 	return paths

@@ -3,7 +3,10 @@ package gomod
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
 // File is what a go.mod says.
@@ -13,40 +16,44 @@ type File struct {
 	Requires []string // the paths of the modules that it requires directly
 }
 
-// Parse reads a go.mod. It skips what it does not understand, which the go command reports better.
+// Parse reads a go.mod. It skips unknown directives. For a malformed file it returns only the
+// module path, and leaves reporting the error to the go command.
 func Parse(data []byte) File {
-	var (
-		f     File
-		block string // the directive of the parenthesised block that a line is in
-	)
-	for line := range strings.Lines(string(data)) {
-		line, comment, _ := strings.Cut(line, "//")
-		words := strings.Fields(strings.Replace(line, "(", " ( ", 1))
-		switch {
-		case len(words) == 0, strings.TrimSpace(comment) == "indirect":
-		case words[0] == ")":
-			block = ""
-		case len(words) == 2 && words[1] == "(":
-			block = words[0]
-		case block != "":
-			f.directive(block, words[0])
-		case len(words) > 1:
-			f.directive(words[0], words[1])
+	parsed, err := modfile.ParseLax("go.mod", data, nil)
+	if err != nil {
+		return File{Module: modfile.ModulePath(data)}
+	}
+	f := File{Tools: tools(parsed.Syntax)}
+	if parsed.Module != nil {
+		f.Module = parsed.Module.Mod.Path
+	}
+	for _, r := range parsed.Require {
+		if !r.Indirect {
+			f.Requires = append(f.Requires, r.Mod.Path)
 		}
 	}
 	return f
 }
 
-func (f *File) directive(name, argument string) {
-	argument = strings.Trim(argument, "\"`")
-	switch name {
-	case "module":
-		f.Module = argument
-	case "tool":
-		f.Tools = append(f.Tools, argument)
-	case "require":
-		f.Requires = append(f.Requires, argument)
+// tools returns the packages of the tool directives, which ParseLax does not interpret.
+func tools(syntax *modfile.FileSyntax) []string {
+	var packages []string
+	add := func(tokens []string) {
+		if len(tokens) == 2 && tokens[0] == "tool" {
+			packages = append(packages, strings.Trim(tokens[1], "\"`"))
+		}
 	}
+	for _, statement := range syntax.Stmt {
+		switch s := statement.(type) {
+		case *modfile.Line:
+			add(s.Token)
+		case *modfile.LineBlock:
+			for _, line := range s.Line {
+				add(slices.Concat(s.Token, line.Token))
+			}
+		}
+	}
+	return packages
 }
 
 // unimportable are the names of directories that the go command refuses in import paths, and what

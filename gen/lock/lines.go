@@ -7,39 +7,99 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// A lock is a JSON object with a member on each line, so that git can keep the lines of two
-// branches (merge=union in .gitattributes), whatever they have added:
+// A lock is a JSON object with one member on each line:
 //
 //	{
-//	"comment": "…",
 //	"model.service": "shop/orders",
+//
+//	"# order.placed@1": "",
 //	"model.events order.placed@1": {"go_name":"OrderPlacedV1", …},
 //	"files internal/events/order_placed_v1.gen.go": "…",
+//
 //	"lock": 3
 //	}
 //
-// Every line but the last member's ends in a comma, and the last member is always the same. A line
-// that both branches have changed stands there twice.
+// Git reports a conflict if two branches change adjacent lines or insert at the same place. So each
+// declaration has a block between two constant lines, and blocks are in the catalogue's order.
+//
+// Every member but the constant last one ends in a comma, so the result of merge=union is JSON
+// too. It contains a line twice if both branches changed it.
 
-// encoder writes members on lines. The first error stays.
+// heading starts the key of a member that only names a block.
+const heading = "# "
+
+// layoutOf returns the keys of the blocks of a catalogue's lock.
+func layoutOf(c *catalogue.Catalogue) []string {
+	file := func(name string) string { return "files " + path.Join(c.Go.Dir, name) }
+	keys := []string{heading + "all types"}
+	inline := map[*catalogue.Event][]string{}
+	for _, t := range c.Types {
+		if t.Event == nil {
+			keys = append(keys, heading+t.Name, "model.types "+t.Name)
+		} else {
+			inline[t.Event] = append(inline[t.Event], "model.types "+t.Name)
+		}
+	}
+	keys = append(keys, heading+"all events")
+	for _, e := range c.Events {
+		keys = append(keys, heading+e.TypeName(), "model.events "+e.TypeName(), file(e.FileName))
+		keys = append(keys, inline[e]...)
+	}
+	keys = append(keys, heading+"all consumers")
+	for _, r := range c.Consumers {
+		keys = append(keys, heading+r.Name, "model.consumers "+r.Name, file(r.FileName))
+	}
+	return keys
+}
+
+// encoder writes members on lines. It keeps the first error.
 type encoder struct {
 	bytes.Buffer
 	json *json.Encoder
 	err  error
+	held map[string]any // the members of blocks; nil until their value is known
 }
 
-func newEncoder() *encoder {
-	e := &encoder{}
-	e.json = json.NewEncoder(e)
+func newEncoder(layout []string) *encoder {
+	e := &encoder{held: map[string]any{}}
+	e.json = json.NewEncoder(escape.JSON(e))
 	e.json.SetEscapeHTML(false)
+	for _, key := range layout {
+		e.held[key] = nil
+	}
 	return e
 }
 
+// member writes a member, or holds it back if it belongs to a block.
 func (e *encoder) member(key string, value any) {
+	if _, ok := e.held[key]; ok {
+		e.held[key] = value
+		return
+	}
+	e.line(key, value)
+}
+
+func (e *encoder) blocks(layout []string) {
+	for _, key := range layout {
+		if strings.HasPrefix(key, heading) {
+			e.WriteString("\n")
+			e.line(key, "")
+		} else if value := e.held[key]; value != nil {
+			e.line(key, value)
+		}
+	}
+	e.WriteString("\n")
+}
+
+func (e *encoder) line(key string, value any) {
 	e.value(key)
 	e.WriteString(": ")
 	e.value(value)
@@ -62,11 +122,14 @@ func entries[V any](e *encoder, section string, all map[string]V) {
 
 // Encode returns the content of the lock's file.
 func (l *Lock) Encode() ([]byte, error) {
-	e := newEncoder()
+	e := newEncoder(l.layout)
 	e.WriteString("{\n")
 	e.member("comment", l.Comment)
 	e.member("outboxgen", l.Language)
 	e.member("catalogue", l.Catalogue)
+	for _, x := range l.Model.Exceptions {
+		e.member("exceptions "+x, true)
+	}
 	e.member("model.service", l.Model.Service)
 	e.member("model.go", l.Model.Go)
 	e.member("model.database", l.Model.Database)
@@ -78,16 +141,33 @@ func (l *Lock) Encode() ([]byte, error) {
 	for _, name := range l.FormerEvents {
 		e.member("former_events "+name, true)
 	}
+	entries(e, "model.removed", l.Model.Removed)
 	e.member("sql", l.SQL)
-	entries(e, "files", l.Files)
+	entries(e, "files", l.hashes())
 	for _, m := range l.Migrations {
 		e.member(fmt.Sprintf("migrations %s %d %s", m.Feature, m.Version, m.File), m)
 	}
+	e.blocks(l.layout)
 	fmt.Fprintf(e, "\"lock\": %d\n}\n", format)
 	if e.err != nil {
 		return nil, fmt.Errorf("%s: %w", Name, e.err)
 	}
 	return e.Bytes(), nil
+}
+
+// sharedFiles hold the code of several declarations. Their hashes would conflict whenever two
+// branches change different ones.
+var sharedFiles = []string{"types.gen.go", "privacy.gen.go", "example_gen_test.go"}
+
+// hashes returns l.Files with empty hashes for the shared files.
+func (l *Lock) hashes() map[string]string {
+	files := maps.Clone(l.Files)
+	for _, name := range sharedFiles {
+		if name = path.Join(l.Model.Go.Dir, name); files[name] != "" {
+			files[name] = ""
+		}
+	}
+	return files
 }
 
 // member is a member of a JSON object whose order and repetitions count.
@@ -131,6 +211,9 @@ func (l *Lock) join(members []member) (err error) {
 	// The members that are no entries have the same names in the formats before.
 	lock, model := map[string]json.RawMessage{}, map[string]json.RawMessage{}
 	for _, m := range unique {
+		if len(l.layout) > 0 || strings.HasPrefix(m.key, heading) {
+			l.layout = append(l.layout, m.key)
+		}
 		switch section, name, _ := strings.Cut(m.key, " "); section {
 		case "model.types":
 			err = entry(&l.Model.Types, name, m.value)
@@ -140,6 +223,10 @@ func (l *Lock) join(members []member) (err error) {
 			err = entry(&l.Model.Consumers, name, m.value)
 		case "model.imports":
 			err = entry(&l.Model.Imports, name, m.value)
+		case "model.removed":
+			err = entry(&l.Model.Removed, name, m.value)
+		case "exceptions":
+			l.Model.Exceptions = append(l.Model.Exceptions, name)
 		case "files":
 			err = entry(&l.Files, name, m.value)
 		case "former_events":

@@ -38,6 +38,8 @@ type Lock struct {
 	SQL        string            `json:"sql"`   // the hash of what sqlc compiled
 	Files      map[string]string `json:"files"` // the hash of each generated file, by path
 	Migrations []Migration       `json:"migrations,omitempty"`
+
+	layout []string // the keys of the members that are written in blocks, with their headings
 }
 
 // Migration is a migration that was written. It is never rewritten with other statements, since a
@@ -58,7 +60,7 @@ func New(name string, c *catalogue.Catalogue) *Lock {
 	return &Lock{
 		Comment: output.Marker, Format: format, Language: catalogue.LanguageVersion,
 		Catalogue: name, Model: Normalise(c), FormerEvents: c.FormerEvents,
-		Files: map[string]string{},
+		Files: map[string]string{}, layout: layoutOf(c),
 	}
 }
 
@@ -122,11 +124,13 @@ func Parse(data []byte) (*Lock, error) {
 }
 
 // splitByFeature converts the migrations of a lock of format 1, in which a single migration made
-// the tables of every feature.
+// the tables of the three features of that time.
 func splitByFeature(whole []Migration) []Migration {
 	var split []Migration
 	for _, m := range whole {
-		for _, feature := range catalogue.Features() {
+		for _, feature := range []catalogue.Feature{
+			catalogue.FeatureOutbox, catalogue.FeatureInbox, catalogue.FeatureRetention,
+		} {
 			m.Feature, m.Version = feature, 1
 			split = append(split, m)
 		}
@@ -135,9 +139,11 @@ func splitByFeature(whole []Migration) []Migration {
 }
 
 // Same reports whether two locks say the same. What git has merged may be in another order, and of
-// a file that both branches have changed it has no hash.
+// a file that both branches have changed it has no hash. Exceptions are ignored, so that adding one
+// does not make the generated files stale.
 func (l *Lock) Same(other *Lock) bool {
 	merged := *l
+	merged.layout, merged.Model.Exceptions = other.layout, other.Model.Exceptions
 	merged.Files = maps.Clone(l.Files)
 	for name, hash := range merged.Files {
 		if hash == "" {

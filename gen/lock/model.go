@@ -19,6 +19,12 @@ type Model struct {
 	Events    map[string]Event    `json:"events,omitempty"` // by name and version: order.placed@1
 	Consumers map[string]Consumer `json:"consumers,omitempty"`
 	Imports   map[string]Import   `json:"imports,omitempty"` // those that were fetched
+
+	// Exceptions are the entries of breaking.allow, as catalogue.Exception.String returns them.
+	Exceptions []string `json:"-"`
+	// Removed has the last payload of each event that has left the catalogue, by name and version.
+	// Only a model that comes from a lock has it.
+	Removed map[string]Payload `json:"-"`
 }
 
 // Go is the package of the generated code.
@@ -165,6 +171,9 @@ func Normalise(c *catalogue.Catalogue) Model {
 	}
 	if c.Relay.DeadRetention > 0 {
 		m.Relay.DeadRetention = c.Relay.DeadRetention.String()
+	}
+	for _, x := range c.Exceptions {
+		m.Exceptions = append(m.Exceptions, x.String())
 	}
 	for _, t := range c.Types {
 		m.Types[t.Name] = normaliseType(t)

@@ -18,6 +18,7 @@ var allowed = map[string]bool{
 	"github.com/google/uuid":          true, // event ids
 	"github.com/dave/jennifer":        true, // gen/golang
 	"gopkg.in/yaml.v3":                true, // gen/source
+	"golang.org/x/mod":                true, // gen/gomod
 	"github.com/google/go-cmp":        true, // tests
 	"github.com/rogpeppe/go-internal": true, // tests
 	"pgregory.net/rapid":              true, // tests
@@ -47,12 +48,15 @@ var imports = []struct {
 		root + "/runtime/inbox", root + "/runtime/outbox", root + "/runtime/payload"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
-	{"gen/diag", nil},
+	{"gen/diag", []string{root + "/internal/escape"}},
+	{"gen/gomod", []string{"golang.org/x/mod/modfile"}},
 	{"gen/dialect", nil},
 	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
-	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/", root + "/templates"}},
-	{"gen", []string{root + "/gen/", root + "/templates"}},
-	{"cmd", []string{root + "/gen"}},
+	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/", root + "/templates",
+		root + "/internal/escape"}},
+	{"gen", []string{root + "/gen/", root + "/templates", root + "/internal/escape"}},
+	{"cmd", []string{root + "/gen", root + "/internal/escape"}},
+	{"internal/escape", nil},
 	{"internal/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }
 

@@ -48,5 +48,11 @@ func (s *Store) EnqueueOrderPlacedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id", "customer_id", "total", "note", "placed_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"order_id",
+		"customer_id",
+		"total",
+		"note",
+		"placed_at",
+	))
 }

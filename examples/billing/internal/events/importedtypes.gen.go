@@ -8,9 +8,22 @@ import (
 )
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV1]("order_id", "customer_id", "total", "lines", "channel", "note", "labels", "placed_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV1](
+		"order_id",
+		"customer_id",
+		"total",
+		"lines",
+		"channel",
+		"note",
+		"labels",
+		"placed_at",
+	))
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderCancelledV1]("order_id", "reason", "cancelled_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderCancelledV1](
+		"order_id",
+		"reason",
+		"cancelled_at",
+	))
 }

@@ -39,5 +39,8 @@ func (s *Store) EnqueueInvoiceWrittenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV1]("order_id", "total"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV1](
+		"order_id",
+		"total",
+	))
 }

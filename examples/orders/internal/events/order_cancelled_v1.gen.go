@@ -49,5 +49,9 @@ func (s *Store) QueueOrderCancelledV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderCancelledV1]("order_id", "reason", "cancelled_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderCancelledV1](
+		"order_id",
+		"reason",
+		"cancelled_at",
+	))
 }

@@ -48,5 +48,8 @@ func (s *Store) QueueStockReservedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1]("order_id", "lines"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1](
+		"order_id",
+		"lines",
+	))
 }

@@ -47,5 +47,8 @@ func (s *Store) QueueStepTakenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StepTakenV1]("walk", "step"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StepTakenV1](
+		"walk",
+		"step",
+	))
 }

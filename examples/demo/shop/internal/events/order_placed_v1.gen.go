@@ -38,5 +38,8 @@ func (s *Store) EnqueueOrderPlacedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id", "sku"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"order_id",
+		"sku",
+	))
 }

@@ -37,5 +37,7 @@ func (s *Store) EnqueueStockReservedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1]("order_id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1](
+		"order_id",
+	))
 }

@@ -115,5 +115,27 @@ func (s *Store) QueueLimitSetV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[LimitSetV1]("text", "text_maybe", "blob", "blob_maybe", "small", "small_maybe", "large", "large_maybe", "ratio", "ratio_of_zero", "ratio_maybe", "list", "list_maybe", "list_capped", "dictionary", "dictionary_maybe", "url_code", "apart", "order", "item", "bounded"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[LimitSetV1](
+		"text",
+		"text_maybe",
+		"blob",
+		"blob_maybe",
+		"small",
+		"small_maybe",
+		"large",
+		"large_maybe",
+		"ratio",
+		"ratio_of_zero",
+		"ratio_maybe",
+		"list",
+		"list_maybe",
+		"list_capped",
+		"dictionary",
+		"dictionary_maybe",
+		"url_code",
+		"apart",
+		"order",
+		"item",
+		"bounded",
+	))
 }

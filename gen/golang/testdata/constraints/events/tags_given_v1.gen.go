@@ -56,5 +56,7 @@ func (s *Store) QueueTagsGivenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[TagsGivenV1]("tags"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[TagsGivenV1](
+		"tags",
+	))
 }

@@ -45,5 +45,7 @@ func (s *Store) QueueDoorOpenedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DoorOpenedV1]("by"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DoorOpenedV1](
+		"by",
+	))
 }

@@ -48,5 +48,9 @@ func (s *Store) QueueOrderPlacedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id", "note", "old"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"order_id",
+		"note",
+		"old",
+	))
 }

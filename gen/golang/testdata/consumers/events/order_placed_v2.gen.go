@@ -48,5 +48,9 @@ func (s *Store) QueueOrderPlacedV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV2]("order_id", "note", "customer"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV2](
+		"order_id",
+		"note",
+		"customer",
+	))
 }

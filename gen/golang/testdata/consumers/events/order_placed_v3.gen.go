@@ -54,5 +54,9 @@ func (s *Store) QueueOrderPlacedV3(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV3]("order_id", "note", "currency"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV3](
+		"order_id",
+		"note",
+		"currency",
+	))
 }

@@ -48,5 +48,9 @@ func (s *Store) QueueOrderPlacedV4(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV4]("order_id", "currency", "region"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV4](
+		"order_id",
+		"currency",
+		"region",
+	))
 }

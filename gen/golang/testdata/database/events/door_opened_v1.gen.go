@@ -45,5 +45,7 @@ func (s *Store) QueueDoorOpenedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DoorOpenedV1]("door"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DoorOpenedV1](
+		"door",
+	))
 }

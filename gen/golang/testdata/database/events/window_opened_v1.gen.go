@@ -51,5 +51,7 @@ func (s *Store) QueueWindowOpenedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[WindowOpenedV1]("window"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[WindowOpenedV1](
+		"window",
+	))
 }

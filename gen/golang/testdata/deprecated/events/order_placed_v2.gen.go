@@ -46,5 +46,7 @@ func (s *Store) QueueOrderPlacedV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV2]("order_id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV2](
+		"order_id",
+	))
 }

@@ -50,5 +50,12 @@ func (s *Store) QueueThingSortedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ThingSortedV1]("channel", "currency", "history", "only", "origin", "before"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ThingSortedV1](
+		"channel",
+		"currency",
+		"history",
+		"only",
+		"origin",
+		"before",
+	))
 }

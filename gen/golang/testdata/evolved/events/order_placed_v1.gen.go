@@ -124,5 +124,13 @@ func (s *Store) QueueOrderCreatedV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("amount", "channel", "contact", "buyer", "email", "ordered_at", "tags"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"amount",
+		"channel",
+		"contact",
+		"buyer",
+		"email",
+		"ordered_at",
+		"tags",
+	))
 }

@@ -9,13 +9,23 @@ import (
 )
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV1]("order_id", "total"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV1](
+		"order_id",
+		"total",
+	))
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV2]("order_id", "total", "channel"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[orders.OrderPlacedV2](
+		"order_id",
+		"total",
+		"channel",
+	))
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[payments.OrderPaidV1]("order_id", "amount"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[payments.OrderPaidV1](
+		"order_id",
+		"amount",
+	))
 }

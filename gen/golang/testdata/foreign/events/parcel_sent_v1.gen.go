@@ -46,5 +46,7 @@ func (s *Store) QueueParcelSentV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ParcelSentV1]("order_id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ParcelSentV1](
+		"order_id",
+	))
 }

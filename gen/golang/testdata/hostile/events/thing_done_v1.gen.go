@@ -111,5 +111,7 @@ func (ThingDoneV1) Format(f fmt.State, _ rune) {
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ThingDoneV1]("kind"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ThingDoneV1](
+		"kind",
+	))
 }

@@ -59,5 +59,7 @@ func (s *Store) QueueArticleCountedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleCountedV1]("pieces"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleCountedV1](
+		"pieces",
+	))
 }

@@ -48,5 +48,10 @@ func (s *Store) QueueArticleRatedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleRatedV1]("weather", "priority", "priorityMaybe", "status"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleRatedV1](
+		"weather",
+		"priority",
+		"priorityMaybe",
+		"status",
+	))
 }

@@ -71,5 +71,19 @@ func (s *Store) QueueArticleSoldV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleSoldV1]("sku", "skuMaybe", "skuShort", "skus", "skuByName", "percentage", "pieces", "cents", "flag", "digest", "digestMaybe", "customer", "price"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ArticleSoldV1](
+		"sku",
+		"skuMaybe",
+		"skuShort",
+		"skus",
+		"skuByName",
+		"percentage",
+		"pieces",
+		"cents",
+		"flag",
+		"digest",
+		"digestMaybe",
+		"customer",
+		"price",
+	))
 }

@@ -138,5 +138,19 @@ func (BuyerRegisteredV1BuyerAddress) Format(f fmt.State, _ rune) {
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[BuyerRegisteredV1]("kind", "version", "the, weather", "buyer/number", "buyer/address/type", "lines", "notes", "currency", "priority", "rate", "half", "count", "origin"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[BuyerRegisteredV1](
+		"kind",
+		"version",
+		"the, weather",
+		"buyer/number",
+		"buyer/address/type",
+		"lines",
+		"notes",
+		"currency",
+		"priority",
+		"rate",
+		"half",
+		"count",
+		"origin",
+	))
 }

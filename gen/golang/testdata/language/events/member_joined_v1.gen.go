@@ -51,5 +51,8 @@ func (s *Store) QueueMemberJoinedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberJoinedV1]("name", "place"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberJoinedV1](
+		"name",
+		"place",
+	))
 }

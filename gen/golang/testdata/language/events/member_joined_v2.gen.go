@@ -52,5 +52,12 @@ func (s *Store) QueueMemberJoinedV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberJoinedV2]("fullName", "fee", "weather", "premium", "share", "form"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberJoinedV2](
+		"fullName",
+		"fee",
+		"weather",
+		"premium",
+		"share",
+		"form",
+	))
 }

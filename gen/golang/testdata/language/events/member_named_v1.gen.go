@@ -66,5 +66,16 @@ func (s *Store) QueueMemberNamedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberNamedV1]("+1", "a,b", "-", "say \"`hi`\"", "totalCount", "email", "homePage", "host", "v4", "v6"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[MemberNamedV1](
+		"+1",
+		"a,b",
+		"-",
+		"say \"`hi`\"",
+		"totalCount",
+		"email",
+		"homePage",
+		"host",
+		"v4",
+		"v6",
+	))
 }

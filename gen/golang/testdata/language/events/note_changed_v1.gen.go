@@ -103,5 +103,18 @@ func (NoteChangedV1) Format(f fmt.State, _ rune) {
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NoteChangedV1]("note", "noteMaybe", "textShort", "textNull", "tags", "tagsMaybe", "digest", "count", "payment/kind", "paymentMaybe/kind", "place", "anything"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NoteChangedV1](
+		"note",
+		"noteMaybe",
+		"textShort",
+		"textNull",
+		"tags",
+		"tagsMaybe",
+		"digest",
+		"count",
+		"payment/kind",
+		"paymentMaybe/kind",
+		"place",
+		"anything",
+	))
 }

@@ -62,5 +62,12 @@ func (OrderPaidV1) Format(f fmt.State, _ rune) {
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPaidV1]("payment/kind", "paymentMaybe/kind", "payments/kind", "figures", "shape", "reply"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPaidV1](
+		"payment/kind",
+		"paymentMaybe/kind",
+		"payments/kind",
+		"figures",
+		"shape",
+		"reply",
+	))
 }

@@ -51,5 +51,10 @@ func (s *Store) QueueReadingTakenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReadingTakenV1]("huge", "tiny", "thousand", "tenth"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReadingTakenV1](
+		"huge",
+		"tiny",
+		"thousand",
+		"tenth",
+	))
 }

@@ -53,5 +53,11 @@ func (s *Store) QueueReadingTakenV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReadingTakenV2]("huge", "tiny", "thousand", "tenth", "unit"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReadingTakenV2](
+		"huge",
+		"tiny",
+		"thousand",
+		"tenth",
+		"unit",
+	))
 }

@@ -72,5 +72,14 @@ func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1]("order_id", "customer_id", "total", "lines", "channel", "note", "labels", "placed_at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
+		"order_id",
+		"customer_id",
+		"total",
+		"lines",
+		"channel",
+		"note",
+		"labels",
+		"placed_at",
+	))
 }

@@ -47,5 +47,8 @@ func (s *Store) QueueStockReservedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1]("order_id", "lines"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[StockReservedV1](
+		"order_id",
+		"lines",
+	))
 }

@@ -46,5 +46,7 @@ func (s *Store) QueueCentsCountedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[CentsCountedV1]("cents"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[CentsCountedV1](
+		"cents",
+	))
 }

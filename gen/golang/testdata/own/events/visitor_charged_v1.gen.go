@@ -60,5 +60,12 @@ func (s *Store) QueueVisitorChargedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[VisitorChargedV1]("address", "address_maybe", "addresses", "price", "cents", "cents_maybe"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[VisitorChargedV1](
+		"address",
+		"address_maybe",
+		"addresses",
+		"price",
+		"cents",
+		"cents_maybe",
+	))
 }

@@ -45,5 +45,7 @@ func (s *Store) QueueNothingToldV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NothingToldV1]("chain"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NothingToldV1](
+		"chain",
+	))
 }

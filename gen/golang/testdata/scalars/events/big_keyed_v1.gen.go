@@ -46,5 +46,7 @@ func (s *Store) QueueBigKeyedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[BigKeyedV1]("id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[BigKeyedV1](
+		"id",
+	))
 }

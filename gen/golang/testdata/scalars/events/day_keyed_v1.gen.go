@@ -46,5 +46,7 @@ func (s *Store) QueueDayKeyedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DayKeyedV1]("id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[DayKeyedV1](
+		"id",
+	))
 }

@@ -48,5 +48,10 @@ func (s *Store) QueueNestingSeenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NestingSeenV1]("grid", "by_name", "maybe_rows", "maybe_maps"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NestingSeenV1](
+		"grid",
+		"by_name",
+		"maybe_rows",
+		"maybe_maps",
+	))
 }

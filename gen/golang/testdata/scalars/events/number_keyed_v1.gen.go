@@ -46,5 +46,7 @@ func (s *Store) QueueNumberKeyedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NumberKeyedV1]("id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[NumberKeyedV1](
+		"id",
+	))
 }

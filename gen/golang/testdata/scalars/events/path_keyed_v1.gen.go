@@ -46,5 +46,7 @@ func (s *Store) QueuePathKeyedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[PathKeyedV1]("at"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[PathKeyedV1](
+		"at",
+	))
 }

@@ -45,5 +45,7 @@ func (s *Store) QueueTextKeyedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[TextKeyedV1]("id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[TextKeyedV1](
+		"id",
+	))
 }

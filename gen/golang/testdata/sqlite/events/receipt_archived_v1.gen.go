@@ -36,5 +36,7 @@ func (s *Store) EnqueueReceiptArchivedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReceiptArchivedV1]("receipt"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReceiptArchivedV1](
+		"receipt",
+	))
 }

@@ -36,5 +36,7 @@ func (s *Store) EnqueueReceiptPrintedV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReceiptPrintedV1]("receipt"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ReceiptPrintedV1](
+		"receipt",
+	))
 }

@@ -46,5 +46,7 @@ func (s *Store) QueueInvoiceWrittenV1(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV1]("order_id"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV1](
+		"order_id",
+	))
 }

@@ -47,5 +47,8 @@ func (s *Store) QueueInvoiceWrittenV2(
 }
 
 func init() {
-	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV2]("order_id", "currency"))
+	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[InvoiceWrittenV2](
+		"order_id",
+		"currency",
+	))
 }

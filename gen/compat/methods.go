@@ -1,0 +1,83 @@
+package compat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
+)
+
+// methods reports Go names that are only generated for some events and types, and have gone. It
+// runs last and skips declarations that already have an error, so one edit needs one exception.
+func (c *comparer) methods() {
+	reported := map[[2]string]bool{}
+	for _, change := range c.changes {
+		if change.Breaking() && !change.reserved && len(change.at) >= 2 {
+			reported[[2]string(change.at)] = true
+		}
+	}
+	check := func(section, name, goName string, had, has bool) {
+		if had && !has && !reported[[2]string{section, name}] {
+			c.breaks(diag.GoNameNoDelete, Source, []string{section, name}, name,
+				goName+" is no longer generated",
+				"remove its uses and add an exception (breaking.allow)")
+		}
+	}
+	for name, old := range c.old.Events {
+		if next, ok := c.next.Events[name]; ok {
+			check("events", name, old.GoName+".Validate", hasConstraints(old.Fields),
+				hasConstraints(next.Fields))
+			check("events", name, old.GoName+".OutboxHeaders", len(old.Headers) > 0,
+				len(next.Headers) > 0)
+		}
+	}
+	for _, former := range keys(c.old.Types, nil) {
+		old, name := c.old.Types[former], cmp.Or(c.renamed[former], former)
+		if next, ok := c.next.Types[name]; ok {
+			check("types", name, old.GoName+".Validate",
+				old.Constraints != nil || hasConstraints(old.Fields),
+				next.Constraints != nil || hasConstraints(next.Fields))
+			check("types", name, "Unknown"+old.GoName, old.Open && old.Union != nil, next.Open)
+			check("types", name, old.GoName+".OpenEnum", old.Open && old.Union == nil, next.Open)
+		}
+	}
+}
+
+func hasConstraints(fields map[string]lock.Field) bool {
+	for _, f := range fields {
+		if f.Constraints != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// emits compares the events that a consumer may enqueue. Each is a method of its transaction.
+func (c *comparer) emits(name string, old, next lock.Consumer) {
+	at, start := []string{"consumers", name, "emits"}, len(c.changes)
+	for i, event := range c.byNewName(old.Emits) {
+		_, exists := c.next.Events[event] // Otherwise its removal is reported.
+		e := c.old.Events[old.Emits[i]]
+		if exists && e.Deprecated == "" && !slices.Contains(next.Emits, event) {
+			c.breaks(diag.GoNameNoDelete, Source, at, name,
+				fmt.Sprintf("%s no longer emits %s, so %sTx loses Enqueue%s", name, event,
+					next.GoName, e.GoName),
+				"deprecate the event first; or remove the calls and add an exception "+
+					"(breaking.allow)")
+		}
+	}
+	hasVersions := func(events []string) bool { return len(names(events)) < len(events) }
+	switch {
+	case len(c.changes) > start, slices.Equal(old.Emits, next.Emits):
+	case hasVersions(old.Emits) && !hasVersions(next.Emits):
+		c.breaks(diag.GoNameNoDelete, Source, at, name,
+			fmt.Sprintf("%s emits one version of each event, so %sTx loses EnqueueVersions", name,
+				next.GoName), "call the Enqueue method of the remaining version")
+		c.last().Severity = diag.Warning // Its calls pass the deprecated version.
+	default:
+		c.fine(at, name,
+			fmt.Sprintf("emits of %s is %s", name, was(list(old.Emits), list(next.Emits))))
+	}
+}

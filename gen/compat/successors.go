@@ -1,0 +1,168 @@
+package compat
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
+)
+
+const keepKey = "keep the key; or add an exception (breaking.allow) if no consumer needs that order"
+
+// returnedEvents compares events that use the name of a removed event with its last payload.
+func (c *comparer) returnedEvents() {
+	for _, name := range keys(c.old.Removed, nil) {
+		p := c.old.Removed[name]
+		writers := lock.Model{
+			Types: p.Types, Events: map[string]lock.Event{name: {Fields: p.Fields}},
+		}
+		_, wasThere := c.old.Events[name]
+		_, isThere := c.next.Events[name]
+		switch by := c.renamedEvent(name); {
+		case wasThere:
+		case isThere:
+			c.readAs(writers, name, name, wire, "use a version that this event has never had")
+		case by != "":
+			c.readAs(writers, name, by, NewReaders, "remove "+name+" from previous_names")
+		}
+	}
+}
+
+// readAs compares the payload of a removed event with that of the event that now reads its
+// messages. It reports the differences that break the given readers or expose personal data.
+func (c *comparer) readAs(writers lock.Model, name, by string, whom Breaks, help string) {
+	inner := &comparer{old: writers, next: c.next, pairs: newTypePairs(), structural: true}
+	inner.fields(owner{
+		name: by, at: []string{"events", by, "payload"}, help: help,
+		reserved: c.next.Events[by].Reserved,
+	}, writers.Events[name].Fields, c.next.Events[by].Fields)
+	for _, change := range inner.changes {
+		change.Breaks &= whom
+		if change.Breaks != 0 || change.Rule == diag.FieldPIIRemoved {
+			change.Text += " (compared with the removed " + name + ")"
+			change.was = []string{"events", name}
+			c.changes = append(c.changes, change)
+		}
+	}
+}
+
+// successor compares a new version of an event with the previous one, which the same change may
+// have removed. The payload is free to differ, but both versions describe the same facts.
+func (c *comparer) successor(name string, next lock.Event) {
+	base, version := splitVersion(name)
+	previous := 0
+	for _, v := range slices.Concat(c.before[base], c.after[base]) {
+		if v < version {
+			previous = max(previous, v)
+		}
+	}
+	if previous == 0 {
+		return
+	}
+	before := joinVersion(base, previous)
+	versions := &comparer{old: c.next, next: c.next}
+	if _, ok := c.next.Events[before]; !ok {
+		versions.old = c.old
+	}
+	old := versions.old.Events[before]
+	versions.routing(before, name, old, next)
+	versions.lostPII(before, owner{name: name, at: []string{"events", name, "payload"}},
+		lock.Type{Fields: old.Fields}, lock.Type{Fields: next.Fields}, map[pair]bool{})
+	c.changes = append(c.changes, versions.changes...)
+}
+
+// routing compares the settings that route, order and identify two versions of an event.
+func (c *comparer) routing(before, name string, old, next lock.Event) {
+	report := func(rule, key, what, a, b, effect, help string) {
+		c.breaks(rule, Topology, []string{"events", name, key}, name,
+			fmt.Sprintf("the %s of %s is %s, and that of %s is %s%s", what, name,
+				cmp.Or(b, "not set"), before, cmp.Or(a, "not set"), effect), help)
+	}
+	const unordered = ": events of the two versions have no order"
+	if len(old.ID) > 0 && !slices.EqualFunc(old.ID, next.ID, func(a, b string) bool {
+		return c.isSameKey(old, next, a, b)
+	}) {
+		report(diag.EventSameID, "id", "id", derived(old.ID), derived(next.ID),
+			": consumers would handle a fact again that is enqueued in both versions",
+			"derive it from the same fields; or give the event another name")
+	}
+	if !c.isSameKey(old, next, old.Key, next.Key) {
+		key := next.Key
+		if key == old.Key {
+			key += " with other values"
+		}
+		report(diag.KeySame, "key", "key", old.Key, key, unordered, keepKey)
+	}
+	if old.Topic != next.Topic {
+		report(diag.TopicSame, "topic", "topic", old.Topic, next.Topic, unordered,
+			"keep the topic; or subscribe consumers to both and add an exception (breaking.allow)")
+	}
+	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
+		report(diag.OrderingSame, "ordering", "ordering", orKey(old.Ordering),
+			orKey(next.Ordering), "", "")
+	}
+	for _, header := range keys(old.Headers, nil) {
+		if a, b := old.Headers[header], next.Headers[header]; a != b {
+			report(diag.HeadersSame, "headers", "header "+header, a, b, "", "check who reads it")
+		}
+	}
+}
+
+// isSameKey reports whether paths in two versions lead to the same field, and its values can have
+// the same text. Unlike isSamePath it does not guess renames, which nothing else would report.
+func (c *comparer) isSameKey(old, next lock.Event, a, b string) bool {
+	before, after := strings.Split(a, "."), strings.Split(b, ".")
+	if a == "" || b == "" || len(before) != len(after) {
+		return a == b
+	}
+	was, is := old.Fields, next.Fields
+	var types pair
+	for i, name := range before {
+		if !slices.Contains(match(was, is, keys(was, nil)), pair{name, after[i]}) {
+			return false
+		}
+		types = pair{was[name].Type, is[after[i]].Type}
+		was, is = c.old.Types[types.old].Fields, c.next.Types[types.next].Fields
+	}
+	x, y := scalars[scalarOf(c.old, types.old)].format, scalars[scalarOf(c.next, types.next)].format
+	return x == y || x == "" || y == ""
+}
+
+// lostPII reports fields, at any depth, that are personal data in the previous version only.
+func (c *comparer) lostPII(before string, o owner, old, next lock.Type, seen map[pair]bool) {
+	descend := func(a, b string) {
+		if p := (pair{parseShape(a).core(), parseShape(b).core()}); !seen[p] {
+			seen[p] = true
+			c.lostPII(before, owner{name: p.next, at: []string{"types", p.next, "fields"}},
+				c.old.Types[p.old], c.next.Types[p.next], seen)
+		}
+	}
+	if old.Union != nil && next.Union != nil {
+		for _, tag := range keys(old.Union.Of, nil) {
+			descend(old.Union.Of[tag], next.Union.Of[tag])
+		}
+	}
+	for _, p := range match(old.Fields, next.Fields, next.Reserved) {
+		switch a, b := old.Fields[p.old], next.Fields[p.next]; {
+		case p.old == "" || p.next == "" || b.PII:
+		case a.PII:
+			subject := o.name + "." + p.next
+			c.breaks(diag.FieldPIIRemoved, 0, below(o.at, p.next), subject,
+				fmt.Sprintf("%s can reach logs, but %s is personal data in %s", subject, p.old,
+					before), "add pii: true")
+		default:
+			descend(a.Type, b.Type)
+		}
+	}
+}
+
+// core returns the name of the type inside any lists and maps.
+func (s shape) core() string {
+	for s.elem != nil {
+		s = *s.elem
+	}
+	return s.name
+}
