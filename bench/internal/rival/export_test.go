@@ -22,7 +22,7 @@ func DrainTo(
 }
 
 // OnKafka, ProduceTo and DrainToKafka are the parts of ProduceAsync and of ToKafka's Drain.
-var OnKafka, ProduceTo, DrainToKafka = onKafka, produceAsync, ToKafka.drainTo
+var OnKafka, ProduceTo, DrainToKafka = Kafka{}.fill, produceAsync, ToKafka.drainTo
 
 // Reconfigure changes the stream.
 func (s *Stream) Reconfigure(ctx context.Context, config jetstream.StreamConfig) error {

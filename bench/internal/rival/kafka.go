@@ -10,24 +10,25 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/bench/events"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
-	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
-	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// ToKafka is the relay with outboxkafka and its defaults, on a Kafka cluster in the process. Each
-// drain has a new cluster, whose start and end are not counted.
-type ToKafka struct{ Relay }
+// ToKafka is the relay with outboxkafka and its defaults. Setting up the topic is not timed.
+type ToKafka struct {
+	Relay
+	On Kafka
+}
 
 // Name implements Contestant.
 func (ToKafka) Name() string { return "outboxgen, to Kafka" }
 
 // Drain implements Contestant. The topic must hold n events afterwards.
 func (k ToKafka) Drain(ctx context.Context, db *lab.Database, n int) (time.Duration, error) {
-	return onKafka(n, func(brokers kgo.Opt) (time.Duration, error) {
+	return k.On.fill(ctx, n, func(brokers kgo.Opt) (time.Duration, error) {
 		return k.drainTo(ctx, db, n, brokers)
 	})
 }
@@ -43,12 +44,12 @@ func (k ToKafka) drainTo(
 	return k.drain(ctx, db, n, publisher)
 }
 
-// ProduceAsync publishes orders to a new Kafka cluster by the client's asynchronous produce, with
+// ProduceAsync publishes orders to an empty topic by the client's asynchronous produce, with
 // nothing but the client. It returns the time until the last one was acknowledged.
-func ProduceAsync(
+func (k Kafka) ProduceAsync(
 	ctx context.Context, orders []Order, linger time.Duration,
 ) (time.Duration, error) {
-	return onKafka(len(orders), func(brokers kgo.Opt) (time.Duration, error) {
+	return k.fill(ctx, len(orders), func(brokers kgo.Opt) (time.Duration, error) {
 		return produceAsync(ctx, brokers, orders, linger)
 	})
 }
@@ -91,39 +92,12 @@ func record(created time.Time, o Order, payload []byte) *kgo.Record {
 	return r
 }
 
-const kafkaPartitions = 12
-
-func openKafka() (*kafkaenv.Server, kgo.Opt, error) {
-	server, err := kafkaenv.Start(kafkaenv.Config{Options: []kfake.Opt{
-		kfake.SeedTopics(kafkaPartitions, Order{}.EventType().Topic),
-	}})
-	if err != nil {
-		return nil, nil, err
-	}
-	return server, kgo.SeedBrokers(server.Addresses()...), nil
-}
-
-// onKafka calls publish with a new cluster, and returns an error unless its topic holds n messages
-// afterwards.
-func onKafka(
-	n int, publish func(brokers kgo.Opt) (time.Duration, error),
-) (took time.Duration, err error) {
-	server, brokers, err := openKafka()
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, server.Close()) }()
-	took, err = publish(brokers)
-	var held int64
-	for _, p := range server.Cluster().PartitionInfos(Order{}.EventType().Topic) {
-		held += p.HighWatermark
-	}
-	return took, errors.Join(err, exactly(n, held))
-}
-
 // ThroughKafka is a service whose events travel over Kafka to a consumer in the same process. An
 // event counts as published once the consumer's transaction has committed.
-type ThroughKafka struct{ Relay }
+type ThroughKafka struct {
+	Relay
+	On Kafka
+}
 
 // Name implements Follower.
 func (ThroughKafka) Name() string { return "outboxgen, through Kafka to a handler" }
@@ -140,12 +114,16 @@ func (k ThroughKafka) Prepare(ctx context.Context, db *lab.Database) error {
 // Follow implements Follower. The relay begins once the consumer has its partitions.
 func (k ThroughKafka) Follow(
 	ctx context.Context, db *lab.Database, ready func(), handled func(uuid.UUID),
+) error {
+	return k.On.withTopic(ctx, func(brokers kgo.Opt, admin *kadm.Client) error {
+		return k.follow(ctx, db, brokers, admin, ready, handled)
+	})
+}
+
+func (k ThroughKafka) follow(
+	ctx context.Context, db *lab.Database, brokers kgo.Opt, admin *kadm.Client,
+	ready func(), handled func(uuid.UUID),
 ) (err error) {
-	server, brokers, err := openKafka()
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, server.Close()) }()
 	store := &watchedStore{Store: events.NewStore(db.Pool), bell: service.Doorbell()}
 	store.watch(ready)
 	publisher, err := outboxkafka.NewPublisher([]kgo.Opt{brokers}, outboxkafka.PublisherConfig{})
@@ -168,7 +146,7 @@ func (k ThroughKafka) Follow(
 	var consuming sync.WaitGroup
 	defer consuming.Wait()
 	consuming.Go(func() { err = errors.Join(err, subscriber.Run(ctx)) })
-	if _, err := server.Cluster().WaitGroupStable(ctx, group, 1); err != nil {
+	if err := awaitGroup(ctx, admin, group); err != nil {
 		return err
 	}
 	return relay.Run(ctx)

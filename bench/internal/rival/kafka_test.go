@@ -33,7 +33,7 @@ func recorded(
 	t *testing.T, n int, publish func(kgo.Opt) (time.Duration, error),
 ) (all []string) {
 	t.Helper()
-	_, err := rival.OnKafka(n, func(brokers kgo.Opt) (time.Duration, error) {
+	_, err := rival.OnKafka(t.Context(), n, func(brokers kgo.Opt) (time.Duration, error) {
 		took, err := publish(brokers)
 		reader, e := kgo.NewClient(brokers, kgo.ConsumeTopics(rival.Order{}.EventType().Topic))
 		if err = errors.Join(err, e); err != nil {

@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"time"
@@ -10,30 +11,52 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/measure"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
+	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 )
 
-// kafka has the relay publish a backlog to a Kafka cluster on the same processors, and then
-// measures how soon a consumer has handled an event.
+// kafka measures with kfake, in this process.
 func kafka(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	return measureKafka(ctx, l, "kfake", rival.Kafka{})
+}
+
+// apacheKafka measures with a real broker, after warming up its JVM.
+func apacheKafka(ctx context.Context, l *lab.Lab) (_ report.Result, err error) {
+	cluster, err := apachekafka.Start(ctx, apachekafka.Config{Optimise: true})
+	if err != nil {
+		return report.Result{}, err
+	}
+	defer func() { err = errors.Join(err, cluster.Close()) }()
+	on := rival.Kafka{Apache: cluster}
+	if _, err := produceAsync(ctx, on, rival.Uniform(lab.Pick(l, 500_000, 50_000))); err != nil {
+		return report.Result{}, err
+	}
+	return measureKafka(ctx, l, "Apache Kafka", on)
+}
+
+// measureKafka times the relay publishing a backlog, and then the delay from commit to handler.
+func measureKafka(
+	ctx context.Context, l *lab.Lab, name string, on rival.Kafka,
+) (report.Result, error) {
+	toKafka := rival.ToKafka{Relay: relay, On: on}
 	w := rival.Uniform(50_000)
 	rates, err := interleave(lab.Pick(l, 5, 2),
-		func() (float64, error) { return produceAsync(ctx, w) },
+		func() (float64, error) { return produceAsync(ctx, on, w) },
 		func() (float64, error) { return drainOnce(ctx, l, relay, w) },
-		func() (float64, error) { return drainOnce(ctx, l, rival.ToKafka{Relay: relay}, w) })
+		func() (float64, error) { return drainOnce(ctx, l, toKafka, w) })
 	if err != nil {
 		return report.Result{}, err
 	}
 	client, alone, published := rates[0], rates[1], rates[2]
 	bound := client.Serial(alone)
 	claims := []report.Claim{{
-		What: fmt.Sprintf("drain %s pending events to Kafka, against the bound of client and "+
-			"drain, each by itself", report.Number(float64(w.Events))),
+		What: fmt.Sprintf("drain %s pending events to %s, against the bound of client and "+
+			"drain, each by itself", report.Number(float64(w.Events)), name),
 		Values: published.Over(bound), Unit: "×", Bound: report.AtLeast(0.75),
 		Detail: fmt.Sprintf("%s against %s, of the client's %s and the drain's %s",
 			perSecond(published), perSecond(bound), perSecond(client), perSecond(alone)),
 	}}
 	var handled delays
-	service := rival.ThroughKafka{Relay: relay}
+	service := rival.ThroughKafka{Relay: relay, On: on}
 	for range lab.Pick(l, 3, 1) {
 		trips, err := follow(ctx, l, service, lab.Pick(l, 10, 4)*arrivalRate)
 		if err != nil {
@@ -41,8 +64,8 @@ func kafka(ctx context.Context, l *lab.Lab) (report.Result, error) {
 		}
 		handled.add(trips)
 	}
-	what := fmt.Sprintf("COMMIT returned to the commit of a handler behind Kafka at %d events/s",
-		arrivalRate)
+	what := fmt.Sprintf("COMMIT returned to the commit of a handler behind %s at %d events/s",
+		name, arrivalRate)
 	return report.Result{Claims: append(claims,
 		report.Claim{
 			What: what + ", p50", Values: handled.p50, Unit: "ms", Bound: report.AtMost(10),
@@ -56,13 +79,13 @@ func kafka(ctx context.Context, l *lab.Lab) (report.Result, error) {
 
 // produceAsync measures how fast the client alone publishes a workload: as fast as it can, whether
 // it lingers or not.
-func produceAsync(ctx context.Context, w rival.Workload) (rate float64, err error) {
+func produceAsync(ctx context.Context, on rival.Kafka, w rival.Workload) (rate float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, drainLimit)
 	defer cancel()
 	orders := w.Orders()
 	for _, linger := range []time.Duration{0, 10 * time.Millisecond} {
 		runtime.GC() // frees what the last measurement has left
-		took, err := rival.ProduceAsync(ctx, orders, linger)
+		took, err := on.ProduceAsync(ctx, orders, linger)
 		if err != nil {
 			return 0, fmt.Errorf("the client alone: %w", err)
 		}

@@ -31,6 +31,7 @@ var All = []Scenario{
 	{"choices", choices},
 	{"broker", broker},
 	{"kafka", kafka},
+	{"apache-kafka", apacheKafka},
 	{"wal", wal},
 	{"pressure", pressure},
 	{"steady", steady},

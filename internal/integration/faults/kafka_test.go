@@ -82,15 +82,20 @@ func (b kafkaBroker) expel(w *world, members []kfake.GroupMember) {
 
 func (b kafkaBroker) state() string { return fmt.Sprintf("%+v", b.Cluster().GroupInfo(durable)) }
 
-func (b kafkaBroker) messages(w *world) (all []message) {
-	w.Helper()
-	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.ConsumeTopics(kafkaTopic))
-	must(w.T, err)
-	defer c.Close()
+func (b kafkaBroker) messages(w *world) []message {
 	total := 0
 	for _, p := range b.Cluster().PartitionInfos(kafkaTopic) {
 		total += int(p.HighWatermark)
 	}
+	return readKafka(w, b.Addresses(), total)
+}
+
+// readKafka reads the topic, which holds total messages.
+func readKafka(w *world, addresses []string, total int) (all []message) {
+	w.Helper()
+	c, err := kgo.NewClient(kgo.SeedBrokers(addresses...), kgo.ConsumeTopics(kafkaTopic))
+	must(w.T, err)
+	defer c.Close()
 	for len(all) < total {
 		fetches := c.PollFetches(w.Context())
 		must(w.T, fetches.Err())

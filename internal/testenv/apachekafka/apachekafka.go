@@ -36,6 +36,8 @@ type Config struct {
 	// Processes, if positive, asks for that many brokers as local processes, which can be killed
 	// and restarted. This needs the jars.
 	Processes int
+	// Properties are extra name=value settings for local processes.
+	Properties []string
 	// Optimise enables the JVM's optimising compiler, which costs time at start-up.
 	Optimise bool
 }
@@ -64,9 +66,9 @@ func Shared(t testing.TB) *Cluster {
 }
 
 // New starts a private cluster of local processes, which is closed when the test ends.
-func New(t testing.TB, brokers int) *Cluster {
+func New(t testing.TB, brokers int, properties ...string) *Cluster {
 	t.Helper()
-	c, err := Start(t.Context(), Config{Processes: brokers})
+	c, err := Start(t.Context(), Config{Processes: brokers, Properties: properties})
 	require(t, err)
 	t.Cleanup(func() { require(t, c.Close()) })
 	return c

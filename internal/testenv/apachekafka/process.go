@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/outboxgen/outboxgen/internal/testenv/tempdir"
@@ -45,8 +46,13 @@ func (c *Cluster) startProcesses(ctx context.Context, cfg Config) error {
 	for id, address := range c.addresses {
 		n := &node{java: java, path: dir.Join(fmt.Sprint("broker-", id))}
 		c.nodes = append(c.nodes, n)
+		properties := settings(id, address, addresses[brokers:])
+		for _, line := range cfg.Properties {
+			name, value, _ := strings.Cut(line, "=")
+			properties[name] = value
+		}
 		starting.Go(func() {
-			errs[id] = n.format(ctx, clusterID, settings(id, address, addresses[brokers:]))
+			errs[id] = n.format(ctx, clusterID, properties)
 			if errs[id] == nil {
 				errs[id] = n.start()
 			}

@@ -4,18 +4,16 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"net"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// PublishBatch implements outbox.BatchPublisher: it hands all messages to the client, and then
-// waits for the answer to each. Its errors are those of Publish.
+// PublishBatch implements outbox.BatchPublisher. It sends all messages, then waits for each result.
+// It returns the same errors as Publish.
 func (p *Publisher) PublishBatch(ctx context.Context, batch []*outbox.Message) []error {
 	errs := send(ctx, p.client, batch)
 	var apart []int
@@ -33,17 +31,34 @@ func (p *Publisher) PublishBatch(ctx context.Context, batch []*outbox.Message) [
 	return errs
 }
 
-// sendApart sends some messages again, by a client of their own, and sets their errors. A broker
-// refuses a batch of records as a whole, and others' records may have been in it. So what is
-// refused is halved until each refusal is that of one message.
+// sendApart resends some messages on a client that nobody else is using, and sets their errors.
 func (p *Publisher) sendApart(
 	ctx context.Context, batch []*outbox.Message, errs []error, apart []int,
 ) {
-	client, err := kgo.NewClient(connectionOf(p.client)...)
-	if err != nil {
-		return // the errors stand, and the relay tries again
+	for reused := true; reused && len(apart) > 0; {
+		client := p.spares.take()
+		if reused = client != nil; !reused {
+			var err error
+			if client, err = kgo.NewClient(connectionOf(p.client)...); err != nil {
+				return // the errors stand, and the relay tries again
+			}
+		}
+		isolate(ctx, client, batch, errs, apart)
+		unsettled := func(i int) bool { return errs[i] != nil && !isRefusal(errs[i]) }
+		if !slices.ContainsFunc(apart, unsettled) {
+			p.spares.keep(client)
+			return
+		}
+		client.Close() // its buffered records must not arrive after later ones
+		apart = slices.DeleteFunc(apart, func(i int) bool { return !isAny(errs[i], lasting) })
 	}
-	defer client.Close()
+}
+
+// isolate sends some messages and sets their errors. A broker refuses a batch of records as a
+// whole, so refused messages are resent in halves until each refusal concerns a single message.
+func isolate(
+	ctx context.Context, client *kgo.Client, batch []*outbox.Message, errs []error, apart []int,
+) {
 	for groups := [][]int{apart}; len(groups) > 0; groups = groups[1:] {
 		var messages []*outbox.Message
 		for _, i := range groups[0] {
@@ -66,24 +81,8 @@ func (p *Publisher) sendApart(
 	}
 }
 
-// connectionOf returns the options by which another client connects as this one does, and sends the
-// same. Hooks are not among them, since some can be used only once.
-func connectionOf(client *kgo.Client) []kgo.Opt {
-	type dial = func(ctx context.Context, network, host string) (net.Conn, error)
-	compression := slices.Clone( // a client changes its own
-		client.OptValue(kgo.ProducerBatchCompression).([]kgo.CompressionCodec))
-	return append(slices.Clip(producing),
-		kgo.SeedBrokers(client.OptValue(kgo.SeedBrokers).([]string)...),
-		kgo.Dialer(client.OptValue(kgo.Dialer).(dial)),
-		kgo.SASL(client.OptValue(kgo.SASL).([]sasl.Mechanism)...),
-		kgo.ProducerBatchMaxBytes(client.OptValue(kgo.ProducerBatchMaxBytes).(int32)),
-		kgo.ProducerBatchCompression(compression...),
-		kgo.DisableClientMetrics(), // which Close would wait for
-	)
-}
-
 // errNoAnswer stands for the outcome of a message until there is one.
-var errNoAnswer = errors.New("no answer")
+var errNoAnswer = errors.New("no response from the broker")
 
 // answer is the outcome of a message, by its place in a batch.
 type answer struct {

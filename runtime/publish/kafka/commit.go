@@ -48,32 +48,48 @@ func (m *member) commitRegularly(client *kgo.Client) (end func()) {
 	}
 }
 
-// commit tells the group what is handled. If that fails, the next commit tries again.
+// commit records the partitions' progress in the group. After a failure, the next commit retries.
 func (m *member) commit(client *kgo.Client, partitions []*partition) {
 	m.committing.Lock()
 	defer m.committing.Unlock()
+	longest, err := m.commitOnce(client, partitions)
+	for longest > 0 && isAny(err, metadataTooLarge) {
+		m.maxMetadata = longest / 2
+		m.log.Warn("brokers refused the commit metadata, so more events may be redelivered after "+
+			"a restart; set offset.metadata.max.bytes to 4096", "bytes", longest)
+		longest, err = m.commitOnce(client, partitions)
+	}
+	switch {
+	case err == nil:
+		m.commitError = ""
+	case m.commitError != err.Error():
+		m.commitError = err.Error()
+		m.log.Warn("offsets were not committed; events may be redelivered", "error", err)
+	}
+}
+
+var metadataTooLarge = []error{kerr.OffsetMetadataTooLarge, kerr.InvalidCommitOffsetSize}
+
+// commitOnce sends the commits that have changed, and returns the size of the longest metadata.
+func (m *member) commitOnce(client *kgo.Client, partitions []*partition) (longest int, err error) {
 	changed := map[place]commit{}
 	for _, p := range partitions {
-		if c, ok := p.handled(); ok {
-			changed[p.place] = c
+		if c, ok := p.handled(m.maxMetadata); ok {
+			changed[p.place], longest = c, max(longest, len(c.metadata))
 		}
 	}
 	if len(changed) == 0 {
-		return
+		return 0, nil
 	}
 	if err := sendCommits(client, changed); err != nil {
-		if m.commitError != err.Error() {
-			m.commitError = err.Error()
-			m.log.Warn("offsets were not committed: events may come again", "error", err)
-		}
-		return
+		return longest, err
 	}
-	m.commitError = ""
 	for _, p := range partitions {
 		if c, ok := changed[p.place]; ok {
 			p.confirm(c)
 		}
 	}
+	return longest, nil
 }
 
 func sendCommits(client *kgo.Client, commits map[place]commit) (err error) {
@@ -100,7 +116,7 @@ func sendCommits(client *kgo.Client, commits map[place]commit) (err error) {
 		}
 		for _, topic := range answer.Topics {
 			for _, p := range topic.Partitions {
-				if p.ErrorCode != 0 {
+				if p.ErrorCode != 0 && !isAny(err, metadataTooLarge) {
 					err = kerr.ErrorForCode(p.ErrorCode)
 				}
 			}

@@ -21,11 +21,14 @@ var permanent = []error{
 // as retriable.
 var unavailable = []error{
 	kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.SaslAuthenticationFailed,
-	kerr.UnsupportedSaslMechanism, kerr.UnsupportedVersion,
+	kerr.UnsupportedSaslMechanism, kerr.UnsupportedVersion, kerr.IllegalSaslState,
+	kerr.DelegationTokenExpired, kerr.TransactionalIDAuthorizationFailed,
+	// The client's settings.
+	kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType, kerr.InvalidRequiredAcks,
 	kerr.InvalidTimestamp, // that of publishing: the clocks differ too much
 	// The client's sequence numbers, which it renews by itself.
 	kerr.InvalidProducerEpoch, kerr.OutOfOrderSequenceNumber, kerr.UnknownProducerID,
-	kerr.InvalidProducerIDMapping,
+	kerr.InvalidProducerIDMapping, kerr.ProducerFenced,
 }
 
 // lasting are errors that a client has for good once it had them, though another one may not: the
@@ -49,6 +52,9 @@ func classify(ctx context.Context, topic string, err error) error {
 		err = fmt.Errorf("%w: %w", outbox.ErrPublisherClosed, err)
 	case errors.Is(err, kerr.ClusterAuthorizationFailed):
 		err = fmt.Errorf("grant the user IdempotentWrite on the cluster: %w", err)
+	case isAny(err, []error{kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType}):
+		err = fmt.Errorf("the brokers may not support the compression codec; "+
+			"choose another with kgo.ProducerBatchCompression: %w", err)
 	}
 	marked := fmt.Errorf("outboxkafka: publish to %q: %w", topic, err)
 	switch {
@@ -62,4 +68,13 @@ func classify(ctx context.Context, topic string, err error) error {
 
 func isAny(err error, targets []error) bool {
 	return slices.ContainsFunc(targets, func(target error) bool { return errors.Is(err, target) })
+}
+
+// brokerError returns the error for a response code, with the broker's explanation if there is one.
+func brokerError(code int16, message *string) error {
+	err := kerr.ErrorForCode(code)
+	if err == nil || message == nil || *message == "" {
+		return err
+	}
+	return fmt.Errorf("%w (the broker reported %q)", err, *message)
 }

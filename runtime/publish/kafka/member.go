@@ -30,6 +30,7 @@ type member struct {
 	commitSoon  chan struct{} // has an element if the next commit is not to wait for its time
 	committing  sync.Mutex    // orders commits
 	commitError string        // of the last one, which is logged once
+	maxMetadata int           // lowered when brokers refuse a commit's metadata
 	reported    map[place]trouble
 }
 
@@ -54,6 +55,7 @@ type place struct {
 // clientOptions puts what a member needs around the user's options.
 func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []kgo.Opt {
 	return slices.Concat(impatient, []kgo.Opt{
+		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxWait(500 * time.Millisecond),
 		kgo.RebalanceTimeout(time.Minute + drainTimeout), // while partitions drain
 	}, options, []kgo.Opt{
@@ -61,6 +63,7 @@ func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []
 		kgo.ConsumeResetOffset(kgo.RewindOffset(time.Minute)), // once brokers have lost messages
 
 		kgo.KeepRetryableFetchErrors(), // to report them, such as a missing topic
+		kgo.KeepControlRecords(),       // to commit past transaction markers
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(), // so that no record comes after its partition is gone
 		kgo.OnOffsetsFetched(m.assigned),
@@ -85,17 +88,22 @@ func (m *member) find(at place) *partition {
 
 // assigned begins with partitions, from where the group has committed.
 func (m *member) assigned(
-	_ context.Context, _ *kgo.Client, fetched *kmsg.OffsetFetchResponse,
+	ctx context.Context, client *kgo.Client, fetched *kmsg.OffsetFetchResponse,
 ) error {
+	var partitions []*partition
 	for _, group := range fetched.Groups {
 		for _, topic := range group.Topics {
 			for _, from := range topic.Partitions {
 				at := place{topic.Topic, from.Partition}
 				if from.ErrorCode == 0 {
-					m.begin(newPartition(at, from, m.log))
+					partitions = append(partitions, newPartition(at, from, m.log))
 				}
 			}
 		}
+	}
+	checkBounds(ctx, client, partitions)
+	for _, p := range partitions {
+		m.begin(p)
 	}
 	return nil
 }
@@ -195,7 +203,7 @@ func (m *member) receive(f kgo.FetchTopicPartition) {
 	if p == nil {
 		return
 	}
-	if loss := (*kgo.ErrDataLoss)(nil); errors.As(f.Err, &loss) {
+	if loss := p.lossIn(f.FetchPartition); loss != nil {
 		end([]*partition{p}) // since the offsets of what is lost are given to others
 		p = p.after(loss, m.log)
 		m.begin(p)
@@ -214,7 +222,7 @@ func (m *member) report(at place, err error) {
 		m.log.Warn("reading from Kafka failed",
 			"topic", at.topic, "partition", at.number, "error", err)
 	case errors.Is(err, kerr.UnknownTopicID) && time.Since(known.since) > idPatience:
-		m.log.Warn("a topic was deleted: joining the group again, to read what has its name now",
+		m.log.Warn("a topic was deleted; rejoining the group in case it has been recreated",
 			"topic", at.topic)
 		m.stop(errTopicDeleted)
 	}

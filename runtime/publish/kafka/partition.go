@@ -46,6 +46,8 @@ type partition struct {
 	rewind    int64                // where the client has to read again, or -1
 	epoch     int32                // the greatest of a leader whose record was looked at
 	highest   int64                // the offset of the next message to be published
+	expected  int64                // the offset that the client should fetch next
+	fitted    bool                 // the commit has been checked against the log's bounds
 	committed commit
 	// uncommitted is how many messages were handled since then, and redelivered how many of the
 	// next ones may have been delivered to a member that has died since.
@@ -64,7 +66,7 @@ func newPartition(
 	p := &partition{
 		place: at, log: log.With("topic", at.topic, "partition", at.number),
 		ended: make(chan struct{}), changed: make(chan struct{}, 1),
-		rewind: -1, epoch: from.LeaderEpoch, redelivered: maxRedelivered,
+		rewind: -1, expected: from.Offset, epoch: from.LeaderEpoch, redelivered: maxRedelivered,
 	}
 	p.committed.Epoch, p.committed.Offset = from.LeaderEpoch, from.Offset
 	if from.Metadata != nil {
@@ -77,16 +79,17 @@ func newPartition(
 // after returns what follows p, which has ended, once brokers have lost messages: the client reads
 // from loss.ResetTo on, but has to go back to what was not handled before.
 func (p *partition) after(loss *kgo.ErrDataLoss, log *slog.Logger) *partition {
-	c, _ := p.handled()
+	c, _ := p.handled(progress.MaxMetadata)
 	next := newPartition(p.place, kmsg.OffsetFetchResponseGroupTopicPartition{
 		Offset: c.Offset, LeaderEpoch: loss.ResetToEpoch, Metadata: &c.metadata,
 	}, log)
+	next.fitted = true
 	next.progress.Cut(loss.ResetTo)
 	next.rewind, _ = next.progress.Commit()
 	return next
 }
 
-// end finishes what is being handled of partitions. What waits is not begun.
+// end waits for the partitions' running handlers and starts no new ones.
 func end(partitions []*partition) {
 	for _, p := range partitions {
 		p.cancel()
@@ -109,7 +112,11 @@ func (p *partition) receive(f kgo.FetchPartition) {
 	defer p.signal()
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if !p.fitted && len(f.Records) > 0 {
+		p.fit(max(0, f.LogStartOffset), f.HighWatermark)
+	}
 	if p.rewind < 0 && len(f.Records) > 0 {
+		p.expected = f.Records[len(f.Records)-1].Offset + 1
 		p.fetched = append(p.fetched, f)
 	}
 	p.highest = max(p.highest, f.HighWatermark)
@@ -121,6 +128,9 @@ func (p *partition) readAgain() (offset int64, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	offset, p.rewind = p.rewind, -1
+	if offset >= 0 {
+		p.expected = offset
+	}
 	return offset, offset >= 0
 }
 
@@ -168,9 +178,7 @@ func (p *partition) Fetch(ctx context.Context, n int, deliver func(*subscribe.De
 func (p *partition) take(n int) (all []receipt, due <-chan time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if offset, ok := p.progress.Rewind(); ok {
-		p.rewind, p.fetched = offset, nil
-	}
+	p.rewindIfNeeded()
 	if p.newFirst = !p.newFirst; p.newFirst {
 		all = p.takeNew(n, nil)
 	}
@@ -180,20 +188,31 @@ func (p *partition) take(n int) (all []receipt, due <-chan time.Time) {
 		p.waiting = p.waiting[1:]
 	}
 	all = p.takeNew(n, all)
+	p.rewindIfNeeded() // a pass that has just finished may have delayed the next one
 	if len(all) == 0 && len(p.waiting) > 0 {
 		due = time.After(p.waiting[0].due.Sub(now))
 	}
 	return all, due
 }
 
+func (p *partition) rewindIfNeeded() {
+	if offset, ok := p.progress.Rewind(); ok {
+		p.rewind, p.fetched = offset, nil
+	}
+}
+
 // takeNew adds messages that have never been handed out, until there are n.
 func (p *partition) takeNew(n int, all []receipt) []receipt {
 	for len(all) < n && len(p.fetched) > 0 && !p.isFull() {
 		r := p.nextRecord()
+		if r.Attrs.IsControl() {
+			p.progress.Skip(r.Offset)
+			continue
+		}
 		event, err := eventOf(r)
 		key := progress.KeyOf(r.Key, r.Offset)
 		if err == nil { // other producers may give the record another key
-			key = progress.KeyOf([]byte(event.Key), r.Offset)
+			key = p.progress.Choose(r.Offset, progress.KeyOf([]byte(event.Key), r.Offset), key)
 		}
 		if p.progress.Read(r.Offset, key) {
 			all = append(all, receipt{
@@ -210,8 +229,8 @@ func (p *partition) takeNew(n int, all []receipt) []receipt {
 func (p *partition) isFull() bool {
 	full := len(p.waiting) >= maxWaiting
 	if full && !p.full {
-		p.log.Error("too many messages wait, since their handlers fail or their versions are " +
-			"unknown: nothing more is read of the partition until some are handled")
+		p.log.Error("too many messages have failed or have an unknown version; " +
+			"nothing more is read from the partition until some are handled")
 	}
 	p.full = full || p.full && len(p.waiting) > maxWaiting/2
 	return full
@@ -220,10 +239,7 @@ func (p *partition) isFull() bool {
 // nextRecord removes the first record of those that are fetched. It logs what is missing before it.
 func (p *partition) nextRecord() *kgo.Record {
 	f := &p.fetched[0]
-	if f.LogStartOffset > 0 && p.progress.Truncate(f.LogStartOffset) {
-		p.log.Error("the topic's retention has removed messages that were not handled",
-			"first offset", f.LogStartOffset)
-	}
+	p.truncate(f.LogStartOffset)
 	f.LogStartOffset = 0
 	r := f.Records[0]
 	// A later leader writes behind all that was read, unless some of that is lost.
@@ -238,11 +254,11 @@ func (p *partition) nextRecord() *kgo.Record {
 }
 
 // handled returns what is to be committed, if something is.
-func (p *partition) handled() (c commit, changed bool) {
+func (p *partition) handled(maxMetadata int) (c commit, changed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	c.Epoch = p.epoch
-	c.Offset, c.metadata = p.progress.Commit()
+	c.Offset, c.metadata = p.progress.CommitWithin(maxMetadata)
 	return c, c.Offset >= 0 && c != p.committed
 }
 
@@ -308,7 +324,7 @@ func (r receipt) Nack(_ context.Context, delay time.Duration) error {
 	defer r.signal()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.err == nil { // nobody waits for what cannot be read
+	if r.event != nil { // without an event there is no key to block
 		r.progress.Await(r.offset, r.key)
 	}
 	r.attempt++

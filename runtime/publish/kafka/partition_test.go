@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
 )
 
 // fetched returns what a client reads of a partition whose messages all have one key.
@@ -127,5 +128,22 @@ func TestWhatADeadMemberHadIsDeliveredAgain(t *testing.T) {
 		if i == maxRedelivered/2 && len(commitSoon) == 0 {
 			t.Errorf("no commit after %d messages", i+1)
 		}
+	}
+}
+
+// An older release could not decode the event, and committed it under the record's key.
+func TestMessagePendingUnderItsRecordKeyIsDelivered(t *testing.T) {
+	t.Parallel()
+	older := progress.Resume(0, "", maxWaiting)
+	older.Read(0, progress.KeyOf([]byte("record"), 0))
+	_, metadata := older.Commit()
+	p := newPartition(place{"orders", 0},
+		kmsg.OffsetFetchResponseGroupTopicPartition{Metadata: &metadata},
+		slog.New(slog.DiscardHandler))
+	f := fetched(t, 0, 1)
+	f.HighWatermark, f.Records[0].Key = 1, []byte("record")
+	p.receive(f)
+	if all, _ := p.take(1); len(all) != 1 {
+		t.Error("the pending message was skipped")
 	}
 }

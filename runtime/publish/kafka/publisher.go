@@ -15,22 +15,24 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// PublisherConfig says how a Publisher works. The zero value of every field stands for its default.
+// PublisherConfig configures a Publisher. A zero field selects its default.
 type PublisherConfig struct {
-	// DeliveryTimeout is how long the client tries to deliver a message, also if Publish has given
-	// up before. An attempt that has begun by then may take as long again. From 200 ms to 30 min;
-	// defaults to 10 s.
+	// DeliveryTimeout is how long the client tries to deliver a message, even after Publish has
+	// returned. A request already in flight may take as long again. It must be between 200 ms and
+	// 30 min, and defaults to 10 s.
 	DeliveryTimeout time.Duration
 }
 
-// Publisher publishes to Kafka. The topic of an event is the topic, and its key decides about the
-// partition, as with Kafka's own clients (murmur2). All in-sync replicas acknowledge a message,
-// and the client's own retries store it once. Events are CloudEvents 1.0 in binary mode. A
-// Publisher is safe for concurrent use.
+// Publisher publishes events to Kafka as CloudEvents 1.0 in binary mode. An event's key selects its
+// partition by murmur2, as in Kafka's Java client. All in-sync replicas acknowledge each message,
+// and the client's retries do not duplicate it. A Publisher is safe for concurrent use.
 //
-// The order of a key ends if partitions are added to a topic: create it with as many as it will
-// need.
-type Publisher struct{ client *kgo.Client }
+// Adding partitions to a topic moves keys and breaks their order, so create a topic with as many
+// partitions as it will need.
+type Publisher struct {
+	client *kgo.Client
+	spares *spares
+}
 
 var _ outbox.BatchPublisher = (*Publisher)(nil)
 
@@ -42,23 +44,20 @@ var promises = map[string]any{
 	"ConsumerGroup": "", // it would be assigned partitions, and not read them
 }
 
-// NewPublisher returns a publisher with a client of its own, which Close closes. Options say where
-// the brokers are, and how to connect to them:
+// NewPublisher returns a publisher with its own client. It does not connect yet. The options name
+// the brokers and configure the connection:
 //
 //	[]kgo.Opt{kgo.SeedBrokers("kafka:9092"), kgo.DialTLS(), kgo.SASL(mechanism)}
 //
-// They may also tune the client. NewPublisher refuses those that would break a promise, such as
-// kgo.RequiredAcks, and does not connect yet.
+// They may also tune the client. NewPublisher rejects options that would weaken its guarantees,
+// such as kgo.RequiredAcks.
 func NewPublisher(options []kgo.Opt, config PublisherConfig) (*Publisher, error) {
 	timeout := cmp.Or(config.DeliveryTimeout, 10*time.Second)
 	if timeout < 200*time.Millisecond || timeout > 30*time.Minute {
-		return nil, fmt.Errorf("outboxkafka: config: DeliveryTimeout is %v; it has to be from "+
-			"200 ms to 30 min", timeout)
+		return nil, fmt.Errorf("outboxkafka: config: DeliveryTimeout is %v; it must be between "+
+			"200 ms and 30 min", timeout)
 	}
-	client, err := kgo.NewClient(slices.Concat(producing, options, []kgo.Opt{
-		kgo.RecordDeliveryTimeout(timeout), // looked at once a request has ended
-		kgo.ProduceRequestTimeout(timeout / 2), kgo.RequestTimeoutOverhead(timeout / 2),
-	})...)
+	client, err := kgo.NewClient(slices.Concat(producing, options, deliverWithin(timeout))...)
 	if err != nil {
 		return nil, fmt.Errorf("outboxkafka: new publisher: %w", err)
 	}
@@ -66,10 +65,17 @@ func NewPublisher(options []kgo.Opt, config PublisherConfig) (*Publisher, error)
 		if client.OptValue(option) != value {
 			client.Close()
 			return nil, fmt.Errorf("outboxkafka: new publisher: the option kgo.%s would break "+
-				"what a Publisher promises; leave it out", option)
+				"delivery guarantees; leave it out", option)
 		}
 	}
-	return &Publisher{client}, nil
+	return &Publisher{client, new(spares)}, nil
+}
+
+func deliverWithin(timeout time.Duration) []kgo.Opt {
+	return []kgo.Opt{
+		kgo.RecordDeliveryTimeout(timeout), // checked only between requests
+		kgo.ProduceRequestTimeout(timeout / 2), kgo.RequestTimeoutOverhead(timeout / 2),
+	}
 }
 
 // impatient are options that have a client look for a new leader, or for brokers that are back,
@@ -89,22 +95,25 @@ var producing = append(slices.Clip(impatient),
 	kgo.AllowIdempotentProduceCancellation(),
 )
 
-// Close closes the client. What has not been acknowledged fails.
-func (p *Publisher) Close() { p.client.Close() }
+// Close closes the publisher's connections. Unacknowledged messages fail.
+func (p *Publisher) Close() {
+	p.client.Close()
+	p.spares.close()
+}
 
 // Publish returns nil once all in-sync replicas have the message. Its errors wrap
 //
-//   - outbox.ErrUnreachable if no broker can be reached or the partition has no leader or too few
-//     replicas, if the topic does not exist, or the user may not write to it: all events of a topic
-//     would fail alike, and none is to blame;
-//   - outbox.ErrPublisherClosed besides, after Close;
+//   - outbox.ErrUnreachable if any event would fail in the same way: no broker is reachable, the
+//     partition has no leader or too few replicas, the topic does not exist, the user may not write
+//     to it, or the brokers do not support the client's settings;
+//   - outbox.ErrPublisherClosed as well, after Close;
 //   - outbox.ErrPermanent if the message is too large for the topic or the client, a broker finds
-//     it invalid, or a header belongs to CloudEvents;
-//   - ctx.Err() if ctx ended first: the message may be stored, now or within the DeliveryTimeout,
-//     before whatever this publisher is given later;
+//     it invalid, or it has a header reserved by CloudEvents;
+//   - ctx.Err() if ctx ended first; the message may still be stored within DeliveryTimeout, ahead
+//     of this publisher's later messages;
 //   - none of these if a broker refused the message for another reason.
 //
-// Nothing of m is kept once Publish has returned.
+// Publish does not retain m.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	return p.PublishBatch(ctx, []*outbox.Message{m})[0]
 }

@@ -14,27 +14,28 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
-// Subscriber hands the messages of a consumer group's topics to an inbox. What it promises is said
-// at subscribe.Subscriber. For Kafka this means:
+// Subscriber delivers a consumer group's messages to an inbox, with the guarantees described at
+// subscribe.Subscriber.
 //
-// Kafka assigns each partition to one member of the group, and so each key. A member keeps a
-// partition until the group changes: what it hands back comes again to itself. An event in a
-// version that it does not know waits until its partition moves, as when the process of the older
-// release ends.
+// Kafka assigns each partition, and therefore each key, to one member of the group. That member
+// retries its own failed messages. An event of an unknown version waits until its partition moves
+// to another member, for example when the process running the older release stops.
 //
-// Other keys go on while a key waits, however many messages follow it: up to about a thousand for
-// each partition stay in memory, and the others are read from the topic again once the key goes on.
-// New messages of the partition wait until they are handled. Only while a thousand messages of a
-// partition fail or have an unknown version, nothing more of it is read.
+// A blocked key does not block other keys. About a thousand blocked messages per partition stay in
+// memory. The rest are read from the topic again when the key is unblocked, ahead of new messages.
+// Reading a partition pauses only while a thousand of its messages are waiting for a retry.
 //
-// What is handled is committed once a second and when a partition moves, also behind messages that
-// wait, so that little comes again.
+// Progress is committed every second and when a partition moves. A commit also records the messages
+// handled after a blocked one, so few are redelivered. If the committed offset is beyond the end of
+// the log, the subscriber logs an error and reads the partition from its start.
 //
-// A message that waits for longer than the topic's retention is lost, which is logged as an error.
-// Settings of a topic that lose messages are logged as warnings when Run begins.
+// A message that is not handled within the topic's retention is lost, and an error is logged. If
+// the group's offsets have expired too, it looks like a new group, and a warning is logged instead.
+// Run also warns about topic settings that can lose messages.
 type Subscriber struct {
 	options []kgo.Opt
 	config  SubscriberConfig
@@ -42,30 +43,30 @@ type Subscriber struct {
 	member  atomic.Pointer[member]
 }
 
-// SubscriberConfig says how a Subscriber works. The zero value of every field stands for its
-// default.
+// SubscriberConfig configures a Subscriber. A zero field selects its default.
 type SubscriberConfig = subscribe.Config
 
-// SubscriberStats are the numbers of deliveries so far, by how they ended, and the lag.
+// SubscriberStats contains the delivery counts by outcome, and the current lag.
 type SubscriberStats struct {
 	subscribe.Stats
-	// Lag is how many messages follow the offsets that are committed, in the partitions that are
-	// assigned to this member at the moment. It includes what was handled while an earlier message
-	// waits, and does not grow while a partition is not read since too many messages fail.
+	// Lag is the number of messages after the committed offsets of this member's partitions. It
+	// includes messages handled after a blocked one, and does not grow while a partition is paused.
 	Lag int64
 }
 
-// NewSubscriber returns a subscriber with a client of its own, which lives as long as Run. Options
-// say how it connects, which group it joins, and for which topics:
+// NewSubscriber returns a subscriber. Each call to Run creates its own client from the options,
+// which name the brokers, the group and the topics:
 //
 //	[]kgo.Opt{
 //		kgo.SeedBrokers("kafka:9092"), kgo.ConsumerGroup("stock"), kgo.ConsumeTopics("orders"),
 //	}
 //
-// They may also tune the client; the subscriber commits offsets and follows rebalances by itself.
-// Each consumer needs a group of its own: two in one group would get a part of the events each. A
-// new group begins with the oldest message, whatever kgo.ConsumeStartOffset says, since a later one
-// would lose what is published before the first commit.
+// They may also tune the client, but the subscriber handles commits and rebalances itself. It skips
+// records of aborted transactions unless kgo.FetchIsolationLevel is set to read them.
+//
+// Each consumer needs its own group; two consumers in one group would each get only some events. A
+// new group starts at the oldest message regardless of kgo.ConsumeStartOffset, because a later
+// start would lose events published before the first commit.
 func NewSubscriber(
 	options []kgo.Opt, handler inbox.Handler, config SubscriberConfig,
 ) (*Subscriber, error) {
@@ -76,13 +77,13 @@ func NewSubscriber(
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	s := &Subscriber{options: options, config: config, parts: parts}
 	if err := kgo.ValidateOpts(new(member).clientOptions(options, 0)...); err != nil {
-		return nil, fmt.Errorf("outboxkafka: new subscriber, which needs a kgo.ConsumerGroup: %w",
-			err)
+		return nil, fmt.Errorf("outboxkafka: a subscriber needs a kgo.ConsumerGroup and "+
+			"valid options: %w", err)
 	}
 	return s, nil
 }
 
-// Stats returns the numbers of all runs together, and the lag as it is now.
+// Stats returns the totals of all calls to Run, and the current lag.
 func (s *Subscriber) Stats() SubscriberStats {
 	stats := SubscriberStats{Stats: s.parts.Stats()}
 	if m := s.member.Load(); m != nil {
@@ -97,10 +98,10 @@ func (s *Subscriber) Stats() SubscriberStats {
 // the end of its session.
 const leaveTimeout = 5 * time.Second
 
-// Run joins the group and handles messages until ctx ends, and survives outages of the brokers.
-// Then it reads nothing more, finishes what is being handled, commits, and leaves the group; only
-// then other members get its partitions. It returns an error that wraps outbox.ErrUnusable if the
-// inbox says that no retry mends it. Run may be called again once it has returned.
+// Run joins the group and handles messages until ctx ends, continuing through broker outages. It
+// then waits for running handlers, commits and leaves the group, which releases its partitions. If
+// the inbox reports outbox.ErrUnusable, Run returns an error that wraps it. Run may be called again
+// after it returns.
 func (s *Subscriber) Run(ctx context.Context) error {
 	for {
 		if err := s.runMember(ctx); !errors.Is(err, errTopicDeleted) {
@@ -116,7 +117,7 @@ func (s *Subscriber) runMember(ctx context.Context) error {
 	m := &member{
 		ctx: ctx, stop: stop, parts: s.parts, log: s.config.Logger,
 		partitions: map[place]*partition{}, reported: map[place]trouble{},
-		commitSoon: make(chan struct{}, 1),
+		commitSoon: make(chan struct{}, 1), maxMetadata: progress.MaxMetadata,
 	}
 	client, err := kgo.NewClient(m.clientOptions(s.options, s.config.DrainTimeout)...)
 	if err != nil {
@@ -138,7 +139,7 @@ func (s *Subscriber) runMember(ctx context.Context) error {
 	leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
 	if err := client.LeaveGroupContext(leaving); err != nil {
-		m.log.Warn("the group was not left: it waits for the end of this member's session",
+		m.log.Warn("leaving the group failed; its partitions move when the session times out",
 			"error", err)
 	}
 	if cause := context.Cause(ctx); errors.Is(cause, outbox.ErrUnusable) ||

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,38 +13,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 var _ outbox.SizeLimiter = (*Publisher)(nil)
 
-// TopicConfig says what a topic has to be like.
+// TopicConfig describes the topic that EnsureTopic requires.
 type TopicConfig struct {
 	Name string
-	// Partitions is how many there are at least. Give as many as the topic will ever need: if some
-	// are added later, keys move, and their order is lost at that moment.
+	// Partitions is the minimum number of partitions. Choose as many as the topic will ever need:
+	// adding partitions later moves keys and breaks their order.
 	Partitions int
-	// Replicas is how many brokers keep each message at least. Defaults to 3, or to all of them if
-	// there are fewer.
+	// Replicas is the minimum number of brokers that store each message. It defaults to 3, or to
+	// the number of brokers if that is lower, but never to less than the cluster's default.
 	Replicas int
-	// Retention is how long messages are kept: longer than a consumer is ever down, or a message
-	// waits for its next attempt. Defaults to the cluster's, which is a week as a rule. The topic
-	// of another creator keeps its own.
+	// Retention is how long a new topic keeps messages. It must exceed the longest time that a
+	// consumer is down or a message is retried. It defaults to the cluster's, usually a week.
 	Retention time.Duration
 }
 
-// EnsureTopic creates a topic if there is none, so that it loses nothing: what is acknowledged is
-// on two brokers, if there are three replicas. Options say how to connect, as those of NewPublisher
-// do. A consumer group needs nothing of the kind: it begins with its first member.
+// EnsureTopic creates a topic with durable settings if it does not exist. With three replicas,
+// every acknowledged message is on at least two brokers. The options are as for NewPublisher.
+// Several processes may call EnsureTopic at once. Consumer groups need no such set-up.
 //
-// A topic that exists is never changed. EnsureTopic returns an error if it would lose events, or
-// has fewer partitions or replicas than config says; the error says what to change. Other
-// differences do no harm, and are left alone.
+// EnsureTopic never changes an existing topic. If the topic's settings can lose events, or it has
+// fewer partitions or replicas than config requires, the error explains how to fix it.
 func EnsureTopic(ctx context.Context, options []kgo.Opt, config TopicConfig) error {
-	if config.Partitions < 1 {
-		return fmt.Errorf("outboxkafka: topic %s: Partitions is %d, at least 1 is needed",
-			config.Name, config.Partitions)
+	if config.Partitions < 1 || config.Partitions > math.MaxInt32 {
+		return fmt.Errorf("outboxkafka: topic %s: Partitions is %d; it must be between 1 and %d",
+			config.Name, config.Partitions, math.MaxInt32)
 	}
 	client, err := kgo.NewClient(slices.Concat(options, []kgo.Opt{kgo.DisableClientMetrics()})...)
 	if err != nil {
@@ -52,63 +52,33 @@ func EnsureTopic(ctx context.Context, options []kgo.Opt, config TopicConfig) err
 	defer client.Close()
 	found, err := describe(ctx, client, config.Name)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		if err := create(ctx, client, config, found.brokers); err == nil {
-			return nil
-		} else if !errors.Is(err, kerr.TopicAlreadyExists) { // another process was faster
+		// Another process may have been faster, and a request that timed out may still succeed.
+		err := create(ctx, client, config, found.brokers)
+		if err != nil && !isAny(err, []error{kerr.TopicAlreadyExists, kerr.RequestTimedOut}) {
 			return fmt.Errorf("outboxkafka: create topic %s: %w", config.Name, err)
 		}
-		found, err = describe(ctx, client, config.Name)
+	}
+	if kerr.IsRetriable(err) { // this includes the missing topic above
+		found, err = awaitTopic(ctx, client, config.Name)
 	}
 	if err != nil {
 		return fmt.Errorf("outboxkafka: topic %s: %w", config.Name, err)
 	}
 	problems := found.problems()
 	if found.partitions < config.Partitions {
-		problems = append(problems, fmt.Sprintf("it has %d partitions, and %d are asked for: add "+
-			"them while none of its messages wait, since keys move", found.partitions,
+		problems = append(problems, fmt.Sprintf("it has %d partitions, and %d are required: add "+
+			"them while no messages are pending, because keys will move", found.partitions,
 			config.Partitions))
 	}
 	if found.replicas < config.Replicas {
-		problems = append(problems, fmt.Sprintf("it has %d replicas, and %d are asked for: assign "+
+		problems = append(problems, fmt.Sprintf("it has %d replicas, and %d are required: assign "+
 			"it to more brokers", found.replicas, config.Replicas))
 	}
 	return problem(config.Name, problems)
 }
 
-func create(ctx context.Context, client *kgo.Client, config TopicConfig, brokers int) error {
-	replicas := config.Replicas
-	if replicas == 0 {
-		replicas = min(3, brokers)
-	}
-	t := kmsg.NewCreateTopicsRequestTopic()
-	t.Topic, t.NumPartitions = config.Name, int32(config.Partitions)
-	t.ReplicationFactor = int16(replicas)
-	set := func(name, value string) {
-		c := kmsg.NewCreateTopicsRequestTopicConfig()
-		c.Name, c.Value = name, &value
-		t.Configs = append(t.Configs, c)
-	}
-	set(cleanupPolicy, "delete")
-	set(minInSync, strconv.Itoa(min(2, max(1, replicas-1))))
-	if config.Retention > 0 {
-		set("retention.ms", strconv.FormatInt(config.Retention.Milliseconds(), 10))
-	}
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = append(request.Topics, t)
-	answer, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return err
-	}
-	for _, topic := range answer.Topics {
-		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// CheckTopic returns an error if a topic does not exist, would lose events, or if no broker answers
-// before ctx ends. It looks at the settings only if the user may read them (DescribeConfigs).
+// CheckTopic returns an error if a topic does not exist or can lose events, or if no broker answers
+// before ctx ends. It checks settings only if the brokers let the user read them (DescribeConfigs).
 // Package operate calls it to verify a deployment.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	found, err := describe(ctx, p.client, topic)
@@ -118,7 +88,16 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	if err != nil {
 		return fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
 	}
-	return problem(topic, found.problems())
+	problems := found.problems()
+	if found.replicas < 3 && found.settings[minInSync] == "1" {
+		// Only verify reports this: a service must still start on a topic that it once created.
+		if least, _ := defaultsOf(ctx, p.client, found.brokers); least.inSync > 1 {
+			problems = append(problems, fmt.Sprintf("it is less durable than the cluster's "+
+				"default: give it %d replicas and set min.insync.replicas to %d",
+				max(least.replicas, least.inSync), least.inSync))
+		}
+	}
+	return problem(topic, problems)
 }
 
 // checkTopics logs which settings of the group's topics lose messages. What else is wrong with a
@@ -135,8 +114,8 @@ func (m *member) checkTopics(client *kgo.Client) {
 	}
 }
 
-// MaxPayload implements outbox.SizeLimiter, by the limits of the topic and of the client. A payload
-// that can be compressed may be larger.
+// MaxPayload implements outbox.SizeLimiter using the lower of the topic's and the client's limits.
+// A larger payload may still fit after compression.
 func (p *Publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
 	found, err := describe(ctx, p.client, topic)
 	if err != nil {
@@ -149,20 +128,24 @@ func (p *Publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
 	return max(1, limit-outbox.MaxEnvelopeBytes), nil
 }
 
-// The settings of a topic that are both written and read.
+// Names of topic settings.
 const (
-	cleanupPolicy = "cleanup.policy"
-	minInSync     = "min.insync.replicas"
+	cleanupPolicy   = "cleanup.policy"
+	minInSync       = "min.insync.replicas"
+	uncleanElection = "unclean.leader.election.enable"
+	retentionBytes  = "retention.bytes"
+	retentionTime   = "retention.ms"
 )
 
 // description is what brokers say of a topic.
 type description struct {
-	brokers, partitions, replicas int
-	settings                      map[string]string // empty if the user may not read them
+	brokers              []int32 // IDs of the live ones
+	partitions, replicas int
+	settings             map[string]string // empty if the user may not read them
 }
 
 // describe asks for a topic. If there is none, it returns kerr.UnknownTopicOrPartition and the
-// number of brokers.
+// brokers.
 func describe(ctx context.Context, client *kgo.Client, name string) (d description, err error) {
 	topic := kmsg.NewMetadataRequestTopic()
 	topic.Topic = &name
@@ -172,7 +155,9 @@ func describe(ctx context.Context, client *kgo.Client, name string) (d descripti
 	if err != nil {
 		return d, err
 	}
-	d.brokers = len(answer.Brokers)
+	for _, b := range answer.Brokers {
+		d.brokers = append(d.brokers, b.NodeID)
+	}
 	for _, t := range answer.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil {
 			return d, err
@@ -184,49 +169,81 @@ func describe(ctx context.Context, client *kgo.Client, name string) (d descripti
 			}
 		}
 	}
-	d.settings, err = settingsOf(ctx, client, name)
+	configs, err := configsOf(ctx, client, kmsg.ConfigResourceTypeTopic, name)
+	d.settings = map[string]string{}
+	for _, c := range configs {
+		d.settings[c.Name] = *c.Value
+	}
 	return d, err
 }
 
-func settingsOf(ctx context.Context, client *kgo.Client, name string) (map[string]string, error) {
+// undisclosed are the responses of brokers that do not let this user read settings.
+var undisclosed = []error{
+	kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed, kerr.UnsupportedVersion,
+	kerr.InvalidRequest, kerr.PolicyViolation,
+}
+
+// configsOf returns the settings of a topic or broker that have a value. It returns none if the
+// brokers do not disclose them.
+func configsOf(
+	ctx context.Context, client *kgo.Client, kind kmsg.ConfigResourceType, name string,
+) (all []kmsg.DescribeConfigsResponseResourceConfig, err error) {
 	resource := kmsg.NewDescribeConfigsRequestResource()
-	resource.ResourceType, resource.ResourceName = kmsg.ConfigResourceTypeTopic, name
+	resource.ResourceType, resource.ResourceName = kind, name
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = append(request.Resources, resource)
 	answer, err := request.RequestWith(ctx, client)
 	if err != nil {
+		if lacks(ctx, client, kmsg.DescribeConfigs, 0) {
+			return nil, nil
+		}
 		return nil, err
 	}
-	settings := map[string]string{}
 	for _, r := range answer.Resources {
-		err := kerr.ErrorForCode(r.ErrorCode)
-		if err != nil && !errors.Is(err, kerr.TopicAuthorizationFailed) {
+		if err := brokerError(r.ErrorCode, r.ErrorMessage); err != nil && !isAny(err, undisclosed) {
 			return nil, err
 		}
 		for _, c := range r.Configs {
 			if c.Value != nil {
-				settings[c.Name] = *c.Value
+				all = append(all, c)
 			}
 		}
 	}
-	return settings, nil
+	return all, nil
 }
 
-// problems returns what about a topic loses events. Each says how to mend it.
+// lacks reports whether the client or the brokers are known not to support a version of a request.
+// The client does not export its errors for these cases.
+func lacks(ctx context.Context, client *kgo.Client, key kmsg.Key, version int16) bool {
+	missingIn := func(v *kversion.Versions) bool {
+		highest, ok := v.LookupMaxKeyVersion(int16(key))
+		return !ok || highest < version
+	}
+	if own := client.OptValue(kgo.MaxVersions).(*kversion.Versions); own != nil && missingIn(own) {
+		return true
+	}
+	request := kmsg.NewPtrApiVersionsRequest()
+	request.ClientSoftwareName, request.ClientSoftwareVersion = "outboxgen", "1"
+	answer, err := request.RequestWith(ctx, client)
+	return err == nil && answer.ErrorCode == 0 &&
+		missingIn(kversion.FromApiVersionsResponse(answer))
+}
+
+// problems lists the settings that can lose events, each with its fix.
 func (d description) problems() (all []string) {
 	if policy := d.settings[cleanupPolicy]; strings.Contains(policy, "compact") {
 		all = append(all, "it keeps only the last event of a key: set cleanup.policy to delete")
 	}
 	if n, err := strconv.Atoi(d.settings[minInSync]); err == nil && n < 2 && d.replicas > 2 {
-		all = append(all, "an event that a single broker has counts as published, and may be lost "+
-			"with it: set min.insync.replicas to 2")
+		all = append(all, "an event stored on one broker counts as published, and is lost if that "+
+			"broker fails: set min.insync.replicas to 2")
 	}
-	if d.settings["unclean.leader.election.enable"] == "true" {
-		all = append(all, "a broker that has missed messages may become the leader, and they are "+
-			"lost: set unclean.leader.election.enable to false")
+	if d.settings[uncleanElection] == "true" {
+		all = append(all, "an out-of-date replica can become the leader and lose "+
+			"messages: set unclean.leader.election.enable to false")
 	}
-	if n, err := strconv.ParseInt(d.settings["retention.bytes"], 10, 64); err == nil && n >= 0 {
-		all = append(all, "once it is full it removes the oldest messages, handled or not: set "+
+	if n, err := strconv.ParseInt(d.settings[retentionBytes], 10, 64); err == nil && n >= 0 {
+		all = append(all, "when full, it deletes the oldest messages even if unhandled: set "+
 			"retention.bytes to -1")
 	}
 	return all

@@ -5,77 +5,100 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 )
 
+// Commit metadata is mark followed by uvarints in base64. The first is the distance from the
+// committed offset to the first unread one. Each following pair describes an open key: the distance
+// to its first unhandled message, and its hash plus one, or zero for a message without a key.
+//
+// The first pair is (0, stamp+offset). It ties the metadata to its offset, because tools such as
+// MirrorMaker change the offset and copy the metadata. The first release does not write that pair,
+// and reads it as a key that no message has, so both can share a group.
 const (
-	// mark begins the metadata of this format. Other clients write other things.
-	mark = "outboxgen1:"
-	// maxMetadata is less than what brokers accept (offset.metadata.max.bytes, 4,096).
-	maxMetadata = 4000
+	mark  = "outboxgen1:"
+	stamp = 1 << 33
+
+	// MaxMetadata fits the brokers' default offset.metadata.max.bytes of 4,096.
+	MaxMetadata = 4000
 )
 
 var encoding = base64.RawStdEncoding
 
-// Commit returns the offset to commit, below which everything is handled, and its metadata, which
-// says what else is. If more keys are open than it has room for, some messages that were handled
-// come again after a restart. The offset is negative if nothing was read yet.
-func (p *Partition) Commit() (offset int64, metadata string) {
+// Commit is CommitWithin with a limit of MaxMetadata.
+func (p *Partition) Commit() (offset int64, metadata string) { return p.CommitWithin(MaxMetadata) }
+
+// CommitWithin returns the offset of the first unhandled message, and up to limit bytes of metadata
+// that record the handled messages after it. If the open keys do not fit, some handled messages are
+// redelivered after a restart. The offset is negative if nothing has been read.
+func (p *Partition) CommitWithin(limit int) (offset int64, metadata string) {
 	keys := slices.SortedFunc(maps.Keys(p.open), func(a, b Key) int {
 		return cmp.Or(cmp.Compare(p.open[a].first(), p.open[b].first()), cmp.Compare(a, b))
 	})
 	if len(keys) == 0 {
 		return p.end, ""
 	}
-	offset, end := p.open[keys[0]].first(), p.end
-	var entries []byte
+	offset, end := min(p.open[keys[0]].first(), p.end), p.end
+	entries := binary.AppendUvarint([]byte{0}, uint64(stamp+offset))
 	for _, key := range keys {
 		first := p.open[key].first()
 		entry := binary.AppendUvarint(nil, uint64(first-offset))
 		entry = binary.AppendUvarint(entry, uint64(max(key, -1)+1))
-		if encoding.EncodedLen(len(entries)+len(entry)+binary.MaxVarintLen64) >
-			maxMetadata-len(mark) {
-			end = first
+		if len(mark)+encoding.EncodedLen(len(entries)+len(entry)+binary.MaxVarintLen64) > limit {
+			end = min(end, first)
 			break
 		}
 		entries = append(entries, entry...)
 	}
-	ahead := binary.AppendUvarint(nil, uint64(max(end-offset, 0)))
+	if end == offset {
+		return offset, ""
+	}
+	ahead := binary.AppendUvarint(nil, uint64(end-offset))
 	return offset, mark + encoding.EncodeToString(append(ahead, entries...))
 }
 
-// Resume returns a Partition that goes on from what was committed, and from the beginning of the
-// log if the offset is negative. Once there are about room messages in memory, those that would
-// wait for others are left in the log. Metadata of another client says nothing.
+// Resume returns a Partition that continues from a commit, or from the start of the log if the
+// offset is negative. Once about room messages are in memory, blocked ones are left in the log.
+// Metadata is ignored if it is another client's, is damaged, or was written for another offset.
 func Resume(offset int64, metadata string, room int) *Partition {
 	p := &Partition{next: offset, end: offset, room: room, open: map[Key]*open{}}
-	text, ours := strings.CutPrefix(metadata, mark)
-	data, err := encoding.DecodeString(text)
-	if !ours || err != nil {
+	numbers := decode(metadata)
+	if offset < 0 || len(numbers) < 3 || len(numbers)%2 == 0 {
 		return p
 	}
-	ahead, data := uvarint(data)
-	p.end = offset + ahead
-	for len(data) > 0 {
-		var first, id int64
-		first, data = uvarint(data)
-		id, data = uvarint(data)
-		key := Key(id - 1)
-		if id == 0 {
-			key = KeyOf(nil, offset+first)
+	ahead, keys := numbers[0], map[Key]*open{}
+	for pair := range slices.Chunk(numbers[1:], 2) {
+		switch first, id := offset+pair[0], pair[1]; {
+		case id == stamp+offset, pair[0] >= ahead:
+		case id >= stamp:
+			return p
+		case id == 0:
+			keys[KeyOf(nil, first)] = &open{awaited: none, left: first}
+		default:
+			keys[Key(id-1)] = &open{awaited: none, left: first}
 		}
-		p.open[key] = &open{awaited: none, left: offset + first}
 	}
-	p.rewound = p.next < p.end
+	if ahead > 0 {
+		p.end, p.open, p.rewound = offset+ahead, keys, true
+	}
 	return p
 }
 
-// uvarint returns the first number of data, and the rest.
-func uvarint(data []byte) (int64, []byte) {
-	n, length := binary.Uvarint(data)
-	if length <= 0 {
-		return 0, nil
+// decode returns the numbers in metadata, or nil if it is not in our format.
+func decode(metadata string) (numbers []int64) {
+	text, ours := strings.CutPrefix(metadata, mark)
+	data, err := encoding.DecodeString(text)
+	if !ours || err != nil {
+		return nil
 	}
-	return int64(n), data[length:]
+	for len(data) > 0 {
+		n, length := binary.Uvarint(data)
+		if length <= 0 || n > math.MaxInt64/2 {
+			return nil
+		}
+		numbers, data = append(numbers, int64(n)), data[length:]
+	}
+	return numbers
 }

@@ -64,13 +64,25 @@ type Partition struct {
 // Read reports whether the next message of the log is to be handled now. Otherwise it was handled
 // before, or is left in the log.
 func (p *Partition) Read(offset int64, key Key) bool {
+	if key >= 0 && p.rewound && p.open[KeyOf(nil, offset)] != nil {
+		// The commit expects a message without a key here, so it was written for other offsets.
+		p.Cut(offset)
+	}
 	handle := p.read(offset, key)
+	p.Skip(offset)
+	return handle
+}
+
+// Skip moves past an offset without delivering it, as for a transaction marker.
+func (p *Partition) Skip(offset int64) {
 	p.next, p.end = offset+1, max(p.end, offset+1)
 	if p.rewound && p.next == p.end {
 		p.caughtUp()
 	}
-	return handle
 }
+
+// End returns the first offset that the group has never read. It is negative for a new group.
+func (p *Partition) End() int64 { return p.end }
 
 func (p *Partition) read(offset int64, key Key) bool {
 	o := p.open[key]
@@ -144,20 +156,33 @@ func (p *Partition) Rewind() (offset int64, ok bool) {
 	if !p.resume || p.rewound {
 		return 0, false
 	}
-	p.next, p.rewound, p.resume = none, true, false
+	offset, p.resume = none, false
 	for _, o := range p.open {
 		if o.resumable() {
 			o.passed = false
-			p.next = min(p.next, o.left)
+			offset = min(offset, o.left)
 		}
 	}
-	return p.next, p.next != none
+	if offset == none {
+		return 0, false
+	}
+	p.next, p.rewound = offset, true
+	return offset, true
 }
 
 // IsHandled reports whether a message of the log has been handled.
 func (p *Partition) IsHandled(offset int64, key Key) bool {
 	o := p.open[key]
 	return offset < p.end && (o == nil || offset < o.first())
+}
+
+// Choose returns the key under which to read a message: its event's, unless the message is pending
+// only under its record's. A release that could not decode the event commits it under the latter.
+func (p *Partition) Choose(offset int64, event, record Key) Key {
+	if p.IsHandled(offset, event) && !p.IsHandled(offset, record) {
+		return record
+	}
+	return event
 }
 
 // Truncate notes that the log begins with start. It reports whether that has removed messages that
@@ -189,7 +214,7 @@ func (p *Partition) Cut(offset int64) (lost bool) {
 	if offset >= p.end {
 		return false
 	}
-	p.end = offset
+	p.next, p.end = min(p.next, offset), offset
 	for key, o := range p.open {
 		if o.left != none && o.left >= offset {
 			o.left, o.passed = none, false

@@ -42,8 +42,15 @@ func (b besideARefusal) Publish(ctx context.Context, m *outbox.Message) error {
 }
 
 func conform(t *testing.T, by func(*outboxkafka.Publisher) outbox.Publisher) {
+	conformOn(t, onKfake, by)
+}
+
+func conformOn(
+	t *testing.T, open func(*testing.T) venue, by func(*outboxkafka.Publisher) outbox.Publisher,
+) {
 	conformance.TestPublisher(t, func(t *testing.T) conformance.PublisherHarness {
-		w := newWorld(t)
+		v := open(t)
+		w := v.w
 		received := make(chan outbox.Message)
 		w.start(t, outboxkafka.SubscriberConfig{DrainTimeout: 1}, handlerFunc(
 			func(ctx context.Context, m *outbox.Message) error {
@@ -53,9 +60,9 @@ func conform(t *testing.T, by func(*outboxkafka.Publisher) outbox.Publisher) {
 				case <-ctx.Done():
 					return ctx.Err()
 				}
-			}), kgo.ConsumeTopics(conformance.Topic))
+			}), v.consuming()...)
 		return conformance.PublisherHarness{
-			Publisher: by(w.publisher(t, kgo.ProducerBatchMaxBytes(maxBytes))),
+			Publisher: redirected{by(w.publisher(t, kgo.ProducerBatchMaxBytes(maxBytes))), v.topic},
 			Receive: func(ctx context.Context, n int) (messages []outbox.Message, err error) {
 				for range n {
 					select {
@@ -67,8 +74,8 @@ func conform(t *testing.T, by func(*outboxkafka.Publisher) outbox.Publisher) {
 				}
 				return messages, nil
 			},
-			Stop:     w.Stop,
-			Restart:  func() { check(t, w.Restart()) },
+			Stop:     v.stop,
+			Restart:  v.restart,
 			MaxBytes: maxBytes,
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,11 +36,14 @@ func TestSubscriberWithAssignmentsOfTheBroker(t *testing.T) {
 	testSubscriber(t, kgo.ServerSideBalancer(), kgo.Balancers(kgo.StickyBalancer()))
 }
 
-func testSubscriber(t *testing.T, options ...kgo.Opt) {
+func testSubscriber(t *testing.T, options ...kgo.Opt) { testSubscriberOn(t, onKfake, options...) }
+
+func testSubscriberOn(t *testing.T, open func(*testing.T) venue, options ...kgo.Opt) {
 	conformance.TestSubscriber(t,
 		func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
-			w := newWorld(t)
-			raw := w.connect(t, kgo.DefaultProduceTopic(conformance.Topic))
+			v := open(t)
+			w := v.w
+			raw := w.connect(t, kgo.DefaultProduceTopic(v.topic))
 			publish := func(ctx context.Context, headers ...string) error {
 				r := &kgo.Record{}
 				for i := 0; i < len(headers); i += 2 {
@@ -49,7 +53,7 @@ func testSubscriber(t *testing.T, options ...kgo.Opt) {
 				return raw.ProduceSync(ctx, r).FirstErr()
 			}
 			return conformance.SubscriberHarness{
-				Publisher:      w.publisher(t),
+				Publisher:      redirected{w.publisher(t), v.topic},
 				PublishForeign: func(ctx context.Context) error { return publish(ctx) },
 				PublishMalformed: func(ctx context.Context) error {
 					return publish(ctx,
@@ -59,19 +63,17 @@ func testSubscriber(t *testing.T, options ...kgo.Opt) {
 					h inbox.Handler, cfg outboxkafka.SubscriberConfig,
 				) (conformance.Member, error) {
 					var line cable
-					s, err := outboxkafka.NewSubscriber(append([]kgo.Opt{
-						w.brokers(), kgo.ConsumerGroup(group), kgo.ConsumeTopics(conformance.Topic),
+					s, err := outboxkafka.NewSubscriber(slices.Concat(v.consuming(), []kgo.Opt{
+						w.brokers(),
 						kgo.Dialer(line.dial), kgo.HeartbeatInterval(200 * time.Millisecond),
 						kgo.SessionTimeout(min(max(ackWait, 5*time.Second), 45*time.Second)),
-					}, options...), h, cfg)
+					}, options), h, cfg)
 					return conformance.Member{Subscriber: plain{s}, Crash: line.cut}, err
 				},
-				Unsettled: func(ctx context.Context) (int, error) {
-					return w.unsettled(ctx, conformance.Topic)
-				},
+				Unsettled:   v.unsettled,
 				Partitioned: true,
-				Stop:        w.Stop,
-				Restart:     func() { check(t, w.Restart()) },
+				Stop:        v.stop,
+				Restart:     v.restart,
 			}
 		})
 }
@@ -148,7 +150,7 @@ func TestAPartitionThatIsFullSaysSoAndGoesOn(t *testing.T) {
 			}
 			return nil
 		}))
-	r.logs(t, "nothing more is read of the partition")
+	r.logs(t, "nothing more is read from the partition")
 	works.Store(true)
 	w.untilSettled(t, 0)
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
-	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
 )
 
 const (
@@ -32,8 +31,9 @@ const (
 
 // world is a cluster of three brokers.
 type world struct {
-	*kafkaenv.Server
-	log logReader
+	*kafkaenv.Server // nil on Apache Kafka
+	addresses        []string
+	log              logReader
 }
 
 // newWorld returns a cluster with the topics of the suites and of event, of four partitions each.
@@ -46,12 +46,13 @@ func newWorld(t testing.TB, options ...kfake.Opt) *world {
 			"group.consumer.heartbeat.interval.ms": "200",
 		}),
 	}, options...)...)}
+	w.addresses = w.Addresses()
 	w.log.client = w.connect(t, kgo.ConsumeTopics(conformance.Topic, topic))
 	return w
 }
 
 // brokers returns the option that every client needs.
-func (w *world) brokers() kgo.Opt { return kgo.SeedBrokers(w.Addresses()...) }
+func (w *world) brokers() kgo.Opt { return kgo.SeedBrokers(w.addresses...) }
 
 func (w *world) connect(t testing.TB, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
@@ -125,16 +126,14 @@ func (w *world) unsettled(ctx context.Context, topic string) (n int, err error) 
 	if err != nil {
 		return 0, err
 	}
-	handled := map[int32]*progress.Partition{}
+	handled := map[int32]func(*kgo.Record) bool{}
 	if info := w.Cluster().GroupInfo(group); info != nil {
 		for number, c := range info.Commits[topic] {
-			handled[number] = progress.Resume(c.Offset, c.Metadata, 1)
+			handled[number] = handledBy(c.Offset, c.Metadata)
 		}
 	}
 	for _, r := range records {
-		p := handled[r.Partition]
-		if r.Topic == topic &&
-			(p == nil || !p.IsHandled(r.Offset, progress.KeyOf(r.Key, r.Offset))) {
+		if covers := handled[r.Partition]; r.Topic == topic && (covers == nil || !covers(r)) {
 			n++
 		}
 	}

@@ -1,0 +1,53 @@
+package servertest
+
+import (
+	"context"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
+)
+
+// venue is where one conformance test runs. Its topic stands in for conformance.Topic, so that
+// tests can share a broker.
+type venue struct {
+	w             *world
+	topic, group  string
+	unsettled     func(context.Context) (int, error)
+	stop, restart func()
+}
+
+func onKfake(t *testing.T) venue {
+	w := newWorld(t)
+	return venue{
+		w: w, topic: conformance.Topic, group: group,
+		stop: w.Stop, restart: func() { check(t, w.Restart()) },
+		unsettled: func(ctx context.Context) (int, error) {
+			return w.unsettled(ctx, conformance.Topic)
+		},
+	}
+}
+
+// consuming returns the options of a subscriber.
+func (v venue) consuming() []kgo.Opt {
+	return []kgo.Opt{kgo.ConsumerGroup(v.group), kgo.ConsumeTopics(v.topic), kgo.WithHooks(v)}
+}
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
+func (venue) OnFetchRecordBuffered(r *kgo.Record) { r.Topic = conformance.Topic }
+
+// redirected publishes all messages to one topic.
+type redirected struct {
+	outbox.Publisher
+	topic string
+}
+
+func (r redirected) Publish(ctx context.Context, m *outbox.Message) error {
+	if m.Topic != r.topic {
+		moved := *m
+		moved.Topic, m = r.topic, &moved
+	}
+	return r.Publisher.Publish(ctx, m)
+}

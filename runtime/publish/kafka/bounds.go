@@ -1,0 +1,117 @@
+package outboxkafka
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
+)
+
+const (
+	// boundsTimeout limits how long a partition without a leader delays the others.
+	boundsTimeout = 2 * time.Second
+	// logStart and logEnd are the special timestamps of a ListOffsets request.
+	logStart, logEnd = -2, -1
+)
+
+// checkBounds compares the commits of newly assigned partitions with their logs, since Kafka
+// accepts any offset in a commit. A partition whose leader does not answer is checked on its first
+// fetch instead.
+func checkBounds(ctx context.Context, client *kgo.Client, partitions []*partition) {
+	starts := make(chan map[place]int64, 1)
+	go func() { starts <- listOffsets(ctx, client, partitions, logStart) }()
+	ends := listOffsets(ctx, client, partitions, logEnd)
+	known := <-starts
+	for _, p := range partitions {
+		start, hasStart := known[p.place]
+		if end, hasEnd := ends[p.place]; hasStart && hasEnd {
+			p.fit(start, end)
+		}
+	}
+}
+
+// listOffsets returns the start or end of each partition whose leader answers in time.
+func listOffsets(
+	ctx context.Context, client *kgo.Client, partitions []*partition, which int64,
+) map[place]int64 {
+	ctx, cancel := context.WithTimeout(ctx, boundsTimeout)
+	defer cancel()
+	request := kmsg.NewPtrListOffsetsRequest()
+	for _, p := range partitions { // the client regroups them by leader and topic
+		asked := kmsg.NewListOffsetsRequestTopicPartition()
+		asked.Partition, asked.Timestamp = p.number, which
+		request.Topics = append(request.Topics, kmsg.ListOffsetsRequestTopic{
+			Topic: p.topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{asked},
+		})
+	}
+	answer, _ := request.RequestWith(ctx, client) // an error comes with the other leaders' answers
+	if answer == nil {
+		return nil
+	}
+	found := map[place]int64{}
+	for _, topic := range answer.Topics {
+		for _, p := range topic.Partitions {
+			if p.ErrorCode == 0 && p.Offset >= 0 {
+				found[place{topic.Topic, p.Partition}] = p.Offset
+			}
+		}
+	}
+	return found
+}
+
+// fit discards the part of the commit that cannot describe a log with these bounds. It runs once,
+// before any message is delivered.
+func (p *partition) fit(start, end int64) {
+	p.fitted, p.highest = true, end
+	if p.progress.End() > end {
+		from := p.committed.Offset
+		if from > end {
+			from = start
+		}
+		from = max(from, start)
+		p.log.Error("the group's commit is beyond the end of the log: it is from another cluster "+
+			"or topic, or brokers have lost messages; reading from an earlier offset",
+			"committed", p.progress.End(), "end", end, "first offset", from)
+		p.progress = progress.Resume(from, "", maxWaiting)
+		p.rewind, p.epoch = from, -1
+	}
+	p.truncate(start)
+}
+
+// truncate records where the log starts, and logs messages that the group may have missed.
+func (p *partition) truncate(start int64) {
+	if start <= 0 {
+		return
+	}
+	if p.progress.End() < 0 {
+		p.log.Warn("the group has no committed offset and retention has removed earlier messages; "+
+			"if the group is not new, its offsets have expired and it may have missed events",
+			"first offset", start)
+	}
+	if p.progress.Truncate(start) {
+		p.log.Error("the topic's retention has removed messages that were not handled",
+			"first offset", start)
+	}
+}
+
+// lossIn returns the loss of messages that a fetch reveals, or nil. The client does not report
+// every loss: if its first fetch from an offset is out of range, it silently goes back.
+func (p *partition) lossIn(f kgo.FetchPartition) (loss *kgo.ErrDataLoss) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case errors.As(f.Err, &loss):
+	case p.rewind < 0 && len(f.Records) > 0 && f.Records[0].Offset < p.expected:
+		loss = &kgo.ErrDataLoss{ResetTo: f.Records[0].Offset, ResetToEpoch: -1}
+	default:
+		return nil
+	}
+	p.log.Error("the group's offset is not in the log: it is from another cluster or topic, or "+
+		"brokers have lost messages; reading from an earlier offset",
+		"offset", p.expected, "first offset", loss.ResetTo)
+	return loss
+}
