@@ -171,6 +171,9 @@ func cut(from *catalogue.Text, i *catalogue.Import) ([]byte, error) {
 	}
 	header := fmt.Sprintf("# %s\n%s\"outboxgen update %s\" brings it up to date.\n",
 		output.Marker, origin(i), i.Name)
+	if names := from.Offered(); len(names) > 0 {
+		header += catalogue.OfferedComment + strings.Join(names, " ") + "\n"
+	}
 	return append([]byte(header), data...), nil
 }
 

@@ -3,6 +3,7 @@ package catalogue
 import (
 	"cmp"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -256,6 +257,28 @@ func (t *Text) EventNames() []string {
 		}
 	}
 	return names
+}
+
+// OfferedComment starts the line of a copy that lists the result of Text.Offered.
+const OfferedComment = "# All events of the service: "
+
+// Offered returns the sorted names, without versions, of all events of the service, former names
+// included. For a copy these are the names when it was fetched, or nil if it does not list them.
+func (t *Text) Offered() []string {
+	if t.isCopy {
+		for line := range strings.Lines(string(t.Files[t.Name])) {
+			if names, ok := strings.CutPrefix(line, OfferedComment); ok {
+				return strings.Fields(names)
+			}
+		}
+		return nil
+	}
+	names := slices.AppendSeq(t.EventNames(), maps.Keys(t.Renamed()))
+	for n := range names {
+		names[n], _, _ = strings.Cut(names[n], "@")
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // Renamed returns the names of events by those that they had before.

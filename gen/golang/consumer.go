@@ -129,6 +129,8 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	add(c.MaxAttempts > 0, "MaxAttempts", number(c.MaxAttempts))
 	add(c.OnFailure != "", "OnFailure", policy(c.OnFailure))
 	add(c.Unknown != "", "Unknown", policy(c.Unknown))
+	imported := importedNames(c)
+	add(imported != nil, "Imported", func() jen.Code { return imported })
 	add(len(c.Sources) > 0, "Sources", func() jen.Code { return texts(c.Sources) })
 	add(c.Retention > 0, "Retention", func() jen.Code {
 		n, unit := inUnits(c.Retention)
@@ -136,6 +138,31 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	})
 	add(c.Batch > 1, "Batch", number(c.Batch))
 	return jen.Dot("Configure").Call(inbox("Config").Add(valueLines(fields...)))
+}
+
+// importedNames makes the following, or nil if no import of the consumer lists its events:
+//
+//	map[string][]string{"shop/orders": {"order.cancelled", "order.placed"}}
+func importedNames(c *catalogue.Consumer) jen.Code {
+	offered := map[string][]string{}
+	for _, e := range c.Handles {
+		if i := e.Import; i != nil && i.Copy != nil && i.Copy.Offered() != nil {
+			offered[i.Contract.Service] = append(offered[i.Contract.Service], i.Copy.Offered()...)
+		}
+	}
+	if len(offered) == 0 {
+		return nil
+	}
+	services := jen.Dict{}
+	for service, names := range offered {
+		slices.Sort(names)
+		var lines []jen.Code
+		for _, name := range slices.Compact(names) {
+			lines = append(lines, jen.Lit(name))
+		}
+		services[jen.Lit(service)] = valueLines(lines...)
+	}
+	return jen.Map(jen.String()).Index().String().Values(services)
 }
 
 // texts makes:

@@ -2,10 +2,14 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // maxBatches is how many batches of an inbox are at work at the same time.
@@ -14,7 +18,8 @@ const maxBatches = 2
 // batches gather messages that are delivered at the same time, to handle them in one transaction.
 // None waits for a batch to fill: messages gather while others are being handled.
 type batches struct {
-	size int // of a batch, at most
+	size    int                   // of a batch, at most
+	refused atomic.Pointer[error] // why the store does not support batches
 
 	mu      sync.Mutex
 	running int         // batches; there are maxBatches of them while anything waits
@@ -30,8 +35,9 @@ type delivery struct {
 
 // turn tells a delivery how it goes on.
 type turn struct {
-	batch   []*delivery // that it has to handle, itself the first; nil if another one has done so
-	applied bool        // whether the batch that it was in has applied it
+	batch   []*delivery   // that it has to handle, itself the first; nil if another one has done so
+	applied bool          // whether the batch that it was in has applied it
+	failed  *HandlerError // set if its handler ran out of time, so that it cannot be retried
 }
 
 // enter returns a delivery that gets its turn at once if there is room for another batch.
@@ -98,11 +104,14 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	case 1:
 		defer i.batches.leave()
 	default:
-		i.applyAll(now.batch)
+		go i.applyAll(now.batch) // another message's handler may call runtime.Goexit
 		now = <-d.turn
 	}
 	if now.applied {
 		return OutcomeApplied, nil
+	}
+	if now.failed != nil {
+		return i.fail(ctx, m, now.failed)
 	}
 	return i.handle(ctx, m)
 }
@@ -111,45 +120,73 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 // whether it is applied. If one fails, none is; nor if a handler ends the goroutine, as t.FailNow
 // does.
 func (i *Inbox[Tx]) applyAll(batch []*delivery) {
-	applied, committed := make([]bool, len(batch)), false
+	turns, committed := make([]turn, len(batch)), false
 	defer func() {
-		for n, d := range batch {
-			d.turn <- turn{applied: applied[n] && committed}
-		}
+		i.store.Doorbell().Ring() // even after a failure: a handler may have committed
 		i.batches.leave()
+		for n, d := range batch {
+			turns[n].applied = turns[n].applied && committed
+			d.turn <- turns[n]
+		}
 	}()
 	_, err := i.store.InTx(batch[0].ctx, InTxParams[Tx]{Run: func(tx Tx) error {
-		fresh, err := i.claimAll(batch[0].ctx, tx, batch)
-		for n, d := range batch {
-			if err != nil {
-				return err
-			}
-			if fresh[d.message.RecordID()] {
-				delete(fresh, d.message.RecordID()) // another version of the event is a duplicate
-				applied[n], err = true, i.call(d.ctx, tx, d.message)
-			}
-		}
-		return err
+		return i.callAll(tx, batch, turns)
 	}})
-	if committed = err == nil; committed {
-		i.store.Doorbell().Ring()
-	}
+	committed = err == nil
 }
 
-func (i *Inbox[Tx]) claimAll(
-	ctx context.Context, tx Tx, batch []*delivery,
-) (fresh map[outbox.ID]bool, err error) {
-	p := ClaimAllParams{Consumer: i.consumer}
-	for _, d := range batch {
-		p.Events = append(p.Events, d.message.RecordID())
-		if d.message.RecordID() != d.message.ID { // as claim does
-			p.Events = append(p.Events, d.message.ID)
+// callAll claims each event just before its handler runs. Whenever a handler commits or rolls back,
+// the transaction therefore holds the claims of exactly those events whose effects it holds.
+func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []turn) error {
+	shared, err := i.store.BeginBatch(batch[0].ctx, tx, BeginBatchParams{Settings: i.settings})
+	if errors.Is(err, storage.ErrUnsupported) {
+		i.batches.refused.Store(&err)
+	}
+	if err != nil {
+		return err
+	}
+	for n, d := range batch {
+		fresh, err := shared.Next(d.ctx, ClaimParams{Consumer: i.consumer, Event: d.message.ID})
+		if err != nil {
+			return err
 		}
+		if !fresh {
+			continue
+		}
+		started := time.Now()
+		if err := i.call(d.ctx, tx, d.message); err != nil {
+			if d.ctx.Err() != nil {
+				turns[n].failed = i.failure(d.message, hadItsTime(d.ctx, started), err)
+			}
+			return err
+		}
+		turns[n].applied = true
 	}
-	r, err := i.store.ClaimAll(ctx, tx, p)
-	fresh = make(map[outbox.ID]bool, len(r.Fresh))
-	for _, id := range r.Fresh {
-		fresh[id] = true
+	return nil
+}
+
+// isBatched reports whether m may share a transaction. An event that needs two claims may not.
+func (i *Inbox[Tx]) isBatched(m *outbox.Message) bool {
+	return i.batches != nil && i.batchRefusal() == nil && i.routes[m.TypeName()] != nil &&
+		m.RecordID() == m.ID && !hasFormerID(m)
+}
+
+// batchRefusal returns the reason why Config.Batch has no effect, or nil.
+func (i *Inbox[Tx]) batchRefusal() error {
+	if i.batches == nil || i.batches.refused.Load() == nil {
+		return nil
 	}
-	return fresh, err
+	return *i.batches.refused.Load()
+}
+
+// KeepSettings names the custom PostgreSQL settings, such as app.region, that the hooks of the
+// connection pool set. It returns the inbox. Call it before the inbox handles messages.
+//
+// Settings are reset between the handlers of a batch, and PostgreSQL cannot list the custom ones
+// that must be restored. On a pool with hooks, such as AfterConnect, each message therefore has its
+// own transaction unless KeepSettings is called, without arguments if the hooks set none. Do not
+// call it if a hook derives settings from the context of a message.
+func (i *Inbox[Tx]) KeepSettings(names ...string) *Inbox[Tx] {
+	i.settings = append([]string{}, names...)
+	return i
 }

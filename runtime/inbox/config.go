@@ -29,6 +29,9 @@ type Config struct {
 	// service is one of a newer release, in which the consumer may handle it. Without a Catalogue,
 	// such an event is ignored, as all events are that the consumer does not handle.
 	Catalogue Catalogue
+	// Imported lists the event names, such as order.placed, that each imported service had when it
+	// was imported. Unknown applies to its other events, but they wait for five minutes at most.
+	Imported map[string][]string
 	// Sources are the services whose events the consumer handles. A message of another one is
 	// parked, since its payload may mean something else; one without a source is accepted. Defaults
 	// to any.

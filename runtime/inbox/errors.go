@@ -16,8 +16,9 @@ var ErrInFlight = errors.New("another delivery of the event is being handled")
 // deliver it again, to a process of another release that knows this one.
 var ErrUnknownVersion = errors.New("the consumer handles no such version of the event")
 
-// ErrUnknownEvent says that the event is of the consumer's own service, and not in the catalogue of
-// this release. It wraps ErrUnknownVersion, since the same follows.
+// ErrUnknownEvent reports an event that this release does not handle, but another one may: it is
+// new in the consumer's own service or an imported one, or another running release handles it. It
+// wraps ErrUnknownVersion, since the same follows.
 var ErrUnknownEvent = fmt.Errorf("the event is not in the catalogue of this release: %w",
 	ErrUnknownVersion)
 
@@ -49,7 +50,8 @@ type HandlerError struct {
 	ID       outbox.ID
 	Err      error
 	// Called says that the event was given to the consumer. If it was not, the event is not at
-	// fault, unless Err is ErrUnknownVersion: the database could not be reached, say.
+	// fault, unless Err is ErrUnknownVersion: the database could not be reached, say. It is also
+	// false if the handler timed out because the delivery had spent its time waiting.
 	Called bool
 }
 

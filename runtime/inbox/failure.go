@@ -39,12 +39,6 @@ func (i *Inbox[Tx]) judge(ctx context.Context, failed *HandlerError) verdict {
 	}
 }
 
-// isTheMessages reports whether another message might have been applied. A handler that took too
-// long counts; one whose process ends does not.
-func (e *HandlerError) isTheMessages(ctx context.Context) bool {
-	return e.Called && !errors.Is(e, ErrConnectionLost) && !errors.Is(ctx.Err(), context.Canceled)
-}
-
 // fail decides what becomes of a message that was not applied, and records it.
 func (i *Inbox[Tx]) fail(
 	ctx context.Context, m *outbox.Message, failed *HandlerError,
@@ -63,10 +57,14 @@ func (i *Inbox[Tx]) fail(
 	if failed.Called && !errors.Is(failed, ErrUndecodable) {
 		d.Attempts = 1
 	}
-	if errors.Is(failed, ErrInterrupted) { // its attempts were counted when they began
-		d.Attempts = int32(i.config.MaxAttempts)
+	limit := min(int(d.Attempts), i.config.MaxAttempts)
+	switch {
+	case errors.Is(failed, ErrInterrupted): // its attempts were counted when they began
+		d.Attempts, limit = int32(i.config.MaxAttempts), 0
+	case v == count:
+		limit = i.config.MaxAttempts
 	}
-	dead, err := i.record(ctx, v == count, d)
+	dead, err := i.record(ctx, limit, d)
 	switch {
 	case errors.Is(err, storage.ErrUnsupported): // the store was generated before there was one
 		return OutcomeFailed, failed
@@ -87,23 +85,23 @@ func (i *Inbox[Tx]) fail(
 // have ended.
 const recordTimeout = 10 * time.Second
 
-// record puts a message into the dead inbox. If attempts count, it does so after the last one only.
-// It reports whether the message is dead.
-func (i *Inbox[Tx]) record(ctx context.Context, counts bool, d DeadMessage) (dead bool, err error) {
+// record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
+// stops there while the count is below limit. It reports whether the message is dead.
+func (i *Inbox[Tx]) record(ctx context.Context, limit int, d DeadMessage) (dead bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
-		if counts || d.Attempts == 1 && i.config.MaxAttempts > 0 {
+		if limit > 0 {
 			r, err := i.store.CountFailure(ctx, tx, CountFailureParams{
 				Consumer: i.consumer, Event: d.RecordID(), Version: d.Version,
 			})
 			d.Attempts = r.Attempts
-			if err != nil || counts && int(d.Attempts) < i.config.MaxAttempts {
+			if err != nil || int(d.Attempts) < limit {
 				return err
 			}
 		}
 		dead = true
-		_, err := i.store.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: d})
+		_, err := i.store.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: d.stored()})
 		return err
 	}})
 	return dead, err

@@ -67,10 +67,13 @@ type Inbox[Tx any] struct {
 	middleware []Middleware
 	observer   metrics.Observer // nil for none
 	batches    *batches         // nil if each message is handled by itself
+	settings   []string         // see KeepSettings
+	fleet      fleet
 
 	upkeep    sync.Mutex // held while Upkeep runs
 	forgot    time.Time  // when old events were looked for
 	forgotten outbox.ID  // and up to which one
+	swept     int64      // the number of the last dead message that sweep checked
 	// elsewhere has when replays were first seen that other processes have begun.
 	elsewhere map[begunReplay]time.Time
 }
@@ -124,7 +127,8 @@ func (i *Inbox[Tx]) Config() Config { return i.config }
 // version that arrives first. A version that the consumer does not know is a duplicate if another
 // one has been applied. Otherwise Config.Unknown decides; by default it is an error, since a
 // process of another release may handle it. So it does about an event that a newer release of the
-// consumer's own service has added to the catalogue.
+// consumer's own service has added to the catalogue, and about one that another running release
+// of the consumer handles.
 //
 // An event that an operator has had published again for one consumer is ignored by all others. That
 // one applies it unless it has done so before, or has been told to do it again.
@@ -158,14 +162,20 @@ func (i *Inbox[Tx]) Handle(ctx context.Context, m *outbox.Message) (Outcome, err
 
 // deliver is Handle without an Observer.
 func (i *Inbox[Tx]) deliver(ctx context.Context, m *outbox.Message) (Outcome, error) {
-	switch {
-	case !i.names[m.Type] && !i.isNew(m), m.OnlyFor != "" && m.OnlyFor != i.consumer:
+	if m.OnlyFor != "" && m.OnlyFor != i.consumer {
 		return OutcomeIgnored, nil
+	}
+	ctx = withArrival(ctx)
+	if !i.names[m.Type] && !i.isNew(m) {
+		return i.deliverUnhandled(ctx, m)
+	}
+	_ = i.announce(ctx) // Upkeep reports a failure
+	switch {
 	case !i.expects(m.Source):
 		return i.fail(ctx, m, i.failure(m, false, ErrUnexpectedSource))
 	case i.isSuspect(ctx, m):
 		return i.handleSuspect(ctx, m)
-	case i.batches != nil && i.routes[m.TypeName()] != nil && !hasFormerID(m):
+	case i.isBatched(m):
 		return i.handleInBatch(ctx, m)
 	default:
 		return i.handle(ctx, m)
@@ -210,15 +220,20 @@ func (i *Inbox[Tx]) apply(
 ) (Outcome, *HandlerError) {
 	var claim Claim
 	var due int
+	var started time.Time
 	var err error
 	if i.routes[m.TypeName()] != nil {
-		claim, due, err = i.transact(ctx, m, call)
+		claim, due, err = i.transact(ctx, m,
+			func(ctx context.Context, tx Tx, m *outbox.Message) error {
+				started = time.Now()
+				return call(ctx, tx, m)
+			})
 	} else {
 		claim, err = i.recall(ctx, m)
 	}
 	switch {
 	case err != nil:
-		return OutcomeFailed, i.failure(m, claim == ClaimFresh, err)
+		return OutcomeFailed, i.failure(m, !started.IsZero() && hadItsTime(ctx, started), err)
 	case claim == ClaimDuplicate:
 		if due > 0 {
 			i.store.Doorbell().Ring()
@@ -298,5 +313,11 @@ func (i *Inbox[Tx]) call(ctx context.Context, tx Tx, m *outbox.Message) (err err
 		ctx = outbox.ContextWithObserver(ctx, i.observer)
 	}
 	route := i.routes[m.TypeName()]
-	return i.around(m, func(ctx context.Context) error { return route(ctx, tx, m) })(ctx)
+	err = i.around(m, func(ctx context.Context) error {
+		return withDeadline(ctx, route(ctx, tx, m))
+	})(ctx)
+	if err == nil {
+		return ctx.Err() // the commit would fail, and look like a lost connection
+	}
+	return err
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -43,7 +44,7 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 	// A handler may give another message to an inbox, which would wait for this one.
 	ctx = context.WithValue(ctx, redeliveryKey{}, false)
 	p := BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
-	begun, err := i.store.BeginAttempt(ctx, p)
+	begun, err := i.beginAttempt(ctx, p)
 	if err == nil && !begun.Begun {
 		// Another delivery that is at work has not failed, and is not to be counted twice.
 		if busy, err := i.isInFlight(ctx, m); busy || err != nil {
@@ -56,7 +57,7 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 			return OutcomeFailed, i.failure(m, false, ctx.Err())
 		}
 		p.Below = i.config.MaxAttempts
-		begun, err = i.store.BeginAttempt(ctx, p)
+		begun, err = i.beginAttempt(ctx, p)
 	}
 	switch {
 	case errors.Is(err, storage.ErrUnsupported): // generated before there was one
@@ -69,20 +70,29 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 		})
 	}
 	end := EndAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
-	outcome, failed := i.apply(ctx, m, func(ctx context.Context, tx Tx, m *outbox.Message) error {
-		if err := i.call(ctx, tx, m); err != nil {
-			return err
-		}
-		_, err := i.store.EndAttempt(ctx, tx, end)
-		return err
-	})
-	if outcome != OutcomeApplied && (failed == nil || i.judge(ctx, failed) != count) {
+	outcome, failed := i.apply(ctx, m, i.call)
+	// The refund has its own transaction: the handler may have changed its role or search path.
+	if failed == nil || i.judge(ctx, failed) != count {
 		i.refund(ctx, end)
 	}
 	if failed != nil {
 		return i.fail(ctx, m, failed)
 	}
 	return outcome, nil
+}
+
+// beginAttempt outlasts ctx by a second. An attempt that the database counted but did not confirm
+// would look like a crash.
+func (i *Inbox[Tx]) beginAttempt(
+	ctx context.Context, p BeginAttemptParams,
+) (BeginAttemptResult, error) {
+	if err := ctx.Err(); err != nil {
+		return BeginAttemptResult{}, err
+	}
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, cancel) })()
+	return i.store.BeginAttempt(longer, p)
 }
 
 // errOnlyAsked rolls a transaction back.

@@ -92,20 +92,14 @@ func (s *memStore) Claim(
 	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
 }
 
-func (s *memStore) ClaimAll(
-	ctx context.Context, tx *memTx, p inbox.ClaimAllParams,
-) (inbox.ClaimAllResult, error) {
-	var all inbox.ClaimAllResult
-	for _, event := range p.Events {
-		r, err := s.Claim(ctx, tx, inbox.ClaimParams{Consumer: p.Consumer, Event: event})
-		if err != nil {
-			return inbox.ClaimAllResult{}, err
-		}
-		if r.Claim == inbox.ClaimFresh {
-			all.Fresh = append(all.Fresh, event)
-		}
+func (s *memStore) BeginBatch(
+	_ context.Context, tx *memTx, _ inbox.BeginBatchParams,
+) (inbox.BeginBatchResult, error) {
+	next := func(ctx context.Context, p inbox.ClaimParams) (bool, error) {
+		r, err := s.Claim(ctx, tx, p)
+		return r.Claim == inbox.ClaimFresh, err
 	}
-	return all, nil
+	return inbox.BeginBatchResult{Next: next}, nil
 }
 
 func (s *memStore) Handled(

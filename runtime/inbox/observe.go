@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -38,4 +39,26 @@ func outcomeLabel(outcome Outcome, err error) string {
 	default:
 		return outcome.String()
 	}
+}
+
+// maxDeadCount limits the work of counting dead messages.
+const maxDeadCount = 10_000
+
+// measureDead sets the gauges of the dead inbox, to zero if it is empty.
+func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
+	if i.observer == nil {
+		return nil
+	}
+	r, err := inTime(ctx, recordTimeout, i.store.CountDeadMessages,
+		CountDeadMessagesParams{Filter: Filter{Consumer: i.consumer}, Limit: maxDeadCount})
+	if err != nil {
+		return err
+	}
+	var dead, blocking int
+	for _, c := range r.Counts {
+		dead, blocking = dead+c.Messages, blocking+c.Blocking
+	}
+	i.observer.Observe(metrics.DeadMessages.With(float64(dead), i.consumer))
+	i.observer.Observe(metrics.BlockingMessages.With(float64(blocking), i.consumer))
+	return nil
 }

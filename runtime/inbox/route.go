@@ -24,8 +24,18 @@ func RouteTo[Tx, E any](
 		if err := decode(m, &e); err != nil {
 			return err
 		}
-		return ofHandler(handle(ctx, tx, m, e))
+		return ofHandler(handle(context.WithValue(ctx, messageKey{}, m), tx, m, e))
 	}
+}
+
+type messageKey struct{}
+
+// MessageFrom returns the message that is being handled.
+//
+// Deprecated: Use the Message field of the consumer's generated Tx type.
+func MessageFrom(ctx context.Context) (*outbox.Message, bool) {
+	m, ok := ctx.Value(messageKey{}).(*outbox.Message)
+	return m, ok
 }
 
 // decode and ofHandler are no part of RouteTo, since the Go compiler compiles generic code again

@@ -8,6 +8,7 @@ package inbox
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -32,8 +33,15 @@ type Store[Tx any] interface {
 	// another version, this one is a duplicate.
 	Handled(ctx context.Context, p HandledParams) (HandledResult, error)
 	// ClaimAll is Claim for several events. It returns those that are fresh, and says nothing of
-	// the others, whose locks tx may hold until it ends.
+	// the others, whose locks tx may hold until it ends. An Inbox uses BeginBatch instead.
 	ClaimAll(ctx context.Context, tx Tx, p ClaimAllParams) (ClaimAllResult, error)
+	// BeginBatch prepares tx, a new transaction of InTx, to be shared by several handlers. An error
+	// that wraps storage.ErrUnsupported turns batching off.
+	BeginBatch(ctx context.Context, tx Tx, p BeginBatchParams) (BeginBatchResult, error)
+	// ReadAttempts returns the count that CountFailure keeps, or zero if there is none.
+	ReadAttempts(ctx context.Context, p ReadAttemptsParams) (ReadAttemptsResult, error)
+	// CheckDeadMessages is Handled for a page of a consumer's dead messages.
+	CheckDeadMessages(context.Context, CheckDeadMessagesParams) (CheckDeadMessagesResult, error)
 	// CountFailure notes that the consumer failed on an event, and returns how often it has.
 	CountFailure(ctx context.Context, tx Tx, p CountFailureParams) (CountFailureResult, error)
 	// BeginAttempt counts an attempt that has not failed yet: if the process ends during it, it
@@ -41,8 +49,8 @@ type Store[Tx any] interface {
 	BeginAttempt(ctx context.Context, p BeginAttemptParams) (BeginAttemptResult, error)
 	// EndAttempt says that an attempt which began by BeginAttempt has ended, and was no failure.
 	EndAttempt(ctx context.Context, tx Tx, p EndAttemptParams) (EndAttemptResult, error)
-	// AddDeadMessage records that the consumer gave up on a message. It replaces what was recorded
-	// of the same message before, and ends its replay.
+	// AddDeadMessage records that the consumer gave up on a message. If it is dead already, it
+	// keeps its number, its time, the higher count of attempts and a requested replay.
 	AddDeadMessage(
 		ctx context.Context, tx Tx, p AddDeadMessageParams) (AddDeadMessageResult, error)
 	// ReadWaiting returns those dead messages of a consumer that are to be replayed or block their
@@ -75,6 +83,26 @@ func (BaseStore[Tx]) Handled(context.Context, HandledParams) (HandledResult, err
 // ClaimAll returns storage.ErrUnsupported: events are claimed one by one.
 func (BaseStore[Tx]) ClaimAll(context.Context, Tx, ClaimAllParams) (ClaimAllResult, error) {
 	return ClaimAllResult{}, storage.ErrUnsupported
+}
+
+// BeginBatch returns an error that wraps storage.ErrUnsupported.
+func (BaseStore[Tx]) BeginBatch(context.Context, Tx, BeginBatchParams) (BeginBatchResult, error) {
+	return BeginBatchResult{}, fmt.Errorf(
+		"the store cannot isolate the handlers of a batch; run outboxgen generate: %w",
+		storage.ErrUnsupported)
+}
+
+// ReadAttempts returns storage.ErrUnsupported: the inbox calls CountFailure and rolls back.
+func (BaseStore[Tx]) ReadAttempts(context.Context, ReadAttemptsParams) (ReadAttemptsResult, error) {
+	return ReadAttemptsResult{}, storage.ErrUnsupported
+}
+
+// CheckDeadMessages returns storage.ErrUnsupported: parked messages stay listed until an operator
+// replays or discards them.
+func (BaseStore[Tx]) CheckDeadMessages(
+	context.Context, CheckDeadMessagesParams,
+) (CheckDeadMessagesResult, error) {
+	return CheckDeadMessagesResult{}, storage.ErrUnsupported
 }
 
 // CountFailure returns storage.ErrUnsupported: the broker delivers an event as often as it takes.
@@ -200,6 +228,44 @@ type ClaimAllParams struct {
 // ClaimAllResult is the result of Store.ClaimAll.
 type ClaimAllResult struct {
 	Fresh []outbox.ID // each once
+}
+
+// BeginBatchParams are the parameters of Store.BeginBatch.
+type BeginBatchParams struct {
+	Settings []string // the arguments of Inbox.KeepSettings; nil if it was not called
+}
+
+// BeginBatchResult is the result of Store.BeginBatch.
+type BeginBatchResult struct {
+	// Next is called before each handler. It clears the transaction-scoped state that the previous
+	// handler left, and claims an event. If the transaction has ended, or the state cannot be
+	// cleared, it returns an error and commits no claim.
+	Next func(ctx context.Context, p ClaimParams) (fresh bool, err error)
+}
+
+// ReadAttemptsParams are the parameters of Store.ReadAttempts.
+type ReadAttemptsParams struct {
+	Consumer string
+	Event    outbox.ID
+	Version  int32
+}
+
+// ReadAttemptsResult is the result of Store.ReadAttempts.
+type ReadAttemptsResult struct {
+	Attempts int32
+	Age      time.Duration // of the last attempt, by the database's clock
+}
+
+// CheckDeadMessagesParams are the parameters of Store.CheckDeadMessages.
+type CheckDeadMessagesParams struct {
+	Consumer string
+	After    int64 // the highest number of the previous page, or 0
+	Limit    int
+}
+
+// CheckDeadMessagesResult is the result of Store.CheckDeadMessages.
+type CheckDeadMessagesResult struct {
+	Handled map[int64]bool // for every message of the page, by its number
 }
 
 // CountFailureParams are the parameters of Store.CountFailure. Versions of one event are counted

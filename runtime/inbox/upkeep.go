@@ -50,6 +50,7 @@ func Maintain(ctx context.Context, logger *slog.Logger, handlers ...Handler) {
 func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 	ticker := time.NewTicker(UpkeepInterval)
 	defer ticker.Stop()
+	batcher, _ := m.(interface{ batchRefusal() error })
 	for failing := false; ctx.Err() == nil; {
 		err := m.Upkeep(ctx)
 		switch {
@@ -62,6 +63,11 @@ func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 			logger.InfoContext(ctx, "the upkeep of an inbox works again")
 		}
 		failing = err != nil
+		if batcher != nil && batcher.batchRefusal() != nil {
+			logger.WarnContext(ctx, "batching is off: each message has its own transaction",
+				"reason", batcher.batchRefusal())
+			batcher = nil
+		}
 		select {
 		case <-ctx.Done():
 		case <-ticker.C:
@@ -69,21 +75,53 @@ func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 	}
 }
 
-// Upkeep implements Maintained. It handles the dead messages that an operator wants replayed, and
-// looks for events whose retention has ended. If it runs already, it does nothing.
+// Upkeep implements Maintained. It tells other replicas which events this release handles, runs
+// requested replays, removes applied messages from the dead inbox, measures the rest, and forgets
+// events whose retention has ended. If it runs already, it does nothing.
 func (i *Inbox[Tx]) Upkeep(ctx context.Context) error {
 	if !i.upkeep.TryLock() {
 		return nil
 	}
 	defer i.upkeep.Unlock()
-	err := i.replay(ctx)
-	if !errors.Is(err, context.DeadlineExceeded) { // the database would be as silent again
-		err = errors.Join(err, i.forget(ctx))
+	var all error
+	for _, task := range []func(context.Context) error{
+		i.reannounce, i.replay, i.sweep, i.measureDead, i.forget,
+	} {
+		if err := task(ctx); !errors.Is(err, storage.ErrUnsupported) { // by an older store
+			all = errors.Join(all, err)
+		}
+		if errors.Is(all, context.DeadlineExceeded) { // the database would be as silent again
+			break
+		}
 	}
-	if errors.Is(err, storage.ErrUnsupported) {
-		return nil // the store was generated before there was a dead inbox
+	return all
+}
+
+// sweepChunk is how many dead messages one call of sweep checks.
+const sweepChunk = 1000
+
+// sweep deletes dead messages whose events another delivery has applied. Each call continues where
+// the previous one stopped.
+func (i *Inbox[Tx]) sweep(ctx context.Context) error {
+	r, err := inTime(ctx, recordTimeout, i.store.CheckDeadMessages,
+		CheckDeadMessagesParams{Consumer: i.consumer, After: i.swept, Limit: sweepChunk})
+	if err != nil {
+		return fmt.Errorf("inbox: check dead messages: %w", err)
 	}
-	return err
+	var applied []int64
+	for number, handled := range r.Handled {
+		i.swept = max(i.swept, number)
+		if handled {
+			applied = append(applied, number)
+		}
+	}
+	if len(r.Handled) < sweepChunk {
+		i.swept = 0
+	}
+	if len(applied) == 0 {
+		return nil
+	}
+	return i.resolve(ctx, applied...)
 }
 
 // inTime calls a method of the store that may take so long. After a failover, a connection can be
@@ -116,6 +154,7 @@ func (i *Inbox[Tx]) replay(ctx context.Context) (first error) {
 		}
 		for _, d := range r.Messages {
 			after = d.Number
+			d = d.delivered()
 			if d.Replaying && waits[d.Key] {
 				continue
 			}
@@ -138,14 +177,13 @@ func (i *Inbox[Tx]) reconsider(ctx context.Context, d DeadMessage) (done bool, e
 		if err != nil || !r.Handled {
 			return true, err
 		}
-		return true, i.resolve(ctx, d)
+		return true, i.resolve(ctx, d.Number)
 	}
 	if !i.names[d.Type] {
-		return true, nil // it waits for a process that handles the event
+		return false, nil // it waits, with its key, for a process that handles the event
 	}
 	if !i.expects(d.Source) {
-		d.Error = ErrUnexpectedSource.Error()
-		_, err := i.record(ctx, false, d)
+		_, err := i.markReplay(ctx, d, false, ErrUnexpectedSource.Error())
 		return true, err
 	}
 	if overtakes, err := i.overtakes(ctx, d); err != nil || overtakes {
@@ -159,7 +197,7 @@ func (i *Inbox[Tx]) reconsider(ctx context.Context, d DeadMessage) (done bool, e
 
 // replayOne is reconsider for a message that this process has taken.
 func (i *Inbox[Tx]) replayOne(ctx context.Context, d DeadMessage) (done bool, err error) {
-	handling, cancel := context.WithTimeout(ctx, replayTimeout)
+	handling, cancel := context.WithTimeout(withArrival(ctx), replayTimeout)
 	defer cancel()
 	outcome, failed := i.apply(handling, &d.Message, i.call)
 	switch {
@@ -167,17 +205,17 @@ func (i *Inbox[Tx]) replayOne(ctx context.Context, d DeadMessage) (done bool, er
 		if outcome == OutcomeApplied && i.observer != nil {
 			i.observer.Observe(metrics.Replayed.With(1, i.consumer, d.TypeName()))
 		}
-		return true, i.resolve(ctx, d)
+		return true, i.resolve(ctx, d.Number)
 	case errors.Is(failed, ErrInFlight), errors.Is(failed, ErrUnknownVersion):
 		_, err := i.markReplay(ctx, d, true, d.Error) // for another process
-		return errors.Is(failed, ErrUnknownVersion), err
+		return false, err
 	case !failed.isTheMessages(ctx):
 		_, err := i.markReplay(ctx, d, true, d.Error)
 		return false, errors.Join(failed, err)
 	}
 	d.Attempts++
 	d.Error = storage.ErrorText(failed.Err)
-	_, err = i.record(ctx, false, d)
+	_, err = i.record(ctx, 0, d)
 	return true, err
 }
 
@@ -195,7 +233,7 @@ func (i *Inbox[Tx]) overtakes(ctx context.Context, d DeadMessage) (bool, error) 
 	}
 	r, err := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{
 		Filter: Filter{
-			Filter:   storage.Filter{Key: d.Key, Error: replayInterrupted},
+			Filter:   storage.Filter{Key: storedKey(d.Key), Error: replayInterrupted},
 			Consumer: i.consumer,
 		},
 		Limit: maxBegun,
@@ -238,9 +276,9 @@ func (i *Inbox[Tx]) markReplay(
 	return r.Changed, err
 }
 
-func (i *Inbox[Tx]) resolve(ctx context.Context, d DeadMessage) error {
+func (i *Inbox[Tx]) resolve(ctx context.Context, numbers ...int64) error {
 	_, err := inTime(ctx, recordTimeout, i.store.DiscardDeadMessages, DiscardDeadMessagesParams{
-		Consumer: i.consumer, IDs: []outbox.ID{d.ID},
+		Consumer: i.consumer, Numbers: numbers,
 	})
 	return err
 }

@@ -102,6 +102,14 @@ var (
 		"How long a delivery took that was applied, with its transaction."}
 )
 
+// Every replica of a consumer reads these from the database during its upkeep.
+var (
+	DeadMessages = &Metric{"outboxgen_dead_messages", Gauge, []string{"consumer"},
+		"Parked and blocking messages in the dead inbox, counted up to 10,000."}
+	BlockingMessages = &Metric{"outboxgen_blocking_messages", Gauge, []string{"consumer"},
+		"Dead messages that block later events of their key."}
+)
+
 // Enqueued is measured by whoever enqueues (outbox.ContextWithObserver).
 var Enqueued = &Metric{"outboxgen_enqueued_total", Counter, []string{"topic", "type"},
 	"Events that were enqueued, also if the transaction was rolled back afterwards."}
@@ -112,6 +120,6 @@ func All() []*Metric {
 		Published, Retried, Dead, Purged, FencedOff, LeasesLost, PublishTime, InFlight, HeldKeys,
 		Shards, Listening, Unreachable,
 		Pending, Retrying, Oldest, DeadLetters, Delayed, Handled, Replayed,
-		HandleTime, Enqueued,
+		HandleTime, Enqueued, DeadMessages, BlockingMessages,
 	}
 }

@@ -11,12 +11,12 @@ import (
 )
 
 const AddDeadMessage = `-- name: AddDeadMessage :exec
-INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
+INSERT INTO "inbox_dead" AS d (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9,
         convert_from(($10::bytea), 'UTF8')::jsonb, $11, $12, $13, $14, $15, $16)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error,
-    died_at = now(), blocking = excluded.blocking, replaying = false, replay_id = excluded.replay_id
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = greatest(d.attempts, excluded.attempts), last_error = excluded.last_error,
+    blocking = excluded.blocking, replay_id = excluded.replay_id
 `
 
 type AddDeadMessageParams struct {
@@ -38,6 +38,7 @@ type AddDeadMessageParams struct {
 	ReplayID    pgtype.UUID
 }
 
+// A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 func (q *Queries) AddDeadMessage(ctx context.Context, arg AddDeadMessageParams) error {
 	_, err := q.db.Exec(ctx, AddDeadMessage,
 		arg.Consumer,
@@ -140,6 +141,45 @@ func (q *Queries) BlockKeys(ctx context.Context, arg BlockKeysParams) (int64, er
 		return 0, err
 	}
 	return result.RowsAffected(), nil
+}
+
+const CheckDeadMessages = `-- name: CheckDeadMessages :many
+SELECT d.number, EXISTS (SELECT FROM "inbox" i
+    WHERE i.consumer = d.consumer AND i.event_id = COALESCE(d.replay_id, d.event_id) OFFSET 0) AS handled
+FROM "inbox_dead" d WHERE d.consumer = $1::text AND d.number > $2::bigint
+ORDER BY d.consumer, d.number LIMIT $3::integer
+`
+
+type CheckDeadMessagesParams struct {
+	Consumer string
+	After    int64
+	Count    int32
+}
+
+type CheckDeadMessagesRow struct {
+	Number  int64
+	Handled bool
+}
+
+// Reports for a page of dead messages whether another delivery has applied the event.
+func (q *Queries) CheckDeadMessages(ctx context.Context, arg CheckDeadMessagesParams) ([]*CheckDeadMessagesRow, error) {
+	rows, err := q.db.Query(ctx, CheckDeadMessages, arg.Consumer, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*CheckDeadMessagesRow
+	for rows.Next() {
+		var i CheckDeadMessagesRow
+		if err := rows.Scan(&i.Number, &i.Handled); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const CheckRelay = `-- name: CheckRelay :one
@@ -516,7 +556,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 
 const CountFailure = `-- name: CountFailure :one
 INSERT INTO "inbox_attempt" AS a (consumer, event_id, version) VALUES ($1, $2, $3)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts + (NOT a.begun)::integer, begun = false,
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts % 2147483647 + (NOT a.begun)::integer, begun = false,
     failed_at = now()
 RETURNING a.attempts
 `
@@ -527,7 +567,7 @@ type CountFailureParams struct {
 	Version  int32
 }
 
-// What consumers fail on. An attempt that has begun is counted.
+// What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
 func (q *Queries) CountFailure(ctx context.Context, arg CountFailureParams) (int32, error) {
 	row := q.db.QueryRow(ctx, CountFailure, arg.Consumer, arg.EventID, arg.Version)
 	var attempts int32
@@ -1119,10 +1159,13 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 const ForgetAttempts = `-- name: ForgetAttempts :exec
 DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
-    WHERE o.failed_at < now() - interval '7 days' ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED)
+    WHERE o.failed_at < now() - interval '7 days'
+      AND NOT (o.begun AND o.event_id IN (SELECT COALESCE(d.replay_id, d.event_id) FROM "inbox_dead" d
+          WHERE d.consumer = o.consumer AND d.blocking))
+    ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED)
 `
 
-// Nobody fails on these any more: they were applied, or never came again.
+// Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, ForgetAttempts)
 	return err
@@ -1133,7 +1176,7 @@ DELETE FROM "inbox" i
 WHERE i.consumer = $1::text AND i.event_id > $2::uuid AND i.event_id <= $3::uuid
   AND i.handled_at < now() - ($4::bigint) * interval '1 microsecond'
   AND EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = $5::text)
-  AND (SELECT pg_try_advisory_xact_lock(1692120368402489961))
+  AND (SELECT pg_advisory_xact_lock(hashtextextended($1::text, 1692120368402489961)) IS NOT NULL)
 `
 
 type ForgetEventsParams struct {
@@ -1144,7 +1187,7 @@ type ForgetEventsParams struct {
 	Service     string
 }
 
-// While another process is forgetting, this one leaves its chunk alone until it comes by again.
+// Processes take turns for each consumer, so that they cannot deadlock on its rows.
 func (q *Queries) ForgetEvents(ctx context.Context, arg ForgetEventsParams) (int64, error) {
 	result, err := q.db.Exec(ctx, ForgetEvents,
 		arg.Consumer,
@@ -2075,6 +2118,42 @@ func (q *Queries) PurgeDead(ctx context.Context, arg PurgeDeadParams) (int64, er
 		return 0, err
 	}
 	return result.RowsAffected(), nil
+}
+
+const ReadAttempts = `-- name: ReadAttempts :many
+SELECT a.attempts, (extract(epoch FROM now() - a.failed_at) * 1000000)::bigint AS age_us FROM "inbox_attempt" a
+WHERE a.consumer = $1 AND a.event_id = $2 AND a.version = $3
+`
+
+type ReadAttemptsParams struct {
+	Consumer string
+	EventID  pgtype.UUID
+	Version  int32
+}
+
+type ReadAttemptsRow struct {
+	Attempts int32
+	AgeUs    int64
+}
+
+func (q *Queries) ReadAttempts(ctx context.Context, arg ReadAttemptsParams) ([]*ReadAttemptsRow, error) {
+	rows, err := q.db.Query(ctx, ReadAttempts, arg.Consumer, arg.EventID, arg.Version)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadAttemptsRow
+	for rows.Next() {
+		var i ReadAttemptsRow
+		if err := rows.Scan(&i.Attempts, &i.AgeUs); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const ReadClock = `-- name: ReadClock :one

@@ -108,6 +108,28 @@ func (s *Store) ClaimAll(
 	return result, nil
 }
 
+// BeginBatch implements inbox.Store. SQLite has one setting that ends with the transaction,
+// defer_foreign_keys. Turning it off would forget violations, so it ends the batch instead.
+func (s *Store) BeginBatch(
+	_ context.Context, tx *sql.Tx, _ inbox.BeginBatchParams,
+) (inbox.BeginBatchResult, error) {
+	next := func(ctx context.Context, p inbox.ClaimParams) (bool, error) {
+		if _, err := tx.ExecContext(ctx, "RELEASE "+savepoint+"; SAVEPOINT "+savepoint); err != nil {
+			return false, err
+		}
+		var deferred bool
+		if err := tx.QueryRowContext(ctx, "PRAGMA defer_foreign_keys").Scan(&deferred); err != nil {
+			return false, err
+		}
+		if deferred {
+			return false, errors.New("inbox: a handler has deferred foreign keys")
+		}
+		r, err := s.Claim(ctx, tx, p)
+		return r.Claim == inbox.ClaimFresh, err
+	}
+	return inbox.BeginBatchResult{Next: next}, nil
+}
+
 // Redispatch implements inbox.Store.
 func (s *Store) Redispatch(
 	ctx context.Context, tx *sql.Tx, p inbox.RedispatchParams,

@@ -35,7 +35,12 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[*sql.Tx] {
 	}).Configure(inbox.Config{
 		Catalogue:   inbox.Catalogue{Service: Service, Types: PayloadTypes()},
 		MaxAttempts: 10,
-		Sources:     []string{"shop/orders"},
+		Imported: map[string][]string{"shop/orders": {
+			"order.cancelled",
+			"order.placed",
+			"stock.reserved",
+		}},
+		Sources: []string{"shop/orders"},
 	})
 }
 

@@ -458,9 +458,9 @@ UPDATE "outbox" SET available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER
 
 
 -- name: CountFailure :one
--- What consumers fail on. An attempt that has begun is counted.
+-- What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
 INSERT INTO "inbox_attempt" (consumer, event_id, version) VALUES (@consumer, @event_id, @version)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts + 1 - begun, begun = 0,
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts % 2147483647 + 1 - begun, begun = 0,
     failed_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER)
 RETURNING attempts;
 
@@ -472,6 +472,10 @@ WHERE NOT EXISTS (SELECT 1 FROM "inbox_attempt" a
     WHERE a.consumer = CAST(@consumer AS TEXT) AND a.event_id = CAST(@event_id AS BLOB)
       AND a.version = CAST(@version AS INTEGER) AND a.begun = 1 AND a.attempts >= CAST(@below AS INTEGER))
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts + 1, begun = 1, failed_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER);
+
+-- name: ReadAttempts :many
+SELECT a.attempts, CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - a.failed_at AS INTEGER) AS age_us FROM "inbox_attempt" a
+WHERE a.consumer = @consumer AND a.event_id = @event_id AND a.version = @version;
 
 -- name: EndAttempt :exec
 UPDATE "inbox_attempt" SET attempts = attempts - 1, begun = 0
@@ -491,18 +495,22 @@ WHERE consumer = @consumer AND event_id > @after AND event_id <= @up_to AND hand
   AND EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS TEXT));
 
 -- name: ForgetAttempts :exec
--- Nobody fails on these any more: they were applied, or never came again.
+-- Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
 DELETE FROM "inbox_attempt"
 WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
-  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
+  AND NOT (begun AND EXISTS (SELECT 1 FROM "inbox_dead" d
+      WHERE d.consumer = "inbox_attempt".consumer AND (d.replaying OR d.blocking)
+        AND coalesce(d.replay_id, d.event_id) = "inbox_attempt".event_id))
+  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
 
 -- name: AddDeadMessage :exec
+-- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
 VALUES (@consumer, @event_id, @type, @version, @source, @topic, @key, @payload, @content_type, @headers,
     @causation_id, @created_at, @attempts, @last_error, @blocking, @replay_id)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error,
-    died_at = excluded.died_at, blocking = excluded.blocking, replaying = 0, replay_id = excluded.replay_id;
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = max(attempts, excluded.attempts), last_error = excluded.last_error,
+    blocking = excluded.blocking, replay_id = excluded.replay_id;
 
 -- name: ListDeadMessages :many
 -- For operators. There is a part for each index, as in FindEvents.
@@ -580,6 +588,13 @@ SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer AND d.number > @after AND (d.replaying OR d.blocking)
+ORDER BY d.number LIMIT @count;
+
+-- name: CheckDeadMessages :many
+-- Reports for a page of dead messages whether another delivery has applied the event.
+SELECT d.number, EXISTS (SELECT 1 FROM "inbox" i
+    WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)) AS handled
+FROM "inbox_dead" d WHERE d.consumer = @consumer AND d.number > @after
 ORDER BY d.number LIMIT @count;
 
 -- name: ReplayDeadMessages :execrows

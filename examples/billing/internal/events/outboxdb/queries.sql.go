@@ -12,8 +12,8 @@ INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10,
     ?11, ?12, ?13, ?14, ?15, ?16)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error,
-    died_at = excluded.died_at, blocking = excluded.blocking, replaying = 0, replay_id = excluded.replay_id
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = max(attempts, excluded.attempts), last_error = excluded.last_error,
+    blocking = excluded.blocking, replay_id = excluded.replay_id
 `
 
 type AddDeadMessageParams struct {
@@ -35,6 +35,7 @@ type AddDeadMessageParams struct {
 	ReplayID    []byte
 }
 
+// A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 func (q *Queries) AddDeadMessage(ctx context.Context, arg AddDeadMessageParams) error {
 	_, err := q.db.ExecContext(ctx, addDeadMessage,
 		arg.Consumer,
@@ -112,6 +113,48 @@ func (q *Queries) BlockKey(ctx context.Context, arg BlockKeyParams) (int64, erro
 		return 0, err
 	}
 	return result.RowsAffected()
+}
+
+const checkDeadMessages = `-- name: CheckDeadMessages :many
+SELECT d.number, EXISTS (SELECT 1 FROM "inbox" i
+    WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)) AS handled
+FROM "inbox_dead" d WHERE d.consumer = ?1 AND d.number > ?2
+ORDER BY d.number LIMIT ?3
+`
+
+type CheckDeadMessagesParams struct {
+	Consumer string
+	After    int64
+	Count    int64
+}
+
+type CheckDeadMessagesRow struct {
+	Number  int64
+	Handled bool
+}
+
+// Reports for a page of dead messages whether another delivery has applied the event.
+func (q *Queries) CheckDeadMessages(ctx context.Context, arg CheckDeadMessagesParams) ([]*CheckDeadMessagesRow, error) {
+	rows, err := q.db.QueryContext(ctx, checkDeadMessages, arg.Consumer, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*CheckDeadMessagesRow
+	for rows.Next() {
+		var i CheckDeadMessagesRow
+		if err := rows.Scan(&i.Number, &i.Handled); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const checkRelay = `-- name: CheckRelay :one
@@ -537,7 +580,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 
 const countFailure = `-- name: CountFailure :one
 INSERT INTO "inbox_attempt" (consumer, event_id, version) VALUES (?1, ?2, ?3)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts + 1 - begun, begun = 0,
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = attempts % 2147483647 + 1 - begun, begun = 0,
     failed_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER)
 RETURNING attempts
 `
@@ -548,7 +591,7 @@ type CountFailureParams struct {
 	Version  int64
 }
 
-// What consumers fail on. An attempt that has begun is counted.
+// What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
 func (q *Queries) CountFailure(ctx context.Context, arg CountFailureParams) (int64, error) {
 	row := q.db.QueryRowContext(ctx, countFailure, arg.Consumer, arg.EventID, arg.Version)
 	var attempts int64
@@ -1078,10 +1121,13 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 const forgetAttempts = `-- name: ForgetAttempts :exec
 DELETE FROM "inbox_attempt"
 WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
-  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER))
+  AND NOT (begun AND EXISTS (SELECT 1 FROM "inbox_dead" d
+      WHERE d.consumer = "inbox_attempt".consumer AND (d.replaying OR d.blocking)
+        AND coalesce(d.replay_id, d.event_id) = "inbox_attempt".event_id))
+  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER))
 `
 
-// Nobody fails on these any more: they were applied, or never came again.
+// Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, forgetAttempts)
 	return err
@@ -1958,6 +2004,45 @@ func (q *Queries) PurgeDead(ctx context.Context, arg PurgeDeadParams) (int64, er
 		return 0, err
 	}
 	return result.RowsAffected()
+}
+
+const readAttempts = `-- name: ReadAttempts :many
+SELECT a.attempts, CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - a.failed_at AS INTEGER) AS age_us FROM "inbox_attempt" a
+WHERE a.consumer = ?1 AND a.event_id = ?2 AND a.version = ?3
+`
+
+type ReadAttemptsParams struct {
+	Consumer string
+	EventID  []byte
+	Version  int64
+}
+
+type ReadAttemptsRow struct {
+	Attempts int64
+	AgeUs    int64
+}
+
+func (q *Queries) ReadAttempts(ctx context.Context, arg ReadAttemptsParams) ([]*ReadAttemptsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readAttempts, arg.Consumer, arg.EventID, arg.Version)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadAttemptsRow
+	for rows.Next() {
+		var i ReadAttemptsRow
+		if err := rows.Scan(&i.Attempts, &i.AgeUs); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const readClock = `-- name: ReadClock :one

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -55,6 +56,33 @@ func (s *Store) EndAttempt(
 	return inbox.EndAttemptResult{}, nil
 }
 
+// ReadAttempts implements inbox.Store.
+func (s *Store) ReadAttempts(
+	ctx context.Context, p inbox.ReadAttemptsParams,
+) (result inbox.ReadAttemptsResult, err error) {
+	rows, err := s.db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams{
+		Consumer: p.Consumer, EventID: pgUUID(p.Event), Version: p.Version,
+	})
+	for _, r := range rows { // at most one
+		result.Attempts, result.Age = r.Attempts, time.Duration(r.AgeUs)*time.Microsecond
+	}
+	return result, err
+}
+
+// CheckDeadMessages implements inbox.Store.
+func (s *Store) CheckDeadMessages(
+	ctx context.Context, p inbox.CheckDeadMessagesParams,
+) (inbox.CheckDeadMessagesResult, error) {
+	rows, err := s.db.CheckDeadMessages(ctx, outboxdb.CheckDeadMessagesParams{
+		Consumer: p.Consumer, After: p.After, Count: limit(p.Limit),
+	})
+	handled := make(map[int64]bool, len(rows))
+	for _, r := range rows {
+		handled[r.Number] = r.Handled
+	}
+	return inbox.CheckDeadMessagesResult{Handled: handled}, err
+}
+
 // AddDeadMessage implements inbox.Store.
 func (s *Store) AddDeadMessage(
 	ctx context.Context, tx pgx.Tx, p inbox.AddDeadMessageParams,
@@ -82,7 +110,7 @@ func (s *Store) AddDeadMessage(
 func (s *Store) ListDeadMessages(
 	ctx context.Context, p inbox.ListDeadMessagesParams,
 ) (inbox.ListDeadMessagesResult, error) {
-	f := p.Filter
+	f := p.Filter.Stored()
 	q := outboxdb.ListDeadMessagesParams{
 		After: p.After, Consumer: f.Consumer, Ids: anyOf(f.IDs), Type: f.Type, Version: f.Version,
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Count: limit(p.Limit), Payloads: p.Payloads,
@@ -99,7 +127,7 @@ func (s *Store) ListDeadMessages(
 func (s *Store) CountDeadMessages(
 	ctx context.Context, p inbox.CountDeadMessagesParams,
 ) (inbox.CountDeadMessagesResult, error) {
-	f := p.Filter
+	f := p.Filter.Stored()
 	q := outboxdb.CountDeadMessagesParams{
 		Consumer: f.Consumer, Ids: anyOf(f.IDs), Type: f.Type, Version: f.Version,
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Most: int64(p.Limit),
@@ -150,6 +178,7 @@ func deadMessages[R outboxdb.ListDeadMessagesRow | outboxdb.ListWaitingMessagesR
 			Number: r.Number, Consumer: r.Consumer, Attempts: r.Attempts, Error: r.LastError,
 			DiedAt: r.DiedAt, Blocking: r.Blocking, Replaying: r.Replaying, Replays: r.Replays,
 		}
+		all[i].Restore()
 	}
 	return all
 }

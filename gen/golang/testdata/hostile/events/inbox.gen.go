@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/integration/goldens/hostile/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/pgsession"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -48,8 +49,14 @@ func (s *Store) InTx(ctx context.Context, p inbox.InTxParams[pgx.Tx]) (inbox.InT
 	case <-ctx.Done():
 		return inbox.InTxResult{}, fmt.Errorf("inbox: wait for a connection: %w", ctx.Err())
 	}
+	// A transaction of the pool would release its connection as soon as a handler ended it.
+	conn, err := s.pool.Acquire(ctx)
+	if err != nil {
+		return inbox.InTxResult{}, fmt.Errorf("inbox: wait for a connection: %w", err)
+	}
+	defer conn.Release()
 	handled := false
-	err := pgx.BeginTxFunc(ctx, s.pool, handlerTx, func(tx pgx.Tx) error {
+	err = pgx.BeginTxFunc(ctx, conn, handlerTx, func(tx pgx.Tx) error {
 		if err := p.Run(tx); err != nil {
 			return withLostConnection(tx, err)
 		}
@@ -129,7 +136,7 @@ func (s *Store) Claim(
 // checkRegularly checks the tables' versions if that was schemaInterval ago.
 func (s *Store) checkRegularly(ctx context.Context, db *outboxdb.Queries) error {
 	now := time.Now().UnixNano()
-	if now-s.suited.Load() <= int64(schemaInterval) {
+	if time.Duration(now-s.suited.Load()).Abs() <= schemaInterval {
 		return nil
 	}
 	err := checkSchema(ctx, db)
@@ -159,6 +166,55 @@ func (s *Store) ClaimAll(
 		result.Fresh[i] = id.Bytes
 	}
 	return result, nil
+}
+
+// BeginBatch implements inbox.Store.
+func (s *Store) BeginBatch(
+	ctx context.Context, tx pgx.Tx, p inbox.BeginBatchParams,
+) (result inbox.BeginBatchResult, err error) {
+	c := s.pool.Config()
+	acquires := c.BeforeAcquire != nil || c.PrepareConn != nil
+	if p.Settings == nil && (acquires || c.AfterConnect != nil || c.AfterRelease != nil ||
+		c.ConnConfig.AfterConnect != nil) {
+		return result, pgsession.ErrHooks
+	}
+	if err := s.checkRegularly(ctx, s.db.WithTx(tx)); err != nil {
+		return result, err
+	}
+	var session pgsession.State
+	if err := tx.QueryRow(ctx, pgsession.Query, p.Settings).Scan(session.Fields()...); err != nil {
+		return result, err
+	}
+	db := outboxdb.New(resettingTx{tx, &session})
+	result.Next = func(ctx context.Context, p inbox.ClaimParams) (bool, error) {
+		n, err := db.ClaimFresh(ctx, outboxdb.ClaimFreshParams{
+			Consumer: p.Consumer, EventID: pgUUID(p.Event), Service: Service,
+		})
+		return n == 1, err
+	}
+	return result, nil
+}
+
+// resettingTx restores the session's state before a statement, in the same round trip.
+type resettingTx struct {
+	pgx.Tx
+	session *pgsession.State
+}
+
+// Exec implements outboxdb.DBTX.
+func (tx resettingTx) Exec(
+	ctx context.Context, sql string, args ...any,
+) (tag pgconn.CommandTag, err error) {
+	if tx.Conn().PgConn().TxStatus() != 'T' { // the statement would commit by itself
+		return tag, inbox.ErrTxEnded
+	}
+	var batch pgx.Batch
+	tx.session.Reset(func(sql string, args ...any) { batch.Queue(sql, args...) })
+	batch.Queue(pgsession.CheckQuery).
+		QueryRow(func(row pgx.Row) error { return tx.session.Check(row.Scan) })
+	batch.Queue(sql, args...).Exec(func(t pgconn.CommandTag) error { tag = t; return nil })
+	err = tx.SendBatch(ctx, &batch).Close()
+	return tag, err
 }
 
 // claimEvent tries the common case first: an event that the consumer has not handled yet.

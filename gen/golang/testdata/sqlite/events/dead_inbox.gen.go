@@ -60,6 +60,33 @@ func (s *Store) EndAttempt(
 	return inbox.EndAttemptResult{}, nil
 }
 
+// ReadAttempts implements inbox.Store.
+func (s *Store) ReadAttempts(
+	ctx context.Context, p inbox.ReadAttemptsParams,
+) (result inbox.ReadAttemptsResult, err error) {
+	rows, err := s.db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams{
+		Consumer: p.Consumer, EventID: p.Event[:], Version: int64(p.Version),
+	})
+	for _, r := range rows { // at most one
+		result.Attempts, result.Age = int32(r.Attempts), time.Duration(r.AgeUs)*time.Microsecond
+	}
+	return result, err
+}
+
+// CheckDeadMessages implements inbox.Store.
+func (s *Store) CheckDeadMessages(
+	ctx context.Context, p inbox.CheckDeadMessagesParams,
+) (inbox.CheckDeadMessagesResult, error) {
+	rows, err := s.db.CheckDeadMessages(ctx, outboxdb.CheckDeadMessagesParams{
+		Consumer: p.Consumer, After: p.After, Count: int64(p.Limit),
+	})
+	handled := make(map[int64]bool, len(rows))
+	for _, r := range rows {
+		handled[r.Number] = r.Handled
+	}
+	return inbox.CheckDeadMessagesResult{Handled: handled}, err
+}
+
 // AddDeadMessage implements inbox.Store.
 func (s *Store) AddDeadMessage(
 	ctx context.Context, tx *sql.Tx, p inbox.AddDeadMessageParams,
@@ -95,7 +122,7 @@ func (s *Store) AddDeadMessage(
 func (s *Store) ListDeadMessages(
 	ctx context.Context, p inbox.ListDeadMessagesParams,
 ) (inbox.ListDeadMessagesResult, error) {
-	f := p.Filter
+	f := p.Filter.Stored()
 	since, before := f.Times()
 	q := outboxdb.ListDeadMessagesParams{
 		After: p.After, Consumer: f.Consumer, Ids: hexList(f.IDs), Type: f.Type,
@@ -116,7 +143,7 @@ func (s *Store) ListDeadMessages(
 func (s *Store) CountDeadMessages(
 	ctx context.Context, p inbox.CountDeadMessagesParams,
 ) (inbox.CountDeadMessagesResult, error) {
-	f := p.Filter
+	f := p.Filter.Stored()
 	since, before := f.Times()
 	rows, err := s.db.CountDeadMessages(ctx, outboxdb.CountDeadMessagesParams{
 		Consumer: f.Consumer, Ids: hexList(f.IDs), Type: f.Type, Version: int64(f.Version),
@@ -170,6 +197,7 @@ func deadMessages[R outboxdb.ListDeadMessagesRow | outboxdb.ListWaitingMessagesR
 		if r.Headers != nil {
 			all[i].Headers, _ = headersOf(*r.Headers) // which AddDeadMessage wrote
 		}
+		all[i].Restore()
 	}
 	return all
 }

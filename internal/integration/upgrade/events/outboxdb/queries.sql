@@ -756,9 +756,9 @@ WHERE seq = ANY (ARRAY(
     ORDER BY c.causation_id, c.seq LIMIT 1000)) AND (available_at > now()) IS TRUE;
 
 -- name: CountFailure :one
--- What consumers fail on. An attempt that has begun is counted.
+-- What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
 INSERT INTO "inbox_attempt" AS a (consumer, event_id, version) VALUES (@consumer, @event_id, @version)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts + (NOT a.begun)::integer, begun = false,
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts % 2147483647 + (NOT a.begun)::integer, begun = false,
     failed_at = now()
 RETURNING a.attempts;
 
@@ -767,6 +767,10 @@ RETURNING a.attempts;
 INSERT INTO "inbox_attempt" AS a (consumer, event_id, version, begun) VALUES (@consumer, @event_id, @version, true)
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts + 1, begun = true, failed_at = now()
 WHERE NOT a.begun OR a.attempts < @below::integer;
+
+-- name: ReadAttempts :many
+SELECT a.attempts, (extract(epoch FROM now() - a.failed_at) * 1000000)::bigint AS age_us FROM "inbox_attempt" a
+WHERE a.consumer = @consumer AND a.event_id = @event_id AND a.version = @version;
 
 -- name: EndAttempt :exec
 UPDATE "inbox_attempt" SET attempts = attempts - 1, begun = false
@@ -783,26 +787,30 @@ SELECT i.consumer, count(*) FILTER (WHERE i.handled_at < now() - (@retention_us:
 FROM "inbox" i GROUP BY i.consumer ORDER BY i.consumer;
 
 -- name: ForgetEvents :execrows
--- While another process is forgetting, this one leaves its chunk alone until it comes by again.
+-- Processes take turns for each consumer, so that they cannot deadlock on its rows.
 DELETE FROM "inbox" i
 WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid AND i.event_id <= @up_to::uuid
   AND i.handled_at < now() - (@retention_us::bigint) * interval '1 microsecond'
   AND EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
-  AND (SELECT pg_try_advisory_xact_lock(1692120368402489961));
+  AND (SELECT pg_advisory_xact_lock(hashtextextended(@consumer::text, 1692120368402489961)) IS NOT NULL);
 
 -- name: ForgetAttempts :exec
--- Nobody fails on these any more: they were applied, or never came again.
+-- Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
 DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
-    WHERE o.failed_at < now() - interval '7 days' ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);
+    WHERE o.failed_at < now() - interval '7 days'
+      AND NOT (o.begun AND o.event_id IN (SELECT COALESCE(d.replay_id, d.event_id) FROM "inbox_dead" d
+          WHERE d.consumer = o.consumer AND d.blocking))
+    ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);
 
 -- name: AddDeadMessage :exec
-INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
+-- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
+INSERT INTO "inbox_dead" AS d (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
     causation_id, created_at, attempts, last_error, blocking, replay_id)
 VALUES (@consumer, @event_id, @type, @version, @source, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @created_at, @attempts, @last_error, @blocking, @replay_id)
-ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error,
-    died_at = now(), blocking = excluded.blocking, replaying = false, replay_id = excluded.replay_id;
+ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = greatest(d.attempts, excluded.attempts), last_error = excluded.last_error,
+    blocking = excluded.blocking, replay_id = excluded.replay_id;
 
 -- name: ListDeadMessages :many
 -- For operators. The statement is planned for its parameters, so that filters that are not set keep no other from using an
@@ -834,6 +842,13 @@ SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer::text AND d.number > @after::bigint AND (d.replaying OR d.blocking)
+ORDER BY d.consumer, d.number LIMIT @count::integer;
+
+-- name: CheckDeadMessages :many
+-- Reports for a page of dead messages whether another delivery has applied the event.
+SELECT d.number, EXISTS (SELECT FROM "inbox" i
+    WHERE i.consumer = d.consumer AND i.event_id = COALESCE(d.replay_id, d.event_id) OFFSET 0) AS handled
+FROM "inbox_dead" d WHERE d.consumer = @consumer::text AND d.number > @after::bigint
 ORDER BY d.consumer, d.number LIMIT @count::integer;
 
 -- name: ReplayDeadMessages :many

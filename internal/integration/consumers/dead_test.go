@@ -1,0 +1,138 @@
+package consumers_test
+
+import (
+	"context"
+	"crypto/rand"
+	"math"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+var (
+	parking  = inbox.Config{MaxAttempts: 1}
+	blocking = inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyBlock}
+)
+
+// overrun delivers a message whose handler returns nil after its deadline.
+func overrun[Tx any](t *testing.T, store inbox.Store[Tx]) inbox.Outcome {
+	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+	defer cancel()
+	outcome, _ := consumer(store, parking, func(context.Context, Tx, *outbox.Message) error {
+		<-ctx.Done()
+		return nil
+	}).Handle(ctx, message(1))
+	return outcome
+}
+
+// congested is a store whose connections are slow to come free.
+type congested[Tx any] struct{ inbox.Store[Tx] }
+
+func (c congested[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
+	time.Sleep(150 * time.Millisecond)
+	return c.Store.InTx(ctx, p)
+}
+
+func (s *suite[Tx]) testWaiting() {
+	equal(s.T, "outcome", overrun(s.T, congested[Tx]{s.store}), inbox.OutcomeFailed)
+	equal(s.T, "attempts", column(s.T, s.db, "SELECT attempts FROM inbox_attempt"), "[]")
+}
+
+func (s *suite[Tx]) testOverrun() {
+	for range 100 { // on a busy machine, some deliveries wait
+		if overrun(s.T, s.store) == inbox.OutcomeParked {
+			return
+		}
+	}
+	s.Fatal("no message was parked")
+}
+
+func (s *suite[Tx]) testCrashBlocks() {
+	m := message(1)
+	_, err := s.store.BeginAttempt(s.Context(),
+		inbox.BeginAttemptParams{Consumer: "books", Event: m.ID, Version: 1})
+	must(s.T, err)
+	for range 3 {
+		i := consumer(s.store, blocking, s.book)
+		expect(s.T, i, m, inbox.ErrBlocked)
+		execute(s.T, s.db, "UPDATE inbox_attempt SET failed_at = failed_at - "+s.month)
+		must(s.T, i.Upkeep(s.Context()))
+	}
+}
+
+func (s *suite[Tx]) testRedeliveredDead() {
+	m, i := message(1), consumer(s.store, blocking, s.refuse)
+	expect(s.T, i, m, inbox.ErrBlocked)
+	execute(s.T, s.db, "UPDATE inbox_dead SET died_at = died_at - "+s.month)
+	s.replay(m)
+	before := s.dead(inbox.Filter{})[0]
+	expect(s.T, i, m, inbox.ErrBlocked)
+	after := s.dead(inbox.Filter{})[0]
+	equal(s.T, "time", after.DiedAt, before.DiedAt)
+	equal(s.T, "replaying", after.Replaying, true)
+}
+
+func (s *suite[Tx]) testOddMessages() {
+	const binary = "a\x00\xff"
+	var long string
+	for len(long) < 10_000 {
+		long += rand.Text()
+	}
+	for name, change := range map[string]func(*outbox.Message){
+		"long key":          func(m *outbox.Message) { m.Key = long },
+		"longest plain key": func(m *outbox.Message) { m.Key = long[:2600] },
+		"binary key":        func(m *outbox.Message) { m.Key = binary },
+		"binary source":     func(m *outbox.Message) { m.Source, m.Topic = binary, binary },
+		"binary header":     func(m *outbox.Message) { m.Headers[binary] = binary },
+		"reserved header":   func(m *outbox.Message) { m.Headers["outboxgen-original"] = "{}" },
+		"far future":        func(m *outbox.Message) { m.CreatedAt = time.UnixMilli(1 << 62) },
+		"far past":          func(m *outbox.Message) { m.CreatedAt = time.UnixMilli(-1 << 50) },
+	} {
+		m := message(1)
+		m.Headers = map[string]string{"a": "b"}
+		change(m)
+		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
+		found := s.dead(inbox.Filter{Filter: storage.Filter{Key: m.Key}})
+		equal(s.T, name+": found by key", len(found) == 1 && found[0].Key == m.Key, true)
+		s.replay(m)
+		var got outbox.Message
+		must(s.T, consumer(s.store, parking, func(_ context.Context, _ Tx, m *outbox.Message) error {
+			got = *m
+			return nil
+		}).Upkeep(s.Context()))
+		equal(s.T, name+": time", got.CreatedAt.UTC(), m.CreatedAt.UTC())
+		got.CreatedAt = m.CreatedAt
+		equal(s.T, name+": replayed unchanged", reflect.DeepEqual(&got, m), true)
+	}
+	i := consumer(s.store, inbox.Config{Unknown: inbox.PolicyPark}, s.book)
+	for _, version := range []int32{math.MinInt32, 0, math.MaxInt32} {
+		m := message(1)
+		m.Version, m.Payload = version, nil
+		expect(s.T, i, m, inbox.OutcomeParked)
+	}
+}
+
+type gauges map[*metrics.Metric]float64
+
+func (g gauges) Observe(m metrics.Measurement) { g[m.Metric] = m.Value }
+
+func (s *suite[Tx]) testAppliedAfterAll() {
+	parked, blocked, g := message(1), message(2), gauges{}
+	expect(s.T, consumer(s.store, parking, s.refuse), parked, inbox.OutcomeParked)
+	expect(s.T, consumer(s.store, blocking, s.refuse), blocked, inbox.ErrBlocked)
+	restarted := consumer(s.store, parking, s.book).Observe(g)
+	measure := func() []float64 {
+		must(s.T, restarted.Upkeep(s.Context()))
+		return []float64{g[metrics.DeadMessages], g[metrics.BlockingMessages]}
+	}
+	equal(s.T, "dead and blocking", measure(), "[2 1]")
+	expect(s.T, restarted, parked, inbox.OutcomeApplied)
+	expect(s.T, restarted, blocked, inbox.OutcomeApplied)
+	equal(s.T, "dead and blocking", measure(), "[0 0]")
+	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
+}

@@ -1,0 +1,91 @@
+package consumers_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"strconv"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// suite is one test's database.
+type suite[Tx any] struct {
+	*testing.T
+	engine[Tx]
+	store inbox.Store[Tx]
+	db    *sql.DB
+}
+
+func testEngine[Tx any](t *testing.T, e engine[Tx]) {
+	t.Parallel()
+	t.Run("model", func(t *testing.T) { testModel(t, e) })
+	for name, test := range map[string]func(*suite[Tx]){
+		"batch survives a handler that ends it":   (*suite[Tx]).testBatchEnded,
+		"waiting costs no attempt":                (*suite[Tx]).testWaiting,
+		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
+		"crashing message stays blocked":          (*suite[Tx]).testCrashBlocks,
+		"redelivery keeps age and pending replay": (*suite[Tx]).testRedeliveredDead,
+		"any message is parked and replayed":      (*suite[Tx]).testOddMessages,
+		"applied message leaves list and gauge":   (*suite[Tx]).testAppliedAfterAll,
+		"old release hands back new one's events": (*suite[Tx]).testRollingDeploy,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			store, db := e.open(t)
+			test(&suite[Tx]{t, e, store, db})
+		})
+	}
+}
+
+// message returns an event whose payload is n.
+func message(n int) *outbox.Message {
+	return &outbox.Message{
+		ID: uuid.New(), Type: "thing.happened", Version: 1, Payload: []byte(strconv.Itoa(n)),
+	}
+}
+
+func consumer[Tx any](s inbox.Store[Tx], c inbox.Config, r inbox.Route[Tx]) *inbox.Inbox[Tx] {
+	return inbox.New("books", s, map[string]inbox.Route[Tx]{"thing.happened@1": r}).Configure(c)
+}
+
+func (s *suite[Tx]) book(ctx context.Context, tx Tx, m *outbox.Message) error {
+	return s.exec(ctx, tx, fmt.Sprintf("INSERT INTO effect (n) VALUES (%s)", m.Payload))
+}
+
+func (s *suite[Tx]) refuse(context.Context, Tx, *outbox.Message) error { return errRefused }
+
+func (s *suite[Tx]) effects() []int { return column(s.T, s.db, "SELECT n FROM effect ORDER BY n") }
+
+func (s *suite[Tx]) dead(f inbox.Filter) []inbox.DeadMessage {
+	r, err := s.store.ListDeadMessages(s.Context(),
+		inbox.ListDeadMessagesParams{Filter: f, Limit: 100})
+	must(s.T, err)
+	return r.Messages
+}
+
+func (s *suite[Tx]) replay(m *outbox.Message) {
+	_, err := s.store.ReplayDeadMessages(s.Context(),
+		inbox.ReplayDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
+	must(s.T, err)
+}
+
+// expect redelivers m, and expects an inbox.Outcome or an error.
+func expect(t *testing.T, h inbox.Handler, m *outbox.Message, want any) {
+	t.Helper()
+	got, err := h.Handle(inbox.ContextWithRedelivery(t.Context()), m)
+	if wanted, fails := want.(error); fails && !errors.Is(err, wanted) || !fails && got != want {
+		t.Fatalf("got %v, %v, want %v", got, err, want)
+	}
+}
+
+func equal(t *testing.T, name string, got, want any) {
+	t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		t.Fatalf("%s: got %v, want %v", name, got, want)
+	}
+}

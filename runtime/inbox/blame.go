@@ -1,0 +1,65 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// SQLSTATE codes that decide whether a failure costs an attempt.
+const (
+	deadlockDetected   = "40P01"
+	idleTimeout        = "25P03" // idle_in_transaction_session_timeout
+	transactionTimeout = "25P04"
+)
+
+// isTheMessages reports whether the message is to blame for the failure. A handler that took too
+// long is, even if the server closed its connection for that. A deadlock's victim is not, nor is a
+// handler whose process is stopping.
+func (e *HandlerError) isTheMessages(ctx context.Context) bool {
+	if !e.Called || errors.Is(ctx.Err(), context.Canceled) {
+		return false
+	}
+	var server interface{ SQLState() string }
+	if errors.As(e, &server) {
+		switch server.SQLState() {
+		case deadlockDetected:
+			return false
+		case idleTimeout, transactionTimeout:
+			return true
+		}
+	}
+	return !errors.Is(e, ErrConnectionLost)
+}
+
+type arrivalKey struct{}
+
+// withArrival records the start of a delivery for hadItsTime.
+func withArrival(ctx context.Context) context.Context {
+	return context.WithValue(ctx, arrivalKey{}, time.Now())
+}
+
+// startupTime is how long starting a transaction may take without counting as a wait.
+const startupTime = 100 * time.Millisecond
+
+// hadItsTime reports false if the delivery has timed out, and spent over a tenth of its time
+// waiting for a connection, a lock or a batch before its handler started.
+func hadItsTime(ctx context.Context, started time.Time) bool {
+	deadline, limited := ctx.Deadline()
+	if !limited || time.Now().Before(deadline) {
+		return true
+	}
+	arrived, _ := ctx.Value(arrivalKey{}).(time.Time)
+	budget := deadline.Sub(arrived)
+	return started.Sub(arrived) <= max(budget/10, min(startupTime, budget/2))
+}
+
+// withDeadline makes the error of a handler that timed out wrap context.DeadlineExceeded. Drivers
+// close the connection on a time-out, which would otherwise pass for an outage.
+func withDeadline(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != context.DeadlineExceeded || errors.Is(err, ctx.Err()) {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, ctx.Err())
+}

@@ -1,0 +1,76 @@
+// Package pgsession isolates handlers that share a PostgreSQL transaction. It is for generated
+// code, works with any driver, and reads only system catalogues.
+package pgsession
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// ErrHooks reports a pool whose sessions may have custom settings that Reset would lose.
+var ErrHooks = fmt.Errorf("the pool has connection hooks; pass the custom settings that they set, "+
+	"if any, to Inbox.KeepSettings: %w", storage.ErrUnsupported)
+
+// Query selects a State. Its parameter is an array of custom settings to keep, which pg_settings
+// does not list.
+var Query = `SELECT pg_current_xact_id()::text, session_user::text, current_setting('role'),
+	(SELECT coalesce(json_object_agg(name, current_setting(name, true))::text, '') FROM (
+		SELECT name FROM pg_settings WHERE source = 'session' AND name NOT IN
+			('transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
+		UNION SELECT unnest($1::text[])) AS kept),
+	(SELECT coalesce(string_agg(DISTINCT
+			format('%s.%I', connamespace::regnamespace, conname), ', '), '')
+		FROM pg_constraint WHERE condeferred AND has_schema_privilege(connamespace, 'USAGE')
+			AND NOT pg_is_other_temp_schema(connamespace))`
+
+// CheckQuery selects the row for State.Check.
+var CheckQuery = `SELECT pg_current_xact_id()::text, session_user::text,
+	pg_my_temp_schema() <> 0 AND EXISTS (SELECT FROM pg_depend
+		WHERE refclassid = 'pg_namespace'::regclass AND refobjid = pg_my_temp_schema())`
+
+// State is the state of a session before the first handler of a transaction.
+type State struct {
+	transaction, user, role string
+	settings                string // a JSON object, or ""
+	deferred                string // the quoted names of initially deferred constraints
+}
+
+// Fields returns the destinations for scanning the row of Query.
+func (s *State) Fields() []any {
+	return []any{&s.transaction, &s.user, &s.role, &s.settings, &s.deferred}
+}
+
+// Reset calls queue with each of the statements that restore the state.
+func (s *State) Reset(queue func(sql string, args ...any)) {
+	// Deferred checks and triggers run first, with the settings of the handler that caused them.
+	queue("SET CONSTRAINTS ALL IMMEDIATE")
+	queue("CLOSE ALL")
+	queue("RESET ALL")
+	queue("SELECT set_config('role', $1, true)", s.role)
+	if s.settings != "" {
+		queue("SELECT set_config(key, value, false) FROM json_each_text($1::text::json)",
+			s.settings)
+	}
+	if s.deferred != "" {
+		queue("SET CONSTRAINTS " + s.deferred + " DEFERRED")
+	}
+}
+
+// Check scans the row of CheckQuery, and returns an error if a handler left state that Reset cannot
+// clear. Any temporary table counts, since the catalogue does not record ON COMMIT clauses.
+func (s *State) Check(scan func(...any) error) error {
+	var transaction, user string
+	var temporary bool
+	switch err := scan(&transaction, &user, &temporary); {
+	case err != nil:
+		return err
+	case transaction != s.transaction:
+		return inbox.ErrTxEnded
+	case user != s.user || temporary:
+		return errors.New("inbox: the session has temporary tables or another user")
+	}
+	return nil
+}
