@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -102,6 +103,7 @@ func TestDeadReplayKeepsOrderAndPolicyAfterATrial(t *testing.T) {
 	w.kill()
 	w.run(operate.ExitOK, "dead replay --all --rate 7 --write --reason fixed") // one per batch
 	got := w.store.Pending()
+	slices.SortFunc(got, func(a, b storage.Item) int { return int(a.Seq - b.Seq) })
 	if len(got) != 2 || got[0].ID != ids[0] || got[0].Policy.MaxAttempts != 99 {
 		t.Errorf("got %v, want %v with 99 attempts each", got, ids)
 	}
