@@ -167,6 +167,7 @@ func (g *generator) run(ctx context.Context, emitted func() ([]golang.File, erro
 	g.addContract()
 	g.addAttributes()
 	g.note(g.addGo(emitted()))
+	g.note(g.addDeprecated())
 	g.note(g.checkEvents())
 	g.note(g.addSQL(ctx)) // last, since it takes longest
 	g.note(g.checkSQLC())
@@ -236,7 +237,7 @@ func (g *generator) addMigrations() error {
 	}
 	result, err := migrate.Plan(migrate.Input{
 		Catalogue: g.catalogue, Dir: g.Dir, Known: g.old.Migrations, Database: g.old.Model.Database,
-		Service: g.old.Model.Service, Others: others, Display: g.display,
+		Service: g.old.Model.Service, Others: others, Display: g.display, Combine: true,
 	})
 	if err != nil {
 		g.next.Migrations = g.old.Migrations

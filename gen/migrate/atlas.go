@@ -56,7 +56,7 @@ func (p *planner) planSum() error {
 	case !p.approves(old, before):
 		d := diag.New(diag.MigrationSum, diag.Pos{File: p.Display(at)},
 			"migrations were added or edited since this file was written").
-			WithHelp("look at what has changed, then run: atlas migrate hash")
+			WithHelp("review the changes, then run: atlas migrate hash")
 		return &Violation{Diagnostic: d, Sources: map[string][]byte{p.Display(at): old}}
 	}
 	p.result.Files = append(p.result.Files, output.File{Path: at, Data: []byte(atlasSum(after))})

@@ -3,15 +3,12 @@ package migrate_test
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 	"testing"
-	"testing/fstest"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
@@ -117,42 +114,4 @@ func TestAnEditedMigrationOfAFeatureIsRefused(t *testing.T) {
 			w.put(m.File, text)
 		}
 	}
-}
-
-// TestTheOneMigrationOfBeforeStaysAsItIs: it made the tables of all features, and the versions that
-// have come since follow it.
-func TestTheOneMigrationOfBeforeStaysAsItIs(t *testing.T) {
-	t.Parallel()
-	const text = "-- " + output.Marker + "\n\n-- +goose Up\nCREATE TABLE \"outbox\" ();\n"
-	w := newWorld(t, "goose").put("db/00001_outboxgen.sql", text)
-	w.catalogue.Database.Features = catalogue.Features()
-	for _, f := range catalogue.Features() {
-		w.known = append(w.known, lock.Migration{
-			Feature: f, Version: 1, File: "db/00001_outboxgen.sql", Format: "goose",
-			Hash: output.Hash([]byte(text)), Statements: "those of before",
-		})
-	}
-	w.database = lock.Normalise(&w.catalogue).Database
-	known := slices.Clone(w.known)
-	all, _ := numbered(t, 1, catalogue.Features()...)
-	files := strings.Count(all, "\n") + 2 - len(known) // all but the first ones are new
-	for range 2 {
-		w.generate()
-		for _, m := range known {
-			if !slices.Contains(w.known, m) {
-				t.Errorf("got\n%s\nwithout %s as it was", w.written(), m.Feature)
-			}
-		}
-		if got := w.written(); !strings.Contains(got, "outbox 2 db/00002_outboxgen_outbox_2.sql") ||
-			len(w.disk) != files || string(w.disk["db/00001_outboxgen.sql"].Data) != text {
-			t.Errorf("got\n%s\nand %d files", got, len(w.disk))
-		}
-	}
-	w.disk["db/00007_outboxgen.sql"] = w.disk["db/00001_outboxgen.sql"]
-	delete(w.disk, "db/00001_outboxgen.sql")
-	if w.generate(); strings.Count(w.written(), "db/00007_outboxgen.sql") != 3 {
-		t.Errorf("renumbered: got\n%s", w.written())
-	}
-	w.disk["db/00007_outboxgen.sql"] = &fstest.MapFile{Data: []byte(text + "DROP TABLE x;\n")}
-	w.wantRule(diag.MigrationImmutable, "edited")
 }

@@ -1,10 +1,11 @@
 package migrate
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
-	"regexp"
+	"slices"
 
-	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/sql"
@@ -20,7 +21,10 @@ type step struct {
 	undo       []byte          // the file of the way down, if that has one of its own
 	statements string          // the hash of the SQL that it runs, without the service's name
 	written    []string        // the same with the name, as it is and as it was
-	down       []byte          // the statements that undo it, bare
+	down       [][]byte        // the accepted forms of the statements that undo it, bare
+	up         []byte          // its statements, bare
+	name       string          // in its file's name, such as outbox_2
+	parts      []*step         // the steps that it stands for, if it combines several
 }
 
 // tool says what a migration tool wants in its files.
@@ -44,58 +48,92 @@ var tools = map[string]tool{
 	"tern":  {down: "---- create above / drop below ----\n\n"},
 }
 
-// newStep renders a migration for the tool of a catalogue, whose service may have had another name.
-func newStep(c *catalogue.Catalogue, formerService string, m sql.Migration) (*step, error) {
+// newStep renders one file that applies the given migrations in order.
+func (p *planner) newStep(known *lock.Migration, all ...sql.Migration) (*step, error) {
+	c := p.Catalogue
 	t, ok := tools[c.Migrations.Format]
 	if !ok {
-		return nil, fmt.Errorf("migrations: no format %q", c.Migrations.Format)
+		return nil, fmt.Errorf("migrations: unknown format %q", c.Migrations.Format)
 	}
-	bareUp, err := m.Up(c.Database, "", sql.Statement{})
-	if err != nil {
-		return nil, err
+	var failed error
+	text := func(data []byte, err error) []byte {
+		failed = cmp.Or(failed, err)
+		return data
 	}
-	bareDown, err := m.Down(c.Database, sql.Statement{})
-	if err != nil {
-		return nil, err
-	}
-	up, err := m.Up(c.Database, c.Service, t.marks)
-	if err != nil {
-		return nil, err
-	}
-	down, err := m.Down(c.Database, t.marks)
-	if err != nil {
-		return nil, err
-	}
-	s := &step{Migration: m, statements: output.Hash(bare(bareUp)), down: trimmed(bareDown)}
-	for _, service := range []string{c.Service, formerService} {
-		named, err := m.Up(c.Database, service, sql.Statement{})
-		if err != nil {
-			return nil, err
+	render := func(service string) (up, down []byte) {
+		for _, m := range all {
+			up = slices.Concat(up, newline, text(m.Up(c.Database, service, t.marks)))
+			down = slices.Concat(newline, text(m.Down(c.Database, t.marks)), down)
 		}
-		s.written = append(s.written, output.Hash(bare(named)))
+		return up[1:], down[1:]
 	}
-	s.text = append([]byte(header+t.up), up...)
-	switch {
-	case t.apart:
-		s.undo = append([]byte(header), down...)
-	case t.down != "":
-		s.text = append(append(s.text, "\n"+t.down...), down...)
+	up, down := render(c.Service)
+	nameless, _ := render("")
+	former := up
+	if p.Service != c.Service {
+		former, _ = render(p.Service)
 	}
-	return s, nil
+	s := &step{
+		Migration: all[0], name: all[0].ID(), known: known,
+		statements: output.Hash(bare(nameless)), up: trimmed(up),
+	}
+	// A file is the same migration with or without the locking statement, which earlier releases
+	// did not write.
+	locking := text(all[0].Lock(c.Database, t.marks))
+	for _, first := range slices.CompactFunc([][]byte{nil, locking}, bytes.Equal) {
+		up, down := slices.Concat(first, up), slices.Concat(first, down)
+		s.written = append(s.written,
+			output.Hash(bare(up)), output.Hash(bare(slices.Concat(first, former))))
+		s.down = append(s.down, trimmed(down))
+		if known == nil || known.Hash != output.Hash(s.text) {
+			s.text, s.undo = t.files(up, down)
+		}
+	}
+	return s, failed
 }
 
-var (
-	quotedOrBlank = regexp.MustCompile(`'(?:[^']|'')*'|"(?:[^"]|"")*"|(?:--[^\n]*|\s)+`)
-	space         = []byte(" ")
-)
+// files returns a migration's file and, if the tool keeps it apart, that of its down statements.
+func (t tool) files(up, down []byte) (text, undo []byte) {
+	text = append([]byte(header+t.up), up...)
+	switch {
+	case t.apart:
+		undo = append([]byte(header), down...)
+	case t.down != "":
+		text = append(append(text, "\n"+t.down...), down...)
+	}
+	return text, undo
+}
+
+// isUndoneBy reports whether bare statements are the step's down statements.
+func (s *step) isUndoneBy(down []byte) bool {
+	return slices.ContainsFunc(s.down, func(d []byte) bool { return bytes.Equal(d, down) })
+}
+
+var newline = []byte("\n")
 
 // bare returns SQL without comments and with single spaces, so that a better comment in a template
 // does not count as a change of the tables.
 func bare(text []byte) []byte {
-	return quotedOrBlank.ReplaceAllFunc(text, func(match []byte) []byte {
-		if match[0] == '\'' || match[0] == '"' {
-			return match
+	out := make([]byte, 0, len(text))
+	for len(text) > 0 {
+		n, blank := 1, false
+		switch c := text[0]; c {
+		case '\'', '"':
+			n = bytes.IndexByte(text[1:], c) + 2 // 1 if the quote is not closed
+		case ' ', '\t', '\n', '\f', '\r':
+			blank = true
+		case '-':
+			if blank = len(text) > 1 && text[1] == '-'; blank {
+				comment, _, _ := bytes.Cut(text, newline)
+				n = len(comment)
+			}
 		}
-		return space
-	})
+		if !blank {
+			out = append(out, text[:n]...)
+		} else if len(out) == 0 || out[len(out)-1] != ' ' {
+			out = append(out, ' ')
+		}
+		text = text[n:]
+	}
+	return out
 }

@@ -6,7 +6,6 @@
 package migrate
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -21,7 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
-// Input is what a plan depends on.
+// Input holds everything that a plan depends on.
 type Input struct {
 	Catalogue *catalogue.Catalogue
 	Dir       fs.FS            // the catalogue's directory
@@ -30,26 +29,27 @@ type Input struct {
 	Service   string           // the service that the catalogue named then
 	Others    []Other          // catalogues whose migrations are in the same directory
 	Display   func(path string) string
+	// Combine gives a catalogue that has no migrations yet one file with all current steps.
+	Combine bool
 }
 
-// Other is another catalogue, as messages call it, and what its lock says of its migrations.
+// Other holds another catalogue's display name and the migrations in its lock.
 type Other struct {
 	Catalogue  string
 	Migrations []lock.Migration
 }
 
-// Result is the migrations that are to be on disk.
+// Result lists the migration files that should exist.
 type Result struct {
 	Files []output.File
-	Stale []string         // where migrations were before they were moved
+	Stale []string         // the former paths of moved migrations
 	Known []lock.Migration // for the lock
 	// Warnings are about the order of the migrations.
 	Warnings diag.List
 }
 
-// Plan returns the migrations of a catalogue: those that exist, with the statements that they were
-// written with, and those that are missing. The error is a *Violation if a migration no longer fits
-// the catalogue, because either was changed.
+// Plan returns a catalogue's migrations: the existing ones, with their statements unchanged, and
+// the missing ones. The error is a *Violation if a migration no longer matches the catalogue.
 func Plan(in Input) (Result, error) {
 	p := &planner{Input: in}
 	if err := p.addSteps(); err != nil {
@@ -72,6 +72,8 @@ type planner struct {
 	names  []string // of the files in the directory of migrations, and of those to be written
 	files  []file   // those of them that contain SQL, and those in the lock that are elsewhere
 	result Result
+
+	numbers map[*step]string // new numbers, which make room for the bridge
 }
 
 // addSteps renders the migrations that the catalogue needs, and finds their records in the lock.
@@ -86,7 +88,7 @@ func (p *planner) addSteps() error {
 		return err
 	}
 	for _, m := range all {
-		s, err := newStep(&c, p.Service, m)
+		s, err := p.newStep(p.record(m), m)
 		if err != nil {
 			return err
 		}
@@ -96,15 +98,23 @@ func (p *planner) addSteps() error {
 		}
 		p.steps = append(p.steps, s)
 	}
-	for i, known := range p.Known {
-		at := slices.IndexFunc(p.steps, func(s *step) bool {
+	for _, known := range p.Known {
+		if known.Feature != bridge && !slices.ContainsFunc(p.steps, func(s *step) bool {
 			return s.Feature == known.Feature && s.Version == known.Version
-		})
-		if at < 0 {
-			return fmt.Errorf("%s: it knows migrations of a newer outboxgen: install that one",
+		}) {
+			return fmt.Errorf("%s lists migrations from a newer outboxgen; upgrade outboxgen",
 				lock.Name)
 		}
-		p.steps[at].known = &p.Known[i]
+	}
+	return nil
+}
+
+// record returns the lock's last entry for a migration, or nil.
+func (p *planner) record(m sql.Migration) *lock.Migration {
+	for i, known := range slices.Backward(p.Known) {
+		if known.Feature == m.Feature && known.Version == m.Version {
+			return &p.Known[i]
+		}
 	}
 	return nil
 }
@@ -129,6 +139,9 @@ func (p *planner) plan() error {
 		return err
 	}
 	if p.files, err = p.read(); err != nil {
+		return err
+	}
+	if err := p.combine(); err != nil {
 		return err
 	}
 	if err := p.checkForgotten(); err != nil {
@@ -168,7 +181,7 @@ func (p *planner) planStep(s *step) error {
 			return err
 		}
 	}
-	if !p.holdsMore(s) && p.format(s, *f) != p.Catalogue.Migrations.Format {
+	if p.format(s, *f) != p.Catalogue.Migrations.Format {
 		return p.move(s, *f, s.text)
 	}
 	return p.move(s, *f, f.data)
@@ -176,21 +189,17 @@ func (p *planner) planStep(s *step) error {
 
 // makesService reports whether a migration records which service owns the tables.
 func (s *step) makesService() bool {
-	return s.Feature == catalogue.FeatureOutbox && s.Version == 1
-}
-
-// holdsMore reports whether a migration was written together with others, into one file, as was
-// done before each feature had its own.
-func (p *planner) holdsMore(s *step) bool {
-	return s.known != nil && slices.ContainsFunc(p.steps, func(other *step) bool {
-		return other != s && other.known != nil && other.known.File == s.known.File
-	})
+	return s.Feature == catalogue.FeatureOutbox && s.Version == 1 || s.Feature == bridge
 }
 
 // newPath returns the path for a migration that is not on disk.
 func (p *planner) newPath(s *step) string {
-	name := next(p.names) + suffix(s.ID()) + ".sql"
-	if s.known != nil && !p.holdsMore(s) && !slices.Contains(p.names, path.Base(s.known.File)) {
+	taken := slices.Clone(p.names)
+	for _, number := range p.numbers {
+		taken = append(taken, number+"_.sql")
+	}
+	name := next(taken) + suffix(s.name) + ".sql"
+	if s.known != nil && !slices.Contains(p.names, path.Base(s.known.File)) {
 		name = path.Base(s.known.File)
 	}
 	return path.Join(p.Catalogue.Migrations.Dir, p.fitting(s, name))
@@ -198,6 +207,9 @@ func (p *planner) newPath(s *step) string {
 
 // fitting returns the name of a migration's file as the catalogue's tool wants it.
 func (p *planner) fitting(s *step, name string) string {
+	if number, ok := p.numbers[s]; ok {
+		name = number + strings.TrimLeft(name, "0123456789")
+	}
 	bare, isUp := strings.CutSuffix(name, upSuffix)
 	switch {
 	case s.undo != nil && !isUp:
@@ -247,7 +259,7 @@ func (p *planner) planUndo(s *step, old string) error {
 			continue
 		case err != nil:
 			return fmt.Errorf("migrations: %w", err)
-		case !bytes.Equal(trimmed(there), s.down):
+		case !s.isUndoneBy(trimmed(there)):
 			return p.editedUndo(s, at, there)
 		}
 		data = there
@@ -258,16 +270,20 @@ func (p *planner) planUndo(s *step, old string) error {
 }
 
 func (p *planner) write(s *step, to string, data []byte) {
-	known := lock.Migration{
-		Feature: s.Feature, Version: s.Version, File: to, Format: p.Catalogue.Migrations.Format,
-		Hash: output.Hash(data), Statements: s.statements,
+	parts := s.parts
+	if parts == nil {
+		parts = []*step{s}
 	}
-	if p.holdsMore(s) && known.Hash == s.known.Hash {
-		known.Format, known.Statements = s.known.Format, s.known.Statements
+	for _, part := range parts {
+		if slices.Contains(p.others, part) {
+			continue // An entry would bring back a feature that the catalogue does not use.
+		}
+		p.result.Known = append(p.result.Known, lock.Migration{
+			Feature: part.Feature, Version: part.Version, File: to,
+			Format: p.Catalogue.Migrations.Format,
+			Hash:   output.Hash(data), Statements: part.statements,
+		})
 	}
-	p.result.Known = append(p.result.Known, known)
 	p.names = append(p.names, path.Base(to))
-	if !slices.ContainsFunc(p.result.Files, func(f output.File) bool { return f.Path == to }) {
-		p.result.Files = append(p.result.Files, output.File{Path: to, Data: data})
-	}
+	p.result.Files = append(p.result.Files, output.File{Path: to, Data: data})
 }

@@ -23,6 +23,7 @@ type world struct {
 	database  lock.Database
 	service   string
 	others    []migrate.Other
+	combine   bool
 }
 
 func newWorld(t *testing.T, format string, disk ...string) *world {
@@ -42,7 +43,7 @@ func newWorld(t *testing.T, format string, disk ...string) *world {
 func (w *world) plan() (migrate.Result, error) {
 	return migrate.Plan(migrate.Input{
 		Catalogue: &w.catalogue, Dir: w.disk, Known: w.known, Database: w.database,
-		Service: w.service, Others: w.others,
+		Service: w.service, Others: w.others, Combine: w.combine,
 		Display: func(path string) string { return path },
 	})
 }
@@ -238,7 +239,7 @@ func TestALostLockFindsItsMigrationAgain(t *testing.T) {
 	}
 	w.known, w.database = nil, lock.Database{}
 	w.catalogue.Database.Prefix = "x_"
-	d := w.wantRule(diag.MigrationImmutable, "does not know it", "restore outboxgen.lock")
+	d := w.wantRule(diag.MigrationImmutable, "is not listed in", "restore outboxgen.lock")
 	if d.Pos.File != "db/00002_outboxgen_outbox_1.sql" {
 		t.Errorf("got position %+v", d.Pos)
 	}
@@ -271,7 +272,8 @@ func TestRenamedTablesAreRefusedWhereTheyAreNamed(t *testing.T) {
 		w := newWorld(t, "goose")
 		w.generate()
 		w.catalogue.Database.Schema, w.catalogue.Database.Prefix = change.schema, change.prefix
-		d := w.wantRule(diag.TableSameName, change.would, `makes "outbox"`, "delete them and generate again")
+		d := w.wantRule(diag.TableSameName, change.would, `creates "outbox"`,
+			"delete them and generate again")
 		if d.Pos != w.catalogue.Database.Pos {
 			t.Errorf("where neither is said: got position %+v", d.Pos)
 		}
@@ -297,7 +299,7 @@ func TestOtherTablesUnderTheSameNamesNeedAMigration(t *testing.T) {
 	older := strings.Replace(text, "xid8 ", "xid9 ", 1)
 	w.disk[path] = &fstest.MapFile{Data: []byte(older)}
 	w.known[0].Hash, w.known[0].Statements = output.Hash([]byte(older)), "other"
-	w.wantRule(diag.MigrationNeeded, "makes other tables")
+	w.wantRule(diag.MigrationNeeded, "creates different tables")
 }
 
 func TestAnotherCommentInTheTemplateIsNoOtherTable(t *testing.T) {

@@ -20,12 +20,15 @@ type file struct {
 	data []byte
 	hash string   // of the file
 	up   []string // what the hash of its statements may be
+	bare []byte   // its statements
 	down []byte   // the statements that undo it, if it has any
 }
 
 func newFile(path string, data []byte) file {
 	up, down := directions(data)
-	return file{path: path, data: data, hash: output.Hash(data), up: hashes(up), down: down}
+	return file{
+		path: path, data: data, hash: output.Hash(data), up: hashes(up), bare: up, down: down,
+	}
 }
 
 // read returns the SQL files of the catalogue's directory of migrations, by name, and the
@@ -147,7 +150,7 @@ func (s *step) isIn(f file) bool {
 	if output.Same(f.data, s.text) || s.known != nil && f.hash == s.known.Hash {
 		return true
 	}
-	if len(f.down) > 0 && !bytes.Equal(f.down, s.down) {
+	if len(f.down) > 0 && !s.isUndoneBy(f.down) {
 		return false
 	}
 	return slices.ContainsFunc(f.up, func(statements string) bool {
@@ -164,7 +167,7 @@ func (p *planner) looksLike(s *step, f file) bool {
 	if s.known != nil {
 		return name == path.Base(s.known.File) || p.madeBy(s, f)
 	}
-	return isNameOf(name, s.ID()) && output.HasMarker(f.data, output.Marker) || p.madeBy(s, f)
+	return isNameOf(name, s.name) && output.HasMarker(f.data, output.Marker) || p.madeBy(s, f)
 }
 
 // madeBy reports whether a file has more than half of the migration's lines.

@@ -110,7 +110,7 @@ func TestAMigrationThatStandsTwiceIsRefused(t *testing.T) {
 		w.put("db/00002_copy.sql",
 			strings.Replace(rewrite(text), "CREATE TABLE", "DROP TABLE x;\nCREATE TABLE", 1))
 		if d := w.wantRule(diag.MigrationDuplicate,
-			"makes the tables"); d.Pos.File != "db/00002_copy.sql" {
+			"creates the same tables"); d.Pos.File != "db/00002_copy.sql" {
 			t.Errorf("%s, edited: got position %+v", how, d.Pos)
 		}
 	}
@@ -175,7 +175,7 @@ func TestTablesKeepTheirNamesWithoutMigrations(t *testing.T) {
 		w, path, _ := generated(t, "goose")
 		w.catalogue.Migrations = catalogue.Migrations{}
 		change(&w.catalogue.Database)
-		w.wantRule(diag.TableSameName, path, `makes "outbox"`)
+		w.wantRule(diag.TableSameName, path, `creates "outbox"`)
 		w.remove()
 		if r := w.generate(); len(r.Known) != 0 || len(r.Files) != 0 {
 			t.Errorf("once deleted: got %+v", r)

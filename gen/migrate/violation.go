@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
-// Violation is a migration that no longer fits the catalogue.
+// Violation is a migration that no longer matches the catalogue.
 type Violation struct {
 	Diagnostic diag.Diagnostic
 	Sources    map[string][]byte // the files that the diagnostic points into
@@ -47,8 +47,6 @@ func (p *planner) check(s *step, f file) error {
 		return nil
 	case p.Database != lock.Normalise(p.Catalogue).Database:
 		return p.renamed(f.path)
-	case p.holdsMore(s):
-		return nil
 	default:
 		return p.needed(f.path)
 	}
@@ -57,9 +55,9 @@ func (p *planner) check(s *step, f file) error {
 // twice returns an error that points at the second of two files that make the same tables.
 func (p *planner) twice(s *step, first, second file) error {
 	pos := diag.Pos{File: p.Display(second.path)}
-	message := "this makes the tables that %s makes"
+	message := "this migration creates the same tables as %s"
 	if s.isIn(second) {
-		message = "this is the migration %s once more"
+		message = "this migration is a duplicate of %s"
 	}
 	d := diag.New(diag.MigrationDuplicate, pos, message, p.Display(first.path)).
 		WithHelp("delete the one that no database has run")
@@ -70,33 +68,32 @@ func (p *planner) twice(s *step, first, second file) error {
 func (p *planner) sameNumber(at, other string) error {
 	d := diag.New(diag.MigrationDuplicate, diag.Pos{File: p.Display(at)},
 		"%s has the same number", other).
-		WithHelp("rename the one that no database has run, so that it begins with %s, and after "+
-			"it those that follow it there; then generate again", next(p.names))
+		WithHelp("rename the one that no database has run to start with %s, renumber the "+
+			"migrations that depend on it, then generate again", next(p.names))
 	return &Violation{Diagnostic: d}
 }
 
 // disorder returns a warning that points at a migration that would run before a former one.
 func (p *planner) disorder(at, former string) diag.Diagnostic {
 	return diag.New(diag.MigrationOrder, diag.Pos{File: p.Display(at)},
-		"this changes tables that %s makes, and comes before it: relays refuse the tables of a "+
-			"new database", path.Base(former)).
-		WithHelp("if no database has run it, rename it, so that it begins with %s; then generate "+
-			"again", next(p.names))
+		"this migration depends on %s but runs before it", path.Base(former)).
+		WithHelp("if no database has run it, rename it to start with %s, then generate again",
+			next(p.names))
 }
 
 // shared returns an error that points at the key naming the directory of migrations, in which
 // another catalogue makes tables of the same names.
 func (p *planner) shared(f file, owner string) error {
-	d := diag.New(diag.TableSameName, p.Catalogue.Migrations.Pos, "%s makes these tables for %s",
+	d := diag.New(diag.TableSameName, p.Catalogue.Migrations.Pos, "%s creates these tables for %s",
 		p.Display(f.path), owner).
-		WithHelp("give one of the two catalogues a prefix or a schema, under database; " +
-			"for a database of its own, it needs a directory of migrations of its own")
+		WithHelp("give one catalogue a prefix or a schema under database; " +
+			"if they use separate databases, give each its own migrations directory")
 	return &Violation{Diagnostic: d}
 }
 
 func (p *planner) unknown(at string) error {
 	d := diag.New(diag.MigrationImmutable, diag.Pos{File: p.Display(at)},
-		"this migration is not what would be written, and %s does not know it", lock.Name).
+		"this migration does not match the catalogue and is not listed in %s", lock.Name).
 		WithHelp("restore %s from version control; if no database has run the migration, "+
 			"delete it and generate again", lock.Name)
 	return &Violation{Diagnostic: d}
@@ -120,8 +117,7 @@ func (p *planner) editedUndo(s *step, at string, data []byte) error {
 func (p *planner) editedAt(line int, at string, data []byte) error {
 	pos := diag.Pos{File: p.Display(at), Line: line}
 	d := diag.New(diag.MigrationImmutable, pos, "this migration was edited after it was generated").
-		WithHelp("restore it from version control, and write what you want to change as a " +
-			"migration of its own")
+		WithHelp("restore it from version control and put your change in a new migration")
 	return &Violation{Diagnostic: d, Sources: map[string][]byte{pos.File: data}}
 }
 
@@ -140,15 +136,15 @@ func (p *planner) renamed(at string) error {
 	old.Schema, old.Prefix = p.Database.Schema, p.Database.Prefix
 	copied := ""
 	if p.Catalogue.Database.Has(catalogue.FeatureInbox) {
-		copied = fmt.Sprintf("write a migration that says %s; ",
+		copied = fmt.Sprintf("add a migration that runs %s; ",
 			sql.Copy("inbox", old, p.Catalogue.Database))
 	}
-	d := diag.New(diag.TableSameName, pos, "the tables would be %s, but %s makes %s",
+	d := diag.New(diag.TableSameName, pos, "the tables would be %s, but %s creates %s",
 		tables(now), p.Display(at), tables(p.Database)).
-		WithHelp("take back the change to database; if no database has run the migrations, delete "+
-			"them and generate again; otherwise have new tables beside the old ones: delete the "+
-			"comment on the first line of each migration, which makes it yours, and %s; generate; "+
-			"%sdeploy, and keep a relay of the old release until the old outbox is empty",
+		WithHelp("revert the change to database; if no database has run the migrations, delete "+
+			"them and generate again; otherwise create new tables beside the old ones: delete the "+
+			"first line of each migration, and %s; generate; "+
+			"%sdeploy, and keep an old relay running until the old outbox is empty",
 			lock.Name, copied)
 	return &Violation{Diagnostic: d}
 }
@@ -166,18 +162,17 @@ func (p *planner) checkService(at string) error {
 		}
 	}
 	d := diag.New(diag.MigrationNeeded, p.Catalogue.Database.Pos,
-		"the service was %q and is %q now, but the tables of %s belong to the former, and refuse "+
-			"relays and consumers of the latter",
+		"the service was %q and is %q now, but the tables created by %s accept only the old name",
 		p.Service, p.Catalogue.Service, p.Display(at)).
-		WithHelp("take back the change to service; or, if the source of every event is meant to "+
-			"change, write a migration that says: %s; "+
-			"and if no database has run %s, delete that and generate again", hand, p.Display(at))
+		WithHelp("revert the change to service; or, to change the source of every event, add a "+
+			"migration that runs: %s; "+
+			"or, if no database has run %s, delete it and generate again", hand, p.Display(at))
 	return &Violation{Diagnostic: d}
 }
 
 func (p *planner) needed(at string) error {
 	d := diag.New(diag.MigrationNeeded, diag.Pos{File: p.Display(at)},
-		"this migration makes other tables than this outboxgen's of the same version").
+		"this migration creates different tables from those that this outboxgen expects").
 		WithHelp("use the version of outboxgen that wrote it; if no database has run the " +
 			"migration, delete it and generate again")
 	return &Violation{Diagnostic: d}

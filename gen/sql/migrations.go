@@ -40,7 +40,7 @@ func Migrations(db catalogue.Database) ([]Migration, error) {
 			name := entries[2*version-1].Name()
 			m := migrationFile.FindStringSubmatch(name)
 			if m == nil || m[1] != fmt.Sprintf("%04d", version) {
-				return nil, fmt.Errorf("sql: %s: not the migration to version %d", name, version)
+				return nil, fmt.Errorf("sql: %s is not migration %d", name, version)
 			}
 			all = append(all, Migration{Feature: feature, Version: version, what: m[2]})
 		}
@@ -58,6 +58,44 @@ func (m Migration) Up(db catalogue.Database, service string, s Statement) ([]byt
 // may use.
 func (m Migration) Down(db catalogue.Database, s Statement) ([]byte, error) {
 	return render(db, m.template("down"), functions(db, "", s))
+}
+
+// locked lists, by engine and migration, the tables that a migration alters while the previous
+// release uses them. A migration that alters only one such table needs no entry.
+var locked = map[string][]string{
+	"postgresql/outbox_2": {"outbox", "outbox_dead"},
+	"postgresql/outbox_3": {"outbox", "outbox_dead"},
+	"postgresql/outbox_4": {"outbox_relay", "outbox_dead"},
+	"postgresql/bridge_1": {
+		"outbox", "outbox_relay", "outbox_dead", "outbox_sent", "outbox_status",
+	},
+}
+
+// Lock returns the statement to run before Up or Down, in the same transaction, so that they cannot
+// deadlock with running services. It returns nil if the migration needs none.
+func (m Migration) Lock(db catalogue.Database, s Statement) ([]byte, error) {
+	tables := locked[db.Engine+"/"+m.ID()]
+	if tables == nil {
+		return nil, nil
+	}
+	f := functions(db, "", s)
+	f["locked"] = func() []string { return tables }
+	text, err := render(db, "migrations/lock/tables.sql.tmpl", f)
+	return append(text, '\n'), err
+}
+
+// function returns the statement with which a feature's first migration creates an SQL function.
+func function(db catalogue.Database, feature catalogue.Feature, name string) (string, error) {
+	text, err := Migration{Feature: feature, Version: 1, what: "tables"}.Up(db, "", Statement{})
+	if err != nil {
+		return "", err
+	}
+	start := regexp.QuoteMeta("CREATE FUNCTION " + qualified(db, name))
+	found := regexp.MustCompile(`(?s)` + start + `.*?\n\$\w+\$;`).Find(text)
+	if found == nil {
+		return "", fmt.Errorf("%s does not create function %s", feature, name)
+	}
+	return string(found), nil
 }
 
 func (m Migration) template(direction string) string {
@@ -87,8 +125,7 @@ type Version struct {
 	Version int
 }
 
-// Versions returns what the code of a catalogue needs of a database: the newest version of each of
-// its features.
+// Versions returns the newest version of each feature, which generated code requires.
 func Versions(db catalogue.Database) ([]Version, error) {
 	migrations, err := Migrations(db)
 	var versions []Version

@@ -1,7 +1,6 @@
 // Package sql renders a catalogue's tables and queries from the templates of its database engine.
 //
-// What it renders depends on the catalogue's database section, its features and its service only:
-// events add no SQL.
+// The SQL depends only on the catalogue's database section, features and service, not its events.
 package sql
 
 import (
@@ -31,8 +30,8 @@ const Package = "outboxdb"
 // Files is the SQL of a catalogue. Each file begins with a comment that marks it as generated.
 type Files struct {
 	Schema  []byte // the tables
-	Queries []byte // what sqlc compiles
-	Config  []byte // sqlc's configuration, beside the two
+	Queries []byte // the queries
+	Config  []byte // sqlc's configuration
 }
 
 // ByName returns the files under their names.
@@ -75,8 +74,8 @@ func Render(db catalogue.Database, service string) (Files, error) {
 	}, nil
 }
 
-// Hand returns the statement that gives the tables to another service. Only a person may decide
-// that, since the service is the source of every event.
+// Hand returns the statement that transfers the tables to another service. No generated migration
+// contains it, because it changes the source of every event.
 func Hand(db catalogue.Database, service string) string {
 	return "UPDATE " + qualified(db, "outbox_meta") + " SET service = " +
 		dialect.Of(db.Engine).Literal(service)
@@ -118,7 +117,7 @@ func renderQueries(db catalogue.Database, f template.FuncMap) ([]byte, error) {
 
 func render(db catalogue.Database, name string, f template.FuncMap) ([]byte, error) {
 	if dialect.Of(db.Engine) == nil {
-		return nil, fmt.Errorf("sql: there is no dialect of engine %q", db.Engine)
+		return nil, fmt.Errorf("sql: unknown engine %q", db.Engine)
 	}
 	t, err := template.New(path.Base(name)).Option("missingkey=error").Funcs(f).
 		ParseFS(templates.FS, db.Engine+"/"+name)
@@ -146,11 +145,14 @@ func functions(db catalogue.Database, service string, s Statement) template.Func
 			versions, err := Versions(db)
 			at := slices.IndexFunc(versions, func(v Version) bool { return v.Feature == f })
 			if at < 0 {
-				return 0, errors.Join(err, fmt.Errorf("sql: no feature %s", f))
+				return 0, errors.Join(err, fmt.Errorf("sql: unknown feature %s", f))
 			}
 			return versions[at].Version, err
 		},
 		"literal": func(text string) string { return dialect.Of(db.Engine).Literal(text) },
+		"function": func(f catalogue.Feature, name string) (string, error) {
+			return function(db, f, name)
+		},
 		"lockKey": func(name string) string {
 			return dialect.Of(db.Engine).LockKey(Channel(db) + "/" + name)
 		},

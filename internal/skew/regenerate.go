@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/fstest"
 
@@ -50,7 +51,9 @@ func Regenerate(t *testing.T, project fs.FS, importPath string) fstest.MapFS {
 	for _, name := range migrations {
 		before, err := fs.ReadFile(project, name)
 		check(t, err)
-		if after := files[name]; after == nil || !bytes.Equal(before, after.Data) {
+		_, unnumbered, _ := strings.Cut(name, "_") // The bridge may renumber later steps.
+		after, _ := files.Glob("migrations/*_" + unnumbered)
+		if len(after) != 1 || !bytes.Equal(before, files[after[0]].Data) {
 			t.Fatalf("generate changed or removed %s", name)
 		}
 	}

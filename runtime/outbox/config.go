@@ -41,6 +41,8 @@ type Config struct {
 	// broker refused. It is random, below a bound that is MinRetryDelay at first and doubles with
 	// each attempt until it is MaxRetryDelay. They default to 1 s and 15 min.
 	MinRetryDelay, MaxRetryDelay time.Duration
+	// Deprecated: Use MinRetryDelay and MaxRetryDelay, which take precedence.
+	BackoffMin, BackoffMax time.Duration
 	// DrainTimeout is how long Run waits, once its context has ended, for publishes under way and
 	// for recording their results. Then it cancels them; events that may have been published
 	// without being recorded are published again. Defaults to PublishTimeout and, in addition, the
@@ -86,6 +88,8 @@ func (c Config) withDefaults(publisher Publisher) Config {
 	setDefault(&c.MaxInFlightBytes, 16<<20)
 	setDefault(&c.PollInterval, time.Second)
 	setDefault(&c.MaxAttempts, 12)
+	setDefault(&c.MinRetryDelay, c.BackoffMin)
+	setDefault(&c.MaxRetryDelay, c.BackoffMax)
 	setDefault(&c.MinRetryDelay, time.Second)
 	setDefault(&c.MaxRetryDelay, max(c.MinRetryDelay, 15*time.Minute))
 	setDefault(&c.DrainTimeout, c.PublishTimeout+c.grace())

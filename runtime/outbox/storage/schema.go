@@ -72,6 +72,10 @@ func (s Schema) migrations(need FeatureVersion, first int) string {
 	name := func(version int) string {
 		return fmt.Sprintf("…_outboxgen_%s_%d.sql", need.Feature, version)
 	}
+	if first == 1 {
+		return fmt.Sprintf("the migrations of %s, from %s or …_outboxgen_install.sql onwards",
+			s.Migrations, name(first))
+	}
 	if first == need.Version {
 		return fmt.Sprintf("the migration %s of %s", name(first), s.Migrations)
 	}

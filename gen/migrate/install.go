@@ -1,0 +1,97 @@
+package migrate
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/gen/sql"
+)
+
+// combine replaces the steps that share the project's first file by one step for that file.
+//
+// An install migration is its steps joined in order. Since steps never change, every later release
+// can tell from the file alone which steps it contains.
+func (p *planner) combine() error {
+	if found, err := p.findLegacy(); found || err != nil {
+		return err
+	}
+	first := p.steps[0]
+	for _, f := range p.files {
+		parts := p.stepsIn(f)
+		if len(parts) == 1 {
+			continue
+		}
+		s, err := p.newInstall(parts)
+		if err != nil {
+			return err
+		}
+		if s.isIn(f) {
+			return p.replaceParts(s)
+		}
+	}
+	parts := p.recordedWith(first)
+	if p.Combine && len(p.Known) == 0 && !slices.ContainsFunc(p.files, func(f file) bool {
+		return p.isKnown(f) || p.looksLike(first, f)
+	}) {
+		parts = slices.Clone(p.steps)
+	}
+	// The team may have replaced the recorded file by the step files of another branch.
+	if len(parts) < 2 || slices.ContainsFunc(p.files, func(f file) bool {
+		return bytes.Equal(f.bare, first.up)
+	}) {
+		return nil
+	}
+	s, err := p.newInstall(parts)
+	if err != nil {
+		return err
+	}
+	return p.replaceParts(s)
+}
+
+// stepsIn returns the first step, whose text depends on the service's name, and then the steps
+// whose statements occur later in a file, in the file's order.
+func (p *planner) stepsIn(f file) []*step {
+	at := func(s *step) int { return bytes.Index(f.bare, s.up) }
+	later := slices.DeleteFunc(slices.Concat(p.steps[1:], p.others),
+		func(s *step) bool { return at(s) <= 0 })
+	slices.SortFunc(later, func(a, b *step) int { return at(a) - at(b) })
+	return slices.Concat(p.steps[:1], later)
+}
+
+// recordedWith returns the steps for which the lock names the same file as for s.
+func (p *planner) recordedWith(s *step) []*step {
+	return slices.DeleteFunc(slices.Clone(p.steps), func(other *step) bool {
+		return s.known == nil || other.known == nil || other.known.File != s.known.File
+	})
+}
+
+func (p *planner) newInstall(parts []*step) (*step, error) {
+	var all []sql.Migration
+	for _, part := range parts {
+		all = append(all, part.Migration)
+	}
+	s, err := p.newStep(parts[0].known, all...)
+	if err != nil {
+		return nil, err
+	}
+	// The lock has each part's own hash, and check compares the first.
+	s.name, s.parts, s.statements = "install", parts, parts[0].statements
+	return s, nil
+}
+
+// replaceParts puts a combined step in the place of its parts. It returns an error if a part also
+// has a file of its own.
+func (p *planner) replaceParts(s *step) error {
+	if at := slices.IndexFunc(p.files, s.isIn); at >= 0 {
+		for _, part := range s.parts {
+			for _, f := range p.files {
+				if part.isIn(f) && !s.isIn(f) {
+					return p.twice(s, p.files[at], f)
+				}
+			}
+		}
+	}
+	rest := slices.DeleteFunc(p.steps, func(o *step) bool { return slices.Contains(s.parts, o) })
+	p.steps = append([]*step{s}, rest...)
+	return nil
+}

@@ -1,0 +1,38 @@
+# An outbox with the defaults, for the conformance suite.
+outboxgen: 1
+service: outboxgen/conformance
+
+go:
+  package: events
+  dir: events
+
+database:
+  engine: postgresql
+
+migrations:
+  dir: migrations
+  format: plain
+
+relay:
+  shards: 16
+
+events:
+  thing.happened@1:
+    doc: An event with a key.
+    topic: things
+    key: entity
+    payload:
+      entity: string
+      n: int64
+  stray.happened@1:
+    doc: An event without a key.
+    topic: things
+    payload:
+      entity: string
+      n: int64
+
+consumers:
+  witness:
+    doc: Handles what happened.
+    handles: [thing.happened@1]
+    emits: [stray.happened@1]
