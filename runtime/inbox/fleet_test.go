@@ -45,7 +45,8 @@ func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 		waits := func(name string, want bool) {
 			t.Helper()
 			got, err := old.Handle(t.Context(), &outbox.Message{Source: "orders", Type: name})
-			if errors.Is(err, inbox.ErrUnknownEvent) != want || got == inbox.OutcomeIgnored == want {
+			if errors.Is(err, inbox.ErrUnknownEvent) != want ||
+				(got == inbox.OutcomeIgnored) == want {
 				t.Fatalf("%s: got %v, %v, want waiting to be %v", name, got, err, want)
 			}
 		}

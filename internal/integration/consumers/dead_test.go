@@ -101,10 +101,11 @@ func (s *suite[Tx]) testOddMessages() {
 		equal(s.T, name+": found by key", len(found) == 1 && found[0].Key == m.Key, true)
 		s.replay(m)
 		var got outbox.Message
-		must(s.T, consumer(s.store, parking, func(_ context.Context, _ Tx, m *outbox.Message) error {
+		i := consumer(s.store, parking, func(_ context.Context, _ Tx, m *outbox.Message) error {
 			got = *m
 			return nil
-		}).Upkeep(s.Context()))
+		})
+		must(s.T, i.Upkeep(s.Context()))
 		equal(s.T, name+": time", got.CreatedAt.UTC(), m.CreatedAt.UTC())
 		got.CreatedAt = m.CreatedAt
 		equal(s.T, name+": replayed unchanged", reflect.DeepEqual(&got, m), true)

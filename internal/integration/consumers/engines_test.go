@@ -62,7 +62,8 @@ func openPostgreSQL(t *testing.T, change func(*pgxpool.Config)) (*pgxpool.Pool, 
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	must(t, err)
 	t.Cleanup(pool.Close)
-	must(t, migrate.Plain(t.Context(), pool, os.DirFS("../../fixtures/postgresql/plain/migrations")))
+	must(t, migrate.Plain(t.Context(), pool,
+		os.DirFS("../../fixtures/postgresql/plain/migrations")))
 	execute(t, db, `CREATE TABLE effect (seq serial, n integer,
 		tenant text DEFAULT current_setting('app.tenant', true), tx bigint DEFAULT txid_current())`)
 	return pool, db
