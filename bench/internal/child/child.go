@@ -37,7 +37,8 @@ type job struct {
 	URL    string // of the database; file:PATH for SQLite
 	Record string // the file for the ids of the events that it publishes
 	Config outbox.Config
-	Events int // that it enqueues instead of relaying; 0 for a relay
+	Events int    // that it enqueues instead of relaying; 0 for a relay
+	NATS   string // the server to consume from instead of relaying
 }
 
 // line is one JSON value on a child's standard output.
@@ -86,6 +87,9 @@ func run(text string) error {
 		_, _ = io.Copy(io.Discard, os.Stdin) // until it ends, in whichever way
 		stop()
 	}()
+	if j.NATS != "" {
+		return j.consume(ctx)
+	}
 	if j.Events > 0 {
 		return j.enqueue(ctx, json.NewEncoder(os.Stdout))
 	}

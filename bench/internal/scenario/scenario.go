@@ -41,6 +41,7 @@ var All = []Scenario{
 	{"latency", latency},
 	{"transactions", longTransactions},
 	{"processes", processes},
+	{"handover", handover},
 	{"memory", memory},
 	{"inbox", deduplication},
 	{"batches", batches},
