@@ -51,8 +51,8 @@ func (s *Subscriber) catchUp(
 		waited := time.Since(began)
 		if waited > catchUpQuiet && !isLogged {
 			isLogged = true
-			s.config.Logger.InfoContext(ctx, "events that have a key wait until the broker "+
-				"delivers again what another subscriber was given", "messages", missing,
+			s.config.Logger.InfoContext(ctx, "events with a key are paused until the broker "+
+				"redelivers another subscriber's messages", "messages", missing,
 				"at_most", before.Within)
 		}
 		again, keyed, keyless := 0, 0, 0

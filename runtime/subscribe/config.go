@@ -13,20 +13,20 @@ import (
 
 // Config configures a Subscriber. The zero value of a field selects its default.
 //
-// It has no MaxAttempts: whether a consumer gives up on a message is up to its inbox.Config.
+// The limit on attempts belongs to the consumer's inbox.Config.
 type Config struct {
 	// Concurrency is how many messages are handled at a time. Defaults to 16, or to enough for
 	// three batches if the consumer handles messages in batches (inbox.Config.Batch).
 	Concurrency int
-	// MinRetryDelay and MaxRetryDelay bound the delay before a message is delivered again. It is
-	// random, up to a bound that begins with MinRetryDelay and doubles with each delivery until
+	// MinRetryDelay and MaxRetryDelay bound the delay before a redelivery. The delay is random, up
+	// to a limit that starts at MinRetryDelay and doubles with each delivery until it reaches
 	// MaxRetryDelay. They default to 1 s and 5 min.
 	MinRetryDelay, MaxRetryDelay time.Duration
-	// HandleTimeout is how long a handler may take before its context ends, so that one that hangs
-	// gives its message back. Defaults to 5 min.
+	// HandleTimeout is how long a handler may run before its context is cancelled. Defaults to 5
+	// min.
 	HandleTimeout time.Duration
-	// DrainTimeout is how long Run waits for handlers once its context has ended, before it ends
-	// the handlers' contexts, too. Defaults to 30 s.
+	// DrainTimeout is how long Run waits for handlers at shutdown before it cancels their contexts.
+	// Defaults to 30 s.
 	DrainTimeout time.Duration
 	// Adopt is called for a message from another system, as cloudevents.Binding.DecodeForeign
 	// returns it: the ID is stable, Attributes has the CloudEvents type, subject and extensions,
@@ -35,12 +35,12 @@ type Config struct {
 	// necessary, and returns true. If Adopt returns false or is nil, the message is rejected. It
 	// may be called concurrently.
 	Adopt func(m *outbox.Message) bool
-	// WaitForSchema has messages handed back to the broker while a migration is missing that the
-	// inbox needs, instead of ending Run with an error that wraps outbox.ErrMigrationMissing: for
-	// deploys that start the consumer beside the migrations.
+	// WaitForSchema retries messages while an inbox migration is missing. Without it, Run returns
+	// an error that wraps outbox.ErrMigrationMissing. Set it if a deploy can start the consumer
+	// before the migrations have finished.
 	WaitForSchema bool
-	// Logger receives a line for each message that was not handled, and nothing of a payload or a
-	// key. Defaults to slog.Default().
+	// Logger receives a line for each message that was not handled. Payloads and keys are never
+	// logged. Defaults to slog.Default().
 	Logger *slog.Logger
 }
 
@@ -61,15 +61,15 @@ func (c Config) validate(consumer inbox.Config) error {
 			errs = append(errs, fmt.Errorf("subscribe: config: "+format, args...))
 		}
 	}
-	refuse(c.Concurrency < 0, "Concurrency is %d, at least 1 is needed", c.Concurrency)
-	refuse(c.MinRetryDelay < 0, "MinRetryDelay is %v, which is negative", c.MinRetryDelay)
+	refuse(c.Concurrency < 0, "Concurrency is %d, want at least 1", c.Concurrency)
+	refuse(c.MinRetryDelay < 0, "MinRetryDelay is %v; it must not be negative", c.MinRetryDelay)
 	refuse(c.MaxRetryDelay < c.MinRetryDelay,
-		"MaxRetryDelay is %v, which is below a MinRetryDelay of %v",
+		"MaxRetryDelay is %v, want at least MinRetryDelay (%v)",
 		c.MaxRetryDelay, c.MinRetryDelay)
 	refuse(consumer.Retention > 0 && consumer.Retention <= c.MaxRetryDelay,
-		"MaxRetryDelay is %v, and the inbox remembers an event for %v: it would be handled again",
+		"MaxRetryDelay is %v; keep it below the inbox's retention (%v), or effects may repeat",
 		c.MaxRetryDelay, consumer.Retention)
-	refuse(c.HandleTimeout < 0, "HandleTimeout is %v, which is negative", c.HandleTimeout)
-	refuse(c.DrainTimeout < 0, "DrainTimeout is %v, which is negative", c.DrainTimeout)
+	refuse(c.HandleTimeout < 0, "HandleTimeout is %v; it must not be negative", c.HandleTimeout)
+	refuse(c.DrainTimeout < 0, "DrainTimeout is %v; it must not be negative", c.DrainTimeout)
 	return errors.Join(errs...)
 }

@@ -1,11 +1,8 @@
-// Package subscribe hands what a broker delivers to an inbox: it is what the subscribers of all
-// brokers have in common. A broker's adapter implements [Source], which fetches messages, and
-// [Receipt], which answers them; [Subscriber] does the rest: bounded concurrency, order per key,
-// delays after failures, progress reports, counts, and a graceful end.
+// Package subscribe passes a broker's messages to an inbox. A broker adapter implements [Source],
+// which fetches messages, and [Receipt], which answers them. [Subscriber] adds bounded concurrency,
+// order per key, retry delays, deadline extensions, statistics and graceful shutdown.
 //
-// It belongs between runtime/inbox, which applies an event once, and an adapter such as
-// runtime/publish/nats. An adapter shows that it keeps its promises by passing
-// conformance.TestSubscriber.
+// Test an adapter with conformance.TestSubscriber.
 package subscribe
 
 import (
@@ -16,30 +13,30 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Source is where messages come from: one member of a broker's consumer (group).
+// Source fetches messages for one member of a broker's consumer or consumer group.
 type Source interface {
-	// Fetch asks the broker for up to n messages, waits a short while for the first of them, and
-	// hands each to deliver, those of one key in the broker's order. It returns nil if the broker
-	// answered, even if there was nothing to deliver. An error that wraps
+	// Fetch requests up to n messages, waits briefly for them, and passes each to deliver, keeping
+	// the broker's order within a key. It returns nil if the broker responded, even without
+	// messages. If the error wraps
 	//
-	//   - ErrNoAnswer says that the broker was silent, and that it may be asked again at once;
-	//   - ErrConsumerGone says that nothing can be fetched any more, which ends Run.
+	//   - ErrNoAnswer, Fetch is called again immediately;
+	//   - ErrConsumerGone, Run returns.
 	//
-	// After any other error Fetch is called again after a pause. Fetch returns soon after ctx has
-	// ended; what it delivers then is released. Run calls it from one goroutine.
+	// Other errors are retried after a pause. Fetch must return soon after ctx is cancelled;
+	// messages delivered after that are released. Run calls it from one goroutine.
 	Fetch(ctx context.Context, n int, deliver func(*Delivery)) error
-	// AckWait is how long the broker waits for an answer before it delivers a message again by
-	// itself. 0 stands for a broker that does not do that.
+	// AckWait returns how long the broker waits for an answer before it redelivers a message, or 0
+	// if it has no such deadline.
 	AckWait() time.Duration
 }
 
-// AccountingSource is a Source of a broker that hands out newer messages while a member that died
-// still counts as handling older ones. It says how many these are, so that a Subscriber can wait
-// for them before it begins with events that have a key.
+// AccountingSource is a Source whose broker delivers newer messages while older ones are still
+// assigned to a dead member. A Subscriber waits for the older ones before it handles events that
+// have a key.
 type AccountingSource interface {
 	Source
-	// Unanswered returns what all members together have been given and have not answered. An error
-	// is one that Fetch could return.
+	// Unanswered describes the unacknowledged messages of all members. Its errors are those of
+	// Fetch.
 	Unanswered(ctx context.Context) (Unanswered, error)
 }
 
@@ -67,28 +64,27 @@ type ExclusiveSource interface {
 	UnknownVersion(sequence uint64)
 }
 
-// Unanswered is what a broker has handed out and waits for.
+// Unanswered describes the messages that were delivered but not yet acknowledged.
 type Unanswered struct {
 	Messages int    // how many
 	Answered uint64 // the sequence up to which all are answered
-	Last     uint64 // the greatest sequence that was handed out
-	// Waiting is how many other members wait for messages at this moment. One that is gone may
-	// count for a second.
+	Last     uint64 // the highest sequence delivered
+	// Waiting is the number of other members with a pending fetch. A member may be counted for a
+	// second after it has gone.
 	Waiting int
-	// Within is the longest time until the broker delivers again what a member held that has died.
+	// Within is the longest time until the broker redelivers a dead member's messages.
 	Within time.Duration
 }
 
 var (
-	// ErrNoAnswer says that a broker has not answered a fetch in time.
-	ErrNoAnswer = errors.New("subscribe: the broker does not answer")
-	// ErrConsumerGone says that the consumer does not exist any more, or that the connection to it
-	// is closed for good. Nothing is answered after it, since an answer might reach a message of
-	// another consumer that has the same name.
+	// ErrNoAnswer reports that a fetch timed out.
+	ErrNoAnswer = errors.New("subscribe: the broker did not respond")
+	// ErrConsumerGone reports that the consumer was deleted or its connection closed permanently.
+	// No answers are sent afterwards, because they could reach a new consumer of the same name.
 	ErrConsumerGone = errors.New("subscribe: the consumer is gone")
 )
 
-// Delivery is a message that a broker has handed out, and that waits for an answer.
+// Delivery is a received message that has not been answered yet.
 type Delivery struct {
 	// Message is the event or, if Err is set, its readable part (cloudevents.Binding.DecodeRecord)
 	// or nil. It belongs to the handler: the adapter does not keep or reuse any of it, and
@@ -101,35 +97,33 @@ type Delivery struct {
 	Err error
 	// Topic is where the message was published.
 	Topic string
-	// Sequence orders the deliveries of one key. A message that is delivered again has the sequence
-	// that it had before. A broker whose messages have no such number counts them as they come.
+	// Sequence orders the deliveries of one key. A redelivered message keeps its sequence. If the
+	// broker has no such number, the adapter numbers messages as they arrive.
 	Sequence uint64
 	// Attempt is how many times the message has been delivered, this time included.
 	Attempt int
-	// Redelivered says that the message may have been delivered before, although Attempt is 1: to a
-	// member that has died since. It is for brokers that do not count such deliveries.
+	// Redelivered reports that a member that has since died may have received the message, although
+	// Attempt is 1. It is for brokers that do not count such deliveries.
 	Redelivered bool
 	// Receipt answers the broker.
 	Receipt
 }
 
-// Receipt tells a broker what has become of a delivery. Of Ack, Nack, Release and Reject one is
-// called, once. Extend may be called again and again, from another goroutine, and even after one of
-// the others; it does nothing then.
+// Receipt reports the outcome of a delivery to the broker. Exactly one of Ack, Nack, Release and
+// Reject is called. Extend may be called repeatedly from another goroutine, and must do nothing
+// once the delivery is answered.
 //
-// An error means that the broker may not have been told. It is logged, and nothing else is done:
-// the broker is expected to deliver the message again.
+// An error means that the answer may be lost. It is not retried: the broker is expected to
+// redeliver the message.
 type Receipt interface {
-	// Ack says that the message is handled. It never has to come again.
+	// Ack marks the message as handled.
 	Ack(ctx context.Context) error
-	// Nack has the message delivered again, to any member of the consumer, after delay.
+	// Nack requests redelivery to any member after delay.
 	Nack(ctx context.Context, delay time.Duration) error
-	// Release has the message delivered again at once, to another member: this one fetches nothing
-	// more.
+	// Release requests immediate redelivery to another member. This one has stopped fetching.
 	Release(ctx context.Context) error
-	// Reject says that the message is nothing that any member could handle. It must not come again.
+	// Reject discards a message that no member can handle. It must not be redelivered.
 	Reject(ctx context.Context, reason string) error
-	// Extend says that the message is still being handled, or waits for its turn: the broker waits
-	// for another AckWait before it delivers the message again.
+	// Extend restarts the AckWait of a message that is queued or being handled.
 	Extend(ctx context.Context) error
 }

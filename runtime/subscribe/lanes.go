@@ -27,6 +27,7 @@ type lane struct {
 	queue   []*Delivery // by sequence
 	current *Delivery   // being handled
 	awaited []*awaited  // failed, and not yet delivered again
+	unknown *Delivery   // the last one that failed because its version is unknown
 }
 
 // next reports whether the first delivery of the queue may be handled.
@@ -249,6 +250,8 @@ func (l *lanes) beginHeartbeats(ctx context.Context) (end func()) {
 	beating.Go(func() {
 		ticker := time.NewTicker(max(l.ackWait/3, time.Millisecond))
 		defer ticker.Stop()
+		members := time.NewTicker(time.Second)
+		defer members.Stop()
 		for {
 			select {
 			case <-ctx.Done():
@@ -256,6 +259,8 @@ func (l *lanes) beginHeartbeats(ctx context.Context) (end func()) {
 			case <-ticker.C:
 				l.extend(ctx)
 				l.passOverdue(ctx)
+			case <-members.C:
+				l.passUnknown(ctx)
 			}
 		}
 	})

@@ -156,6 +156,24 @@ func TestAPredecessorThatComesBackGoesFirst(t *testing.T) {
 	}
 }
 
+// The acknowledgement of event 1 was lost, and its redelivery fails once while event 2 is awaited.
+func TestFailedDuplicateDoesNotUnblockSuccessors(t *testing.T) {
+	t.Parallel()
+	d := newDispatch(t, 1, time.Minute)
+	d.deliver("k", 2)
+	d.deliver("k", 3)
+	d.expect(2)
+	d.finish(time.Hour)
+	for _, delay := range []time.Duration{time.Hour, 0} {
+		d.deliver("k", 1)
+		d.expect(1)
+		d.finish(delay)
+	}
+	if !d.waiting("k") {
+		t.Error("event 3 started before event 2 was redelivered")
+	}
+}
+
 func TestEventsWithoutAKeyWaitForNothing(t *testing.T) {
 	t.Parallel()
 	d := newDispatch(t, 1, time.Minute)

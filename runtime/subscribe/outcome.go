@@ -58,12 +58,12 @@ func (s *Subscriber) handle(
 	case inbox.OutcomeIgnored:
 		s.counts.ignored.Add(1)
 		if s.ignoredTypes.first(d.Message.TypeName()) {
-			log.InfoContext(ctx, "the consumer does not handle events of this type: they are "+
-				"acknowledged, and logged this once")
+			log.InfoContext(ctx, "skipping an event type that the consumer does not handle "+
+				"(logged once per type)")
 		}
 	case inbox.OutcomeParked:
 		s.counts.parked.Add(1)
-		log.ErrorContext(ctx, "the consumer gave up on an event, which is in the dead inbox now",
+		log.ErrorContext(ctx, "the consumer gave up on an event and moved it to the dead inbox",
 			"attempt", d.Attempt)
 	case inbox.OutcomeDuplicate:
 		s.counts.duplicates.Add(1)
@@ -92,10 +92,11 @@ func (s *Subscriber) nack(
 		if exclusive, ok := l.source.(ExclusiveSource); ok {
 			exclusive.UnknownVersion(d.Sequence)
 		} else if isShared(ctx, l.source) {
-			// This member never learns that another one has applied the event, so waiting would
-			// stall the key for AckWait. Several deliveries may be needed to reach that member.
-			wait = 0
+			// Several deliveries may be needed to reach the member that knows the version.
+			wait = 0 // see passUnknown
 			f.delay = min(f.delay, backoff.Delay(1+d.Attempt/4, minVersionDelay, maxVersionDelay))
+		} else if _, ok := l.source.(SharedSource); ok {
+			l.markUnknown(d)
 		}
 	}
 	var p *inbox.PanicError
@@ -158,6 +159,6 @@ func isUndecodable(err error) bool {
 // logFailure logs that the broker may not have been told what became of a message.
 func logFailure(ctx context.Context, log *slog.Logger, err error) {
 	if err != nil {
-		log.WarnContext(ctx, "the broker was not told", "error", err)
+		log.WarnContext(ctx, "sending an acknowledgement failed", "error", err)
 	}
 }

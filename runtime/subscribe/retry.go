@@ -11,9 +11,10 @@ import (
 
 // awaited is a failed event that must be redelivered before its successors are handled.
 type awaited struct {
-	sequence uint64
-	id       outbox.ID // other versions of the same event do not wait for it
-	until    time.Time // when it is overdue
+	sequence  uint64
+	id        outbox.ID // other versions of the same event do not wait for it
+	until     time.Time // when it is overdue
+	isUnknown bool      // this release does not know its version
 }
 
 // noteResult records whether the lane's current delivery will be retried. The caller holds mu.
@@ -23,8 +24,10 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 		return a.sequence == done.Sequence
 	})
 	if delay > 0 {
-		until := time.Now().Add(delay + l.ackWait)
-		at.awaited = append(at.awaited, &awaited{done.Sequence, done.Message.ID, until})
+		at.awaited = append(at.awaited, &awaited{
+			sequence: done.Sequence, id: done.Message.ID,
+			until: time.Now().Add(delay + l.ackWait), isUnknown: at.unknown == done,
+		})
 		return
 	}
 	// Other versions of this event are duplicates now, so their delay would only stall the key.
@@ -37,28 +40,53 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 
 // passOverdue stops waiting for failed events that the broker should have redelivered by now.
 func (l *lanes) passOverdue(ctx context.Context) {
-	for a, key := range l.overdue() {
+	for a, key := range l.find(func(a *awaited) bool { return l.lastAnswered.After(a.until) }) {
 		if l.mayPass != nil && !l.mayPass(ctx, a) {
 			return
 		}
-		l.mu.Lock()
-		if at := l.byKey[key]; at != nil {
-			at.awaited = slices.DeleteFunc(at.awaited, func(b *awaited) bool { return a == b })
-			l.advance(ctx, at, key)
-		}
-		l.mu.Unlock()
+		l.pass(ctx, key, a)
 	}
 }
 
-func (l *lanes) overdue() map[*awaited]laneKey {
+// passUnknown stops waiting for events in unknown versions once a SharedSource has other members.
+// This member would not learn that one of them has applied the event, and would stall the key for
+// AckWait to protect an order that the members do not keep anyway.
+func (l *lanes) passUnknown(ctx context.Context) {
+	for a, key := range l.find(func(a *awaited) bool { return a.isUnknown }) {
+		if !isShared(ctx, l.source) {
+			return
+		}
+		l.pass(ctx, key, a)
+	}
+}
+
+// markUnknown records that the delivery being handled has an unknown version.
+func (l *lanes) markUnknown(d *Delivery) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if at := l.byKey[laneOf(d)]; at != nil {
+		at.unknown = d
+	}
+}
+
+func (l *lanes) pass(ctx context.Context, key laneKey, a *awaited) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if at := l.byKey[key]; at != nil {
+		at.awaited = slices.DeleteFunc(at.awaited, func(b *awaited) bool { return a == b })
+		l.advance(ctx, at, key)
+	}
+}
+
+// find returns the matching events that have not been redelivered. It calls match with mu held.
+func (l *lanes) find(match func(*awaited) bool) map[*awaited]laneKey {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	found := map[*awaited]laneKey{}
 	for key, at := range l.byKey {
 		for _, a := range at.awaited {
 			isBack := func(d *Delivery) bool { return d != nil && d.Sequence == a.sequence }
-			if l.lastAnswered.After(a.until) && !isBack(at.current) &&
-				!slices.ContainsFunc(at.queue, isBack) {
+			if match(a) && !isBack(at.current) && !slices.ContainsFunc(at.queue, isBack) {
 				found[a] = key
 			}
 		}

@@ -5,13 +5,12 @@ import (
 	"sync/atomic"
 )
 
-// Stats are the numbers of deliveries so far, by how they ended. Each delivery counts in one of
-// them, except that Duplicates says more about some of the acknowledged ones. What Run releases at
-// its end counts in none.
+// Stats counts deliveries by outcome. Each delivery is counted once, except that Duplicates is a
+// subset of Acknowledged. Messages released at shutdown are not counted.
 type Stats struct {
 	// Acknowledged counts deliveries that were handled, or are duplicates.
 	Acknowledged int64
-	// Duplicates counts those of the acknowledged deliveries whose event had been handled before.
+	// Duplicates counts acknowledged deliveries whose event had already been handled.
 	Duplicates int64
 	// Ignored counts deliveries that were acknowledged because the consumer does not handle their
 	// event in any version.
@@ -19,18 +18,17 @@ type Stats struct {
 	// Parked counts deliveries that were acknowledged because the consumer gave up on them: they
 	// are in the dead inbox.
 	Parked int64
-	// Blocked counts deliveries that were handed back though the consumer gave up on them, since
-	// later events of their key must not pass (inbox.PolicyBlock).
+	// Blocked counts deliveries that the consumer gave up on but left with the broker, so that they
+	// block their key (inbox.PolicyBlock).
 	Blocked int64
-	// Retried counts deliveries that were handed back because their handler failed, or because
-	// another delivery of the event was being handled.
+	// Retried counts deliveries whose handler failed, or whose event was already being handled.
 	Retried int64
-	// UnknownVersion counts deliveries that were handed back for a process that knows the version.
+	// UnknownVersion counts deliveries left for a release that knows their event and version.
 	UnknownVersion int64
-	// Malformed counts deliveries that were handed back because attributes or payload cannot be
-	// read.
+	// Malformed counts deliveries left with the broker because their attributes or payload cannot
+	// be read.
 	Malformed int64
-	// Foreign counts deliveries that were rejected because they are no events of an outbox.
+	// Foreign counts deliveries that were rejected because they are not outbox events.
 	Foreign int64
 }
 
@@ -39,7 +37,7 @@ type counters struct {
 	retried, unknownVersion, malformed, foreign        atomic.Int64
 }
 
-// Stats returns the numbers of deliveries so far, of all runs together.
+// Stats returns the delivery counts of all runs so far.
 func (s *Subscriber) Stats() Stats {
 	return Stats{
 		Acknowledged:   s.counts.acknowledged.Load(),

@@ -10,31 +10,27 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Subscriber hands the messages of a Source to an inbox.
+// Subscriber passes the messages of a Source to an inbox.
 //
-// It acknowledges a message once Handle has returned nil, which is after the commit. If the
-// acknowledgement is lost, the message comes again and is a duplicate. A message whose handler
-// failed comes again after a delay (a negative acknowledgement, nack), as often as it takes. A
-// message that is no event of an outbox is rejected and logged; one that is, but cannot be read, is
-// logged and comes again after the greatest delay. What becomes of a message that the consumer
-// cannot apply, say its inbox.Config and the catalogue.
+// It acknowledges a message after the handler's transaction has committed. If the acknowledgement
+// is lost, the inbox drops the redelivery as a duplicate. A failed message is retried after a
+// delay, until it succeeds or the consumer's inbox.Config gives up on it. Delivery.Err describes
+// what happens to unreadable messages and to those from other systems.
 //
-// An event in a version that the consumer does not know, though it handles another one, is handed
-// back for a process of another release that does, with a delay below 15 s. That is logged once for
-// each type. Without such a process the event stays with the broker: run one.
+// An event in an unknown version is retried at least every 15 s, and logged once per type. It stays
+// with the broker until a release that knows the version receives it.
 //
-// Events of one key are handled one after the other, in the order of Delivery.Sequence. While one
-// of them is handed back, for whatever reason, its successors wait in memory. They stop waiting
-// once the event is overdue by AckWait although the broker answers: another member may have it.
-// Another version of the same event does not wait, since it may be the one that the consumer knows.
-// All this holds within one Subscriber: a broker that shares out the messages of one key among
-// several members does so without regard to keys. It also holds if one follows another: the next
-// one waits for what the former held (AccountingSource).
+// Events of one key are handled one at a time, in the order of Delivery.Sequence. While one is
+// waiting for a retry, its successors wait in memory, except for other versions of the same event.
+// If the broker responds but the redelivery is more than AckWait late, that is logged and the key
+// continues. Order also holds when one member succeeds another ([AccountingSource]), but not
+// between concurrent members of a [SharedSource].
 //
-// What it holds, it extends three times per AckWait, so that a handler may take longer than that.
+// The deadlines of held messages are extended three times per AckWait, so a handler may run for
+// longer than that.
 //
-// Beside the messages of the broker, it has the inbox handle dead messages that an operator wants
-// replayed, and forget events whose retention has ended (inbox.Maintain).
+// A running Subscriber also replays dead messages on an operator's request and deletes expired
+// inbox records (inbox.Maintain).
 type Subscriber struct {
 	source  Source
 	handler inbox.Handler
@@ -46,8 +42,7 @@ type Subscriber struct {
 	ignoredTypes, unknownTypes onceEach // that were logged
 }
 
-// New returns a subscriber that does nothing before Run. It refuses a configuration that
-// contradicts itself.
+// New returns a subscriber that does nothing before Run, or an error if config is invalid.
 func New(source Source, handler inbox.Handler, config Config) (*Subscriber, error) {
 	var consumer inbox.Config
 	if m, ok := handler.(inbox.Maintained); ok {
@@ -63,22 +58,20 @@ func New(source Source, handler inbox.Handler, config Config) (*Subscriber, erro
 	}, nil
 }
 
-// Run handles messages until ctx ends, and survives outages of the broker. Then it fetches nothing
-// more, releases what has not begun, finishes and answers what is being handled, and returns nil.
+// Run handles messages until ctx is cancelled, and survives broker outages. It then stops fetching,
+// releases queued messages, waits for running handlers, sends their answers and returns nil.
 //
-// It returns an error that wraps ErrConsumerGone if nothing can be fetched any more. What was being
-// handled is not acknowledged then. It returns an error that wraps outbox.ErrUnusable, in the same
-// orderly way as when ctx ends, if the inbox says that no retry mends it: the tables are another
-// service's, or not those that this release needs; with WaitForSchema it waits for a migration that
-// is missing. Run may be called again once it has returned.
+// If the consumer or connection is gone, Run returns an error that wraps ErrConsumerGone, without
+// acknowledging the messages in progress. If the inbox's tables belong to another service or do not
+// match this release, it shuts down gracefully and returns an error that wraps outbox.ErrUnusable;
+// see also Config.WaitForSchema. Run may be called again after it has returned.
 func (s *Subscriber) Run(ctx context.Context) error { return s.RunPart(ctx, s.source) }
 
-// RunPart does what Run does, for one part of what the broker assigns to this member, such as a
-// partition. Call it for each part, concurrently, with a context that ends when the part is taken
-// away. All parts share the handler, Config.Concurrency and Stats. Events of a key are ordered
-// within a part, so all of them have to be in one.
+// RunPart is like Run for one part of this member's assignment, such as a partition. Call it
+// concurrently for each part, and cancel ctx when the part is revoked. Parts share the handler,
+// Config.Concurrency and Stats. All events of a key must be in the same part.
 //
-// A subscriber that is only used like this needs no source of its own: give nil to New.
+// If only RunPart is used, the source passed to New may be nil.
 func (s *Subscriber) RunPart(ctx context.Context, part Source) error {
 	defer s.upkeep.begin(s)()
 	ctx, stop := context.WithCancelCause(ctx)

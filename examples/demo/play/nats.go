@@ -184,12 +184,11 @@ func (c *natsClient) Publisher() (outbox.Publisher, error) {
 }
 
 func (c *natsClient) Subscribe(ctx context.Context, inventory inbox.Handler) error {
-	consumer, err := outboxnats.EnsureConsumer(ctx, c.js, streams[OrderTopic],
-		jetstream.ConsumerConfig{Durable: inventoryRole, AckWait: AckWait})
-	if err != nil {
-		return err
+	config := outboxnats.OrderedConfig{
+		Stream:   streams[OrderTopic],
+		Consumer: jetstream.ConsumerConfig{Durable: inventoryRole, AckWait: AckWait},
 	}
-	subscriber, err := outboxnats.NewSubscriber(consumer, inventory, outboxnats.SubscriberConfig{})
+	subscriber, err := outboxnats.NewOrderedSubscriber(ctx, c.js, inventory, config)
 	if err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ package faults_test
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"time"
@@ -159,13 +160,16 @@ func (c *natsClient) publisher() (outbox.BatchPublisher, error) {
 func (c *natsClient) subscriber(
 	ctx context.Context, h inbox.Handler, config subscribe.Config,
 ) (runner, error) {
-	consumer, err := c.js.Consumer(ctx, stream, durable)
-	for err != nil && ctx.Err() == nil { // the broker may be down just now
+	for ctx.Err() == nil {
+		s, err := outboxnats.NewOrderedSubscriber(ctx, c.js, h, outboxnats.OrderedConfig{
+			Stream: stream, Subscriber: config,
+			Consumer: jetstream.ConsumerConfig{Durable: durable, MaxAckPending: 1000},
+		})
+		if err == nil {
+			return s, nil
+		}
+		slog.Warn("subscribing failed; the broker may be down", "error", err)
 		pause(ctx, 50*time.Millisecond)
-		consumer, err = c.js.Consumer(ctx, stream, durable)
 	}
-	if ctx.Err() != nil {
-		return nil, nil
-	}
-	return outboxnats.NewSubscriber(consumer, h, config)
+	return nil, nil
 }

@@ -10,13 +10,16 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// EnsureStream returns the stream of the given name, and creates it if there is none. What config
-// leaves out has the server's defaults, which lose nothing: messages are kept on disk, without a
-// limit.
+// EnsureStream returns the named stream, creating it if necessary. Unset fields have the server's
+// defaults: file storage, no limits and one replica.
 //
-// A stream that exists is never changed. EnsureStream returns an error if it would lose events or
-// not take them, lacks one of config's subjects, or has fewer replicas; the error says what to
-// change. Other differences do no harm, and are left alone. It refuses such a config, too.
+// By default the server syncs its files every two minutes, so a power failure can lose events that
+// have already left the outbox. In production use three replicas, or set sync_interval to always on
+// the server. MaxAge removes messages whether or not they were handled.
+//
+// An existing stream is never changed. EnsureStream returns an error that names the fix if the
+// stream or config would lose or refuse events, or if the stream lacks one of config's subjects or
+// has fewer replicas. Other differences are ignored.
 func EnsureStream(
 	ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig,
 ) (jetstream.Stream, error) {
@@ -37,9 +40,9 @@ func EnsureStream(
 	problems := streamProblems(found)
 	add := problemList(&problems)
 	missing := uncovered(found.Subjects, config.Subjects)
-	add(len(missing) > 0, "it does not listen to %s: add that to its subjects",
+	add(len(missing) > 0, "it does not listen to %s: add it to its subjects",
 		strings.Join(missing, ", "))
-	add(found.Replicas < config.Replicas, "it has %d replicas, and %d are asked for: set Replicas",
+	add(found.Replicas < config.Replicas, "it has %d replicas, want %d: set Replicas",
 		found.Replicas, config.Replicas)
 	if err := problem("stream", config.Name, problems); err != nil {
 		return nil, err
@@ -47,21 +50,20 @@ func EnsureStream(
 	return stream, nil
 }
 
-// EnsureConsumer returns the consumer of the given name for NewSubscriber, and creates it if there
-// is none. Config needs a Durable, and perhaps a FilterSubject. What it leaves out has defaults
-// that lose nothing and do not stall: explicit acknowledgement, no limit on deliveries (MaxDeliver)
-// and none on messages that wait behind others (MaxAckPending). The first message is the oldest one
-// of the stream.
+// EnsureConsumer returns the consumer named config.Durable for [NewSubscriber], creating it if
+// necessary. By default it has explicit acknowledgement, unlimited MaxDeliver and MaxAckPending,
+// and starts at the stream's oldest message.
 //
-// A consumer that exists is never changed. EnsureConsumer returns an error if it would lose events,
-// stalls sooner than config asks for, or does not get all of config's subjects; the error says what
-// to change. Other differences do no harm, and are left alone. It refuses such a config, too.
+// An existing consumer is never changed. EnsureConsumer returns an error that names the fix if the
+// consumer or config would lose events, or if the consumer has a lower MaxAckPending than config,
+// lacks one of its subjects, or is unused and would skip messages that config asks for. Other
+// differences are ignored.
 func EnsureConsumer(
 	ctx context.Context, js jetstream.JetStream, stream string, config jetstream.ConsumerConfig,
 ) (jetstream.Consumer, error) {
 	if config.Durable == "" {
-		return nil, fmt.Errorf("outboxnats: a consumer of stream %s has no name, and would be "+
-			"forgotten with what it has handled: set Durable", stream)
+		return nil, fmt.Errorf("outboxnats: a consumer of stream %s is not durable, and would "+
+			"lose its position: set Durable", stream)
 	}
 	config.MaxDeliver = cmp.Or(config.MaxDeliver, -1)
 	config.MaxAckPending = cmp.Or(config.MaxAckPending, -1)
@@ -84,7 +86,7 @@ func EnsureConsumer(
 	add := problemList(&problems)
 	stalls := found.MaxAckPending > 0 &&
 		(config.MaxAckPending < 0 || found.MaxAckPending < config.MaxAckPending)
-	add(stalls, "nothing more comes once %d messages wait behind some that fail: set "+
+	add(stalls, "delivery stops once %d messages wait behind failing events: set "+
 		"MaxAckPending to %d", found.MaxAckPending, config.MaxAckPending)
 	// Once a consumer is in use, refusing it would not bring the skipped messages back.
 	skips := config.DeliverPolicy == jetstream.DeliverAllPolicy &&
@@ -93,7 +95,7 @@ func EnsureConsumer(
 	add(skips, "its DeliverPolicy %q skips messages: recreate it with DeliverAllPolicy, or set "+
 		"the same policy in the config", found.DeliverPolicy)
 	missing := uncovered(filters(found), filters(config))
-	add(len(missing) > 0, "it does not get %s: add that to its filter",
+	add(len(missing) > 0, "it does not receive %s: add it to its filter",
 		strings.Join(missing, ", "))
 	if err := problem("consumer", config.Durable, problems); err != nil {
 		return nil, err
@@ -104,8 +106,8 @@ func EnsureConsumer(
 // durableProblems are those of a consumer that has to remember what it has handled.
 func durableProblems(c jetstream.ConsumerConfig) []string {
 	problems := consumerProblems(c)
-	problemList(&problems)(c.InactiveThreshold > 0, "the server forgets it, and what it has "+
-		"handled, once no subscriber has run for %v: set InactiveThreshold to 0",
+	problemList(&problems)(c.InactiveThreshold > 0, "the server deletes it and its position "+
+		"after %v without a subscriber: set InactiveThreshold to 0",
 		c.InactiveThreshold)
 	return problems
 }

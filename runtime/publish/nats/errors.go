@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-var errClosed = fmt.Errorf("the NATS connection is closed for good, and a restart is needed; "+
+var errClosed = fmt.Errorf("the NATS connection is closed for good; restart the process, and "+
 	"connect with nats.MaxReconnects(-1): %w", outbox.ErrPublisherClosed)
 
 // errNotStored describes a replicated stream of server 2.10, which remembers the id of a message

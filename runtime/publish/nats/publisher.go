@@ -1,5 +1,5 @@
-// Package outboxnats carries events over NATS JetStream: a publisher for the relay, and a
-// subscriber for an inbox.
+// Package outboxnats carries events over NATS JetStream. It provides a [Publisher] for the relay
+// and an [OrderedSubscriber] for an inbox.
 package outboxnats
 
 import (
@@ -15,11 +15,11 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// PublisherConfig says how a Publisher works. The zero value of every field stands for its default.
+// PublisherConfig configures a Publisher. The zero value of a field selects its default.
 type PublisherConfig struct {
-	// MaxAttempts is how many times a message is sent while nobody answers on its subject, as
-	// happens for a moment while a stream elects a leader. After the last one Publish returns an
-	// error that wraps outbox.ErrUnreachable. Defaults to 3; 1 sends a message once.
+	// MaxAttempts is how many times a message is sent while its subject has no responder, as during
+	// a leader election. After the last attempt Publish returns an error that wraps
+	// outbox.ErrUnreachable. Defaults to 3.
 	MaxAttempts int
 	// RetryDelay is the time between these attempts. Defaults to 250 ms.
 	RetryDelay time.Duration
@@ -35,19 +35,19 @@ func (c PublisherConfig) validate() error {
 	var errs []error
 	if c.MaxAttempts < 1 {
 		errs = append(errs, fmt.Errorf(
-			"outboxnats: config: MaxAttempts is %d, at least 1 is needed", c.MaxAttempts))
+			"outboxnats: config: MaxAttempts is %d, want at least 1", c.MaxAttempts))
 	}
 	if c.RetryDelay < 0 {
 		errs = append(errs, fmt.Errorf(
-			"outboxnats: config: RetryDelay is %v, which is negative", c.RetryDelay))
+			"outboxnats: config: RetryDelay is %v; it must not be negative", c.RetryDelay))
 	}
 	return errors.Join(errs...)
 }
 
-// Publisher publishes to JetStream. The topic of an event is the subject. Its id and type are the
-// message id (Nats-Msg-Id), so that a stream drops what is published twice within its duplicate
-// window, and keeps every version of an event. Events are CloudEvents 1.0 in binary mode. A
-// Publisher is safe for concurrent use.
+// Publisher publishes events to JetStream as CloudEvents 1.0 in binary mode, with the topic as the
+// subject. The message id (Nats-Msg-Id) contains the event's id and type, so a stream drops repeats
+// within its duplicate window but keeps every version of an event. A Publisher is safe for
+// concurrent use.
 type Publisher struct {
 	js         jetstream.JetStream
 	async      jetstream.JetStream // for batches
@@ -58,13 +58,12 @@ type Publisher struct {
 
 var _ outbox.Publisher = (*Publisher)(nil)
 
-// NewPublisher returns a publisher on a connection that the caller keeps open, and closes. Let it
-// reconnect for ever (nats.MaxReconnects(-1)), since a connection that has given up stays closed.
-// NewPublisher refuses a configuration that contradicts itself.
+// NewPublisher returns a publisher, or an error if config is invalid. The caller owns the
+// connection. Connect with nats.MaxReconnects(-1), because a connection that gives up stays closed.
 //
-// To learn that a subject is not permitted, it puts a handler for asynchronous errors in front of
-// the connection's own, which is called as before. A handler that is set later takes its place, and
-// such a publish then ends with its context. Make one publisher for a connection.
+// NewPublisher wraps the connection's asynchronous error handler to detect permission errors. If
+// the handler is replaced later, a forbidden publish blocks until its context is done. Create one
+// publisher per connection.
 func NewPublisher(js jetstream.JetStream, config PublisherConfig) (*Publisher, error) {
 	config = config.withDefaults()
 	if err := config.validate(); err != nil {
@@ -88,20 +87,19 @@ func NewPublisher(js jetstream.JetStream, config PublisherConfig) (*Publisher, e
 	return p, nil
 }
 
-// Publish returns nil once a stream has acknowledged that it keeps the message. Its errors wrap
+// Publish returns nil once a stream has acknowledged the message. Its errors wrap
 //
-//   - outbox.ErrUnreachable without a connection, if JetStream or the stream's leader does not
-//     answer, no stream listens to the subject, the user may not publish to it, or it, the account
-//     or the server is full: all events of a topic would fail alike, and none is to blame. While
-//     the client is reconnecting that comes at once, and nothing is buffered;
-//   - outbox.ErrPublisherClosed besides, once the client has given up for good;
-//   - outbox.ErrPermanent if the message exceeds the server's or the stream's limit, the topic is
-//     no valid subject, or a header would give orders to the server (Nats-…);
-//   - ctx.Err() if ctx ended first: the message may have been stored, and a second one with its id
-//     is a duplicate;
-//   - none of these if the message was refused, or the answer is not a stream's.
+//   - outbox.ErrUnreachable if the failure is not the event's fault: the connection is down,
+//     JetStream does not respond, the subject has no stream or is forbidden, or the stream is full,
+//     sealed or overloaded. During a reconnect Publish fails immediately and buffers nothing;
+//   - outbox.ErrPublisherClosed as well, if the connection is closed permanently;
+//   - outbox.ErrPermanent if the message is too large, the topic is not a valid subject, or a
+//     header has the reserved prefix Nats-;
+//   - ctx.Err() if ctx is done first. The message may have been stored;
+//   - none of these if the message was refused for another reason, or the reply did not come from a
+//     stream.
 //
-// Nothing of m is kept once Publish has returned.
+// Publish does not retain m.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	msg, err := messageOf(m)
 	if err != nil {

@@ -12,19 +12,19 @@ import (
 // says how to mend it.
 func streamProblems(c jetstream.StreamConfig) (problems []string) {
 	add := problemList(&problems)
-	add(c.NoAck, "it acknowledges no message, so that no event counts as published: set NoAck to "+
+	add(c.NoAck, "it sends no acknowledgements, so publishing never succeeds: set NoAck to "+
 		"false")
-	add(c.Sealed, "it is sealed, and takes no messages: publish to another one")
-	add(c.Storage == jetstream.MemoryStorage, "it keeps messages in memory, and loses them with "+
-		"its servers: create it again with FileStorage")
-	add(c.Retention == jetstream.InterestPolicy, "it acknowledges what is published while there "+
-		"is no consumer, and drops it: set Retention to LimitsPolicy")
+	add(c.Sealed, "it is sealed: publish to another stream")
+	add(c.Storage == jetstream.MemoryStorage, "it keeps messages in memory and loses them on "+
+		"restart: recreate it with FileStorage")
+	add(c.Retention == jetstream.InterestPolicy, "it drops messages published while there "+
+		"is no consumer: set Retention to LimitsPolicy")
 	add(c.PersistMode == jetstream.AsyncPersistMode, "it acknowledges messages before writing "+
 		"them, so a crash loses events: recreate it without AsyncPersistMode")
 	full := c.MaxMsgs > 0 || c.MaxBytes > 0
 	add(full && c.Discard != jetstream.DiscardNew, "once it is full it removes the oldest "+
 		"messages, handled or not: set Discard to DiscardNew, so that events wait in the outbox")
-	add(c.MaxMsgsPerSubject > 0 && !c.DiscardNewPerSubject, "it keeps %d messages of a subject, "+
+	add(c.MaxMsgsPerSubject > 0 && !c.DiscardNewPerSubject, "it keeps %d messages per subject, "+
 		"handled or not: set MaxMsgsPerSubject to -1", c.MaxMsgsPerSubject)
 	return problems
 }
@@ -32,8 +32,8 @@ func streamProblems(c jetstream.StreamConfig) (problems []string) {
 // consumerProblems does the same for a consumer. Without these settings a subscriber loses events.
 func consumerProblems(c jetstream.ConsumerConfig) (problems []string) {
 	add := problemList(&problems)
-	add(c.AckPolicy != jetstream.AckExplicitPolicy, "its acknowledgement policy is %s: create it "+
-		"again with AckExplicitPolicy", c.AckPolicy)
+	add(c.AckPolicy != jetstream.AckExplicitPolicy, "its acknowledgement policy is %s: recreate "+
+		"it with AckExplicitPolicy", c.AckPolicy)
 	add(c.MaxDeliver > 0, "after %d deliveries messages would be lost: set MaxDeliver to -1",
 		c.MaxDeliver)
 	add(len(c.PriorityGroups) > 0, "priority groups are not supported: recreate it without "+

@@ -16,40 +16,34 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
-// Subscriber hands the messages of a JetStream consumer to an inbox. What it promises is said at
-// subscribe.Subscriber. For JetStream this means:
+// Subscriber passes the messages of a JetStream consumer to an inbox, as described at
+// [subscribe.Subscriber]. Use [OrderedSubscriber] if key order matters: replicas of a Subscriber
+// share messages regardless of their keys, and a delivery lost with a connection returns after its
+// successors. Only a MaxAckPending of 1 prevents both.
 //
-// Acknowledgements are not confirmed by the server: if one is lost, the message comes again and is
-// a duplicate. A message that is no event of an outbox is terminated.
+// The server does not confirm acknowledgements; a lost one causes a duplicate delivery. Messages
+// that are not outbox events are terminated. Messages waiting behind a failing event count towards
+// MaxAckPending, and delivery stops when that limit is reached.
 //
-// What waits for an event that was handed back counts towards the consumer's MaxAckPending. Once
-// all of that waits, nothing else comes: make it larger than what failing keys pile up. Several
-// subscribers on one consumer share out messages without regard to keys.
+// A killed subscriber's messages are redelivered after AckWait. Until then its successor handles no
+// event that has a key, unless other subscribers are running. After a graceful shutdown there is no
+// such wait.
 //
-// What a subscriber held whose process died comes again after AckWait. Until then, the next one
-// handles no event that has a key, since it cannot tell to which keys they belong, unless others
-// are at work beside it. A shorter AckWait shortens that. After an orderly end there is nothing to
-// wait for but what the former one was handling.
-//
-// A delivery that is lost with a connection comes again after AckWait as well, but behind its
-// successors; only a MaxAckPending of 1 prevents that.
-//
-// Run ends with an error if the connection was closed, or the consumer or its stream deleted.
+// Run returns an error if the connection is closed, or the consumer or its stream is deleted.
 type Subscriber = subscribe.Subscriber
 
-// SubscriberConfig says how a Subscriber works. The zero value of every field stands for its
-// default.
+// SubscriberConfig configures a Subscriber. The zero value of a field selects its default.
 type SubscriberConfig = subscribe.Config
 
-// SubscriberStats are the numbers of deliveries so far, by how they ended.
+// SubscriberStats counts deliveries by outcome.
 type SubscriberStats = subscribe.Stats
 
-// NewSubscriber returns a subscriber for a consumer such as EnsureConsumer returns. It refuses one
-// that would lose events: without explicit acknowledgement, with a limit on deliveries
-// (MaxDeliver), or without payloads. It logs a warning about one that may stall (MaxAckPending).
+// NewSubscriber returns a subscriber for a consumer, usually one from [EnsureConsumer]. It refuses
+// a consumer without explicit acknowledgement, or with MaxDeliver, HeadersOnly or PriorityGroups.
+// It logs a warning if MaxAckPending could stall delivery, and if key order is not protected.
 //
-// The subscriber calls the consumer's Info, which is not safe for concurrent use. If you call it,
-// too, get the consumer once more from its stream.
+// The subscriber calls consumer.Info, which is not safe for concurrent use. To call Info yourself,
+// get a separate value from the stream.
 func NewSubscriber(
 	consumer jetstream.Consumer, handler inbox.Handler, config SubscriberConfig,
 ) (*Subscriber, error) {

@@ -12,9 +12,8 @@ import (
 
 var _ outbox.SizeLimiter = (*Publisher)(nil)
 
-// CheckTopic returns an error if no stream has the topic among its subjects, if that stream would
-// lose events or not take them, or if JetStream does not answer before ctx ends. Package operate
-// calls it to verify a deployment.
+// CheckTopic returns an error if the topic has no stream, the stream would lose or refuse events,
+// or JetStream does not respond before ctx is done. The verify command calls it.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	config, err := p.streamOf(ctx, topic)
 	if err != nil {
@@ -23,7 +22,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	return problem("stream", config.Name, streamProblems(config))
 }
 
-// MaxPayload implements outbox.SizeLimiter, by the limits of the server and the stream.
+// MaxPayload implements outbox.SizeLimiter, using the lower of the server's and the stream's limit.
 func (p *Publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
 	config, err := p.streamOf(ctx, topic)
 	if err != nil {
@@ -42,8 +41,8 @@ func (p *Publisher) streamOf(
 ) (c jetstream.StreamConfig, err error) {
 	name, err := p.js.StreamNameBySubject(ctx, topic)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		return c, fmt.Errorf("outboxnats: no stream has the subject %s: create one, or add it",
-			topic)
+		return c, fmt.Errorf("outboxnats: no stream has the subject %s: create a stream, or add "+
+			"the subject to one", topic)
 	}
 	var stream jetstream.Stream
 	if err == nil {

@@ -4,9 +4,9 @@
 //	go run ./orders/cmd/outbox consume inventory    reserves stock for orders
 //	go run ./orders/cmd/outbox help                 lists the others
 //
-// Run as many of each as you like: relays share the work, and an event is applied once, whichever
-// consumer gets it. On SIGTERM or Ctrl-C they finish what is under way and end. DATABASE_URL names
-// the database, to which the migrations are applied, and NATS_URL the broker.
+// Run several replicas of each. Relays share the shards and consumers share four partitions, so
+// each event is applied once and in the order of its key. On SIGTERM or Ctrl-C they finish their
+// current work and exit. DATABASE_URL names the migrated database, and NATS_URL the broker.
 package main
 
 import (
@@ -74,9 +74,6 @@ func subscribe(
 	if err != nil {
 		return nil, err
 	}
-	consumer, err := outboxnats.EnsureConsumer(ctx, js, "SHOP", c)
-	if err != nil {
-		return nil, err
-	}
-	return outboxnats.NewSubscriber(consumer, handler, outboxnats.SubscriberConfig{})
+	return outboxnats.NewOrderedSubscriber(ctx, js, handler,
+		outboxnats.OrderedConfig{Stream: "SHOP", Consumer: c, Partitions: 4})
 }
