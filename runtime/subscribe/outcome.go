@@ -63,7 +63,7 @@ func (s *Subscriber) handle(
 		}
 	case inbox.OutcomeParked:
 		s.counts.parked.Add(1)
-		log.ErrorContext(ctx, "the consumer gave up on an event and moved it to the dead inbox",
+		log.ErrorContext(ctx, "the consumer gave up on an event, which is in the dead inbox now",
 			"attempt", d.Attempt)
 	case inbox.OutcomeDuplicate:
 		s.counts.duplicates.Add(1)
