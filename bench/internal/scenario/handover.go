@@ -138,19 +138,23 @@ func (d *deployment) stopOldest() error {
 }
 
 // produce enqueues numbered events in pairs with the same key, which are the easiest to reorder.
+// Each transaction takes all events that are due, so slow commits do not lower the rate.
 func (d *deployment) produce(ctx context.Context, n int) error {
 	began := time.Now()
-	for i := 0; i < n; i += 2 {
-		due := began.Add(time.Duration(i) * time.Second / handoverRate)
-		time.Sleep(time.Until(due))
-		first := events.OrderPlacedV1{
-			OrderID: uuid.UUID{1, byte(i / 2 % handoverKeys)}, CustomerID: uuid.New(),
-			Total: events.Money{Amount: int64(i), Currency: "EUR"}, PlacedAt: due,
+	due := func(i int) time.Time {
+		return began.Add(time.Duration(i-i%2) * time.Second / handoverRate)
+	}
+	for i := 0; i < n; {
+		time.Sleep(time.Until(due(i)))
+		var batch []events.Event
+		for ; i < n && time.Since(due(i)) >= 0; i++ {
+			batch = append(batch, events.OrderPlacedV1{
+				OrderID: uuid.UUID{1, byte(i / 2 % handoverKeys)}, CustomerID: uuid.New(),
+				Total: events.Money{Amount: int64(i), Currency: "EUR"}, PlacedAt: due(i),
+			})
 		}
-		second := first
-		second.Total.Amount++
 		err := pgx.BeginFunc(ctx, d.db, func(tx pgx.Tx) error {
-			_, err := d.store.Enqueue(ctx, tx, first, second)
+			_, err := d.store.Enqueue(ctx, tx, batch...)
 			return err
 		})
 		if err != nil {
