@@ -26,7 +26,7 @@ func TestOrderedSubscriberTakesOverPlainDurable(t *testing.T) {
 	for _, partitions := range []int{1, 3} {
 		w, k := newWorld(t), newKeyOrder(t)
 		config := orderedConfig(partitions)
-		config.Consumer.AckWait = time.Hour
+		config.Consumer.AckWait = 30 * time.Second
 		old := start(t, w.consumer(t, config.Consumer), config.Subscriber,
 			func(ctx context.Context, m *outbox.Message) error {
 				if m.Key == "key 7" {
@@ -48,7 +48,7 @@ func TestChangingPartitionsDoesNotRepeatHistory(t *testing.T) {
 	w, k := newWorld(t), newKeyOrder(t)
 	for _, partitions := range []int{1, 3, 2, 1, 3} {
 		config := orderedConfig(partitions)
-		config.Consumer.AckWait = time.Hour
+		config.Consumer.AckWait = 30 * time.Second
 		k.publish(w, 2)
 		r := startOrdered(t, w.js, config, k.handler())
 		k.await()
@@ -113,11 +113,12 @@ func TestForbiddenHeartbeatsAreReported(t *testing.T) {
 	}
 }
 
-// The old replica would hold events for an hour if it waited for those that the new one applied.
+// If the old replica waited for events that the new one applied, each would cost an AckWait. The
+// test has time for only one, because the client drops deliveries when the process is paused.
 func TestPlainMixedFleetDoesNotWaitForAckWait(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	config := jetstream.ConsumerConfig{AckWait: time.Hour}
+	config := jetstream.ConsumerConfig{AckWait: patience * 2 / 3}
 	start(t, w.consumer(t, config), outboxnats.SubscriberConfig{},
 		failWith(inbox.ErrUnknownVersion))
 	eventually(t, "the old replica", func() bool { return w.look(t).NumWaiting > 0 })

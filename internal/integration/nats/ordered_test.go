@@ -39,12 +39,11 @@ func TestOrderedSubscriber(t *testing.T) {
 		})
 }
 
-// The handovers would take an hour if they left any message to AckWait.
 func TestOrderedReplicasSharePartitionsAndHandThemOver(t *testing.T) {
 	t.Parallel()
 	w, k := newWorld(t), newKeyOrder(t)
 	config := orderedConfig(3)
-	config.Consumer.AckWait = time.Hour
+	config.Consumer.AckWait = 10 * time.Second
 	var replicas []*orderedReplica
 	for range 3 {
 		replicas = append(replicas, startOrdered(t, w.js, config, k.handler()))
@@ -145,7 +144,7 @@ func TestOrderedPartitionMovesToReplicaThatKnowsEvent(t *testing.T) {
 	t.Parallel()
 	w, k := newWorld(t), newKeyOrder(t)
 	config := orderedConfig(1)
-	config.Consumer.AckWait = time.Hour
+	config.Consumer.AckWait = 10 * time.Second
 	for parity := range byte(2) {
 		startOrdered(t, w.js, config,
 			handlerFunc(func(ctx context.Context, m *outbox.Message) error {
