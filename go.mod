@@ -3,6 +3,7 @@ module github.com/outboxgen/outboxgen
 go 1.25.0
 
 require (
+	github.com/adhocore/gronx v1.20.4
 	github.com/dave/jennifer v1.7.1
 	github.com/google/go-cmp v0.7.0
 	github.com/google/uuid v1.6.0

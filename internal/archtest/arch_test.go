@@ -16,6 +16,7 @@ const root = "github.com/outboxgen/outboxgen"
 // requirements, too.
 var allowed = map[string]bool{
 	"github.com/google/uuid":          true, // event ids
+	"github.com/adhocore/gronx":       true, // cron expressions
 	"github.com/dave/jennifer":        true, // gen/golang
 	"gopkg.in/yaml.v3":                true, // gen/source
 	"golang.org/x/mod":                true, // gen/gomod
@@ -46,6 +47,9 @@ var imports = []struct {
 	{"runtime/cloudevents", []string{"github.com/google/uuid", root + "/runtime/outbox"}},
 	{"runtime/subscribe", []string{root + "/runtime/backoff", root + "/runtime/cloudevents",
 		root + "/runtime/inbox", root + "/runtime/outbox", root + "/runtime/payload"}},
+	{"runtime/jobs", []string{"github.com/google/uuid", root + "/runtime/",
+		root + "/internal/cron"}},
+	{"internal/cron", []string{"github.com/adhocore/gronx"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
 	{"gen/diag", []string{root + "/internal/escape"}},
@@ -54,7 +58,7 @@ var imports = []struct {
 	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/", root + "/templates",
 		root + "/internal/escape"}},
-	{"gen", []string{root + "/gen/", root + "/templates", root + "/internal/escape"}},
+	{"gen", []string{root + "/internal/cron", root + "/gen/", root + "/templates", root + "/internal/escape"}},
 	{"cmd", []string{root + "/gen", root + "/internal/escape"}},
 	{"internal/escape", nil},
 	{"internal/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests

@@ -1,0 +1,50 @@
+package cron
+
+import (
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestScheduleTicksInBothDirections(t *testing.T) {
+	const berlin = "Europe/Berlin"
+	for _, c := range []struct{ name, cron, zone, utc string }{
+		{"skipped time", "30 2 * * *", berlin, "260328T0130 260329T0100 260330T0030"},
+		{"two skipped times", "0,30 2 * * *", berlin, "260328T0130 260329T0100 260330T0000"},
+		{"repeated time", "30 2 * * *", berlin, "261024T0030 261025T0030 261026T0130"},
+		{"hourly in spring", "30 * * * *", berlin, "260329T0030 260329T0130 260329T0230"},
+		{"hourly in autumn", "30 * * * *", berlin, "261025T0030 261025T0130 261025T0230"},
+		{"skipped midnight", "@daily", "America/Havana", "260307T0500 260308T0500 260309T0400"},
+		{"leap day", "0 0 29 2 *", "", "240229T0000 280229T0000"},
+		{"day or weekday", "0 0 1 * MON", "", "260330T0000 260401T0000 260406T0000"},
+		{"day step", "0 0 */10 * *", "", "260101T0000 260111T0000 260121T0000"},
+		{"month step", "0 0 1 */3 *", "", "260101T0000 260401T0000"},
+		{"Sunday as 7", "0 0 * * 6-7", "", "260328T0000 260329T0000 260404T0000"},
+		{"last day", "0 0 L * *", "", "260131T0000 260228T0000"},
+	} {
+		s, err := Parse(c.cron, c.zone)
+		if err != nil {
+			t.Fatalf("%s: %v", c.name, err)
+		}
+		var previous time.Time
+		for i, text := range strings.Fields(c.utc) {
+			tick, _ := time.Parse("060102T1504", text)
+			next, last := s.Next(previous), s.Last(tick.Add(-time.Second))
+			if i > 0 && (!next.Equal(tick) || !last.Equal(previous)) {
+				t.Errorf("%s: got %v then %v, want %v then %v", c.name, last, next, previous, tick)
+			}
+			previous = tick
+		}
+	}
+}
+
+func TestParseRejectsInvalidSchedules(t *testing.T) {
+	for _, c := range [][2]string{
+		{""}, {"* * * *"}, {"* * * * * *"}, {"60 * * * *"}, {"0,61 * * * *"}, {"*/0 * * * *"},
+		{"0 0 30 2 *"}, {"0 0 * * 8"}, {"a b c d e"}, {"@daily", "Local"}, {"@daily", "Mars"},
+	} {
+		if _, err := Parse(c[0], c[1]); err == nil {
+			t.Errorf("Parse(%q) succeeded", c)
+		}
+	}
+}
