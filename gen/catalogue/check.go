@@ -15,6 +15,7 @@ func check(c *draft, list *diag.List) {
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
 		collisions: map[[2]diag.Pos]bool{},
 	}
+	k.addBodies()
 	k.nameObjects()
 	k.index()
 	for _, step := range checks {
@@ -41,6 +42,9 @@ var checks = []func(*checker){
 	(*checker).policies,
 	(*checker).migrationTool,
 	(*checker).subscriptions,
+	(*checker).jobs,
+	(*checker).endpoints,
+	(*checker).reconciliations,
 	(*checker).personal,
 	(*checker).reserved,
 	(*checker).formerNames,
@@ -55,6 +59,7 @@ type checker struct {
 	list         *diag.List
 	typesByName  map[string]*typeDraft // those that have a name in the catalogue
 	draftOf      map[*Type]*typeDraft
+	jobsByName   map[string]*jobDraft
 	eventsByName map[string]*Event    // by what consumers call them
 	typeNames    []string             // in the order of the file, then those of the scalars
 	eventNames   []string             // the same names, in the order of the file
@@ -112,14 +117,14 @@ func (k *checker) index() {
 // nameObjects names the types that are declared in place, and puts each behind what it is part of.
 func (k *checker) nameObjects() {
 	var all []*typeDraft
-	root := ""
+	root, declaredBy := "", ""
 	var name func(owner string, valid bool, e *Event, fields []*fieldDraft)
 	add := func(x *typeExpr, t Type, place string, valid bool) {
 		object := x.innermost().object
 		if object == nil {
 			return
 		}
-		t.GoName = t.Name
+		t.GoName, t.Owner = t.Name, declaredBy
 		*object.Type, object.place, object.owner, object.valid = t, place, root, valid
 		all = append(all, object)
 		name(t.Name, valid, t.Event, object.fieldDrafts)
@@ -131,7 +136,7 @@ func (k *checker) nameObjects() {
 		}
 	}
 	for _, t := range k.typeDrafts {
-		all, root = append(all, t), t.GoName
+		all, root, declaredBy = append(all, t), t.GoName, t.Owner
 		name(t.GoName, t.valid, nil, t.fieldDrafts)
 		for i, x := range t.memberExprs {
 			m := t.Union.Members[i]
@@ -139,7 +144,7 @@ func (k *checker) nameObjects() {
 		}
 	}
 	for _, e := range k.eventDrafts {
-		root = e.GoName
+		root, declaredBy = e.GoName, ""
 		name(e.GoName, e.valid, e.Event, e.fieldDrafts)
 	}
 	k.typeDrafts = all

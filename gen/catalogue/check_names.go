@@ -95,6 +95,7 @@ func (k *checker) packageNames() {
 			k.claimName(s, name, name, what, help, pos)
 		}
 	}
+	k.workNames(claimAll)
 	for _, t := range k.typeDrafts {
 		if !t.valid {
 			continue

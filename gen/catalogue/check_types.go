@@ -54,10 +54,11 @@ func (k *checker) keys() {
 			continue
 		}
 		if e.keyWord.isSet() {
-			e.Key = k.path(e, reference{e.keyWord, "key", "a key", "an id"})
+			e.Key = k.path(e.fieldDrafts, e.TypeName(), reference{e.keyWord, "key", "a key", "an id"})
 		}
 		for _, w := range e.idWords {
-			if path := k.path(e, reference{w, "id", "an id", "another field"}); path != nil {
+			r := reference{w, "id", "an id", "another field"}
+			if path := k.path(e.fieldDrafts, e.TypeName(), r); path != nil {
 				e.ID = append(e.ID, path)
 			}
 		}
@@ -72,8 +73,7 @@ type reference struct {
 }
 
 // path returns the fields on the way to the one that is referred to, or nil if there is a problem.
-func (k *checker) path(e *eventDraft, r reference) []*Field {
-	fields, owner := e.fieldDrafts, e.TypeName()
+func (k *checker) path(fields []*fieldDraft, owner string, r reference) []*Field {
 	var path []*Field
 	elements := strings.Split(r.text, ".")
 	for i, name := range elements {
@@ -163,14 +163,7 @@ func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 func (k *checker) subscriptions() {
 	for _, c := range k.consumerDrafts {
 		c.Handles = k.eventList(c.handledNames, c.Name+" handles")
-		c.Emits = k.eventList(c.emittedNames, c.Name+" emits")
-		for _, w := range c.emittedNames {
-			if e := k.eventsByName[w.text]; e != nil && e.Import != nil {
-				k.add(diag.New(diag.ConsumerEvent, w.pos, "%s emits %q, which is for %s to enqueue",
-					c.Name, w.text, e.Import.Contract.Service).
-					WithHelp("emit an event of this catalogue"))
-			}
-		}
+		c.Emits, c.Enqueues = k.emitted(c.Name, c.emittedNames)
 		k.lifts(c)
 		k.services(c)
 	}

@@ -69,6 +69,8 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.previousWords = d.texts(p)
 		}},
+	{"reconcile", kindMapping, false, "a table in which every row should have this event",
+		(*decoder).reconcile},
 }}
 
 // The values of ordering.
@@ -85,7 +87,7 @@ const maxPayload = 1 << 29
 
 var retryTable = table[Retry]{what: "retry", keys: []key[Retry]{
 	{"max_attempts", kindInteger, false,
-		"how many attempts the broker may refuse before the event becomes a dead letter",
+		"how many attempts may fail before the event or job is dead",
 		func(d *decoder, p source.Pair, r *Retry) {
 			d.integer(p, 1, math.MaxInt32, &r.MaxAttempts)
 		}},
@@ -154,7 +156,7 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			c.liftedNames = d.texts(p)
 		}},
-	{"emits", kindList, false, "a list of the events that it enqueues while it handles one",
+	{"emits", kindList, false, "the events and jobs that it may enqueue",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			c.emittedNames = d.texts(p)
 		}},

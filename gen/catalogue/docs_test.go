@@ -80,6 +80,10 @@ func names(compiled bool) []string {
 		keyNames(jsonTable, compiled), keyNames(unionTable, compiled),
 		keyNames(typeTable, compiled), keyNames(fieldTable, compiled),
 		keyNames(eventTable, compiled), keyNames(consumerTable, compiled),
+		keyNames(queueTable, compiled), keyNames(jobTable, compiled),
+		keyNames(uniqueTable, compiled), keyNames(scheduleTable, compiled),
+		keyNames(endpointTable, compiled), keyNames(errorTable, compiled),
+		keyNames(finishTable, compiled), keyNames(reconcileTable, compiled),
 	)
 	for _, c := range slices.Concat(engines, migrationFormats) {
 		if c.notYet != compiled {

@@ -19,6 +19,8 @@ type draft struct {
 	typeDrafts     []*typeDraft
 	eventDrafts    []*eventDraft
 	consumerDrafts []*consumerDraft
+	jobDrafts      []*jobDraft
+	endpointDrafts []*endpointDraft
 	refusedImports []string // the names of those with mistakes, which have been reported
 }
 
@@ -46,6 +48,9 @@ type typeDraft struct {
 
 // what says what it is in a message.
 func (t *typeDraft) what() string {
+	if t.Role != "" {
+		return "the " + t.Role + " of " + t.Owner
+	}
 	if t.place != "" {
 		return "the object in " + t.place
 	}

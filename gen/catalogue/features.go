@@ -11,6 +11,9 @@ const (
 	FeatureOutbox    Feature = "outbox"    // every catalogue
 	FeatureInbox     Feature = "inbox"     // consumers
 	FeatureRetention Feature = "retention" // published events that stay readable
+
+	FeatureJobs        Feature = "jobs"
+	FeatureIdempotency Feature = "idempotency" // endpoints
 )
 
 // Features returns all features, in the order in which their tables are made.

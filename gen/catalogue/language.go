@@ -66,12 +66,14 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 			breakingTable.decode(d, p.Value, p.Key.Pos, &c.Exceptions)
 		}},
 	{"include", kindList, false,
-		"further files with types, events or consumers, such as [events/*.yaml]",
+		"further files with declarations, such as [events/*.yaml]",
 		func(*decoder, source.Pair, *draft) {}}, // Read has done it
 	{"imports", kindMapping, false,
 		"other services whose events are handled, and where their catalogues are",
 		func(*decoder, source.Pair, *draft) {}}, // as before
-	{name: "jobs"}, {name: "endpoints"},
+	{"queues", kindMapping, false, "job queues by name", (*decoder).queues},
+	{"jobs", kindMapping, false, "jobs by name and version", (*decoder).jobs},
+	{"endpoints", kindMapping, false, "idempotent endpoints by name", (*decoder).endpoints},
 }}
 
 // copyTable has the keys of what was copied from the catalogue of another service.

@@ -18,7 +18,7 @@ func lint(c *draft, list *diag.List) {
 var lints = []func(*linter){
 	(*linter).empty, (*linter).docs, (*linter).tense, (*linter).unhandled, (*linter).money,
 	(*linter).unused, (*linter).loops, (*linter).forgotten, (*linter).numbers, (*linter).keys,
-	(*linter).headers,
+	(*linter).headers, (*linter).queues, (*linter).jobs, (*linter).endpoints,
 	(*linter).silence, // the last
 }
 
@@ -28,7 +28,7 @@ type linter struct {
 }
 
 func (l *linter) empty() {
-	if len(l.eventDrafts) == 0 && len(l.consumerDrafts) == 0 {
+	if len(l.Events)+len(l.Consumers)+len(l.Jobs)+len(l.Endpoints) == 0 {
 		l.list.Add(diag.New(diag.LintCatalogueEmpty, l.pos, "the catalogue has no events").
 			WithHelp("add one under events, such as order.placed@1"))
 	}
@@ -177,6 +177,11 @@ func (l *linter) unused() {
 	}
 	for _, e := range l.eventDrafts {
 		useAll(e.Fields)
+	}
+	for _, t := range l.Types {
+		if t.Role != "" {
+			use(t)
+		}
 	}
 	for _, t := range l.typeDrafts {
 		if !used[t.Type] && t.place == "" {

@@ -31,6 +31,10 @@ type Catalogue struct {
 	// FormerEvents are the names of events that the service had once, sorted. They are not in the
 	// file: lock.Lock remembers them.
 	FormerEvents []string
+
+	Queues    []*Queue // includes the implicit queue "default"
+	Jobs      []*Job
+	Endpoints []*Endpoint
 }
 
 // Exception lets a change through that breaks a rule, since the team has agreed on it.
@@ -116,6 +120,10 @@ type Type struct {
 	// Personal says that a value may hold personal data, in its fields or in what they contain.
 	Personal bool
 	Pos      diag.Pos
+	// Owner is the job (with its version) or endpoint that declares the type in place, or "".
+	Owner string
+	// Role is args, result, request or response if the type is that part of its Owner, or "".
+	Role string
 }
 
 // Former is a name that something had before it was renamed.
@@ -279,6 +287,8 @@ type Event struct {
 	// Import is the service that the event is of, or nil for the catalogue's own.
 	Import *Import
 	Pos    diag.Pos
+
+	Reconcile *Reconcile // nil for none
 }
 
 // Retry says how often an event is tried, and when. The zero value of a field leaves it to the
@@ -323,6 +333,8 @@ type Consumer struct {
 	Sources     []string // services
 	Retention   time.Duration
 	Batch       int
+
+	Enqueues []*Job // the jobs listed under emits
 }
 
 // Identity is the name by which the inbox, brokers and operators know the consumer. It never

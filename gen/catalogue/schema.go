@@ -28,6 +28,10 @@ func Schema() []byte {
 		"events": named(strings.TrimSuffix(eventPattern.String(), "$")+"@[1-9][0-9]{0,3}$",
 			refTo("event")),
 		"consumers": named(snakePattern.String(), refTo("consumer")),
+		"queues":    named(snakePattern.String(), queueTable.schema(nil)),
+		"jobs": named(strings.TrimSuffix(dottedPattern.String(), "$")+"@[1-9][0-9]{0,3}$",
+			jobSchema()),
+		"endpoints": named(dottedPattern.String(), endpointSchema()),
 		"imports": {"type": "object", "additionalProperties": schema{"anyOf": []schema{
 			{"type": "string"}, importTable.schema(nil),
 		}}},
@@ -58,6 +62,7 @@ func Schema() []byte {
 			"payload": refTo("fields"), "ordering": oneOf(orderings),
 			"retry":     retryTable.schema(nil),
 			"headers":   {"type": "object", "additionalProperties": schema{"type": "string"}},
+			"reconcile": reconcileTable.schema(nil),
 			"stability": {"const": "experimental"},
 		}),
 		"consumer": consumerTable.schema(map[string]schema{
@@ -83,6 +88,22 @@ func Schema() []byte {
 		panic("catalogue: " + err.Error()) // It consists of maps, lists and texts.
 	}
 	return append(data, '\n')
+}
+
+func jobSchema() schema {
+	return jobTable.schema(map[string]schema{
+		"args": refTo("fields"), "result": refTo("fields"), "priority": oneOf(priorities),
+		"retry": retryTable.schema(nil), "unique": uniqueTable.schema(nil),
+		"schedule": scheduleTable.schema(map[string]schema{"missed": oneOf(missedTicks)}),
+	})
+}
+
+func endpointSchema() schema {
+	return endpointTable.schema(map[string]schema{
+		"request": refTo("fields"), "response": refTo("fields"),
+		"scope": oneOf(scopes), "key": oneOf(keyForms), "finish": finishTable.schema(nil),
+		"errors": named(snakePattern.String(), errorTable.schema(nil)),
+	})
 }
 
 func refTo(definition string) schema { return schema{"$ref": "#/definitions/" + definition} }

@@ -32,7 +32,7 @@ type Text struct {
 }
 
 // sections are the keys that an included file can have.
-var sections = []string{"types", "events", "consumers"}
+var sections = []string{"types", "events", "consumers", "queues", "jobs", "endpoints"}
 
 // Read reads a catalogue's file, which diagnostics call name, and those that it includes from its
 // directory, in which the copies of what it imports are, too. If dir is nil, there are none.

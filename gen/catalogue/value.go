@@ -72,6 +72,24 @@ func (d *decoder) span(p source.Pair, highest time.Duration, into *time.Duration
 	}
 }
 
+// duration reads a duration from lowest to highest. Unlike span, it accepts milliseconds.
+func (d *decoder) duration(p source.Pair, lowest, highest time.Duration, into *time.Duration) {
+	v, limit := p.Value, formatDays(highest)
+	if highest < 24*time.Hour {
+		limit = strings.TrimSuffix(highest.String(), "0m0s")
+	}
+	switch value, err := parseSpan(v.Text); {
+	case err != nil:
+		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not a duration", shown(v)).
+			WithHelp("write whole numbers with units, such as 500ms, 10s or 1d12h"))
+	case value < lowest || value > highest:
+		d.add(diag.New(diag.ValueRange, v.Pos, "key %q is from %s to %s, not %s", p.Key.Text,
+			lowest, limit, v.Text))
+	default:
+		*into = value
+	}
+}
+
 // spanRange reads two durations, such as 100ms..15m: the lesser one first.
 func (d *decoder) spanRange(p source.Pair, highest time.Duration, low, high *time.Duration) {
 	v := p.Value

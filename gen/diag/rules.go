@@ -78,6 +78,8 @@ const (
 	EnumValue     = "ENUM_VALUE"
 	EventName     = "EVENT_NAME"
 	ConsumerName  = "CONSUMER_NAME"
+	JobName       = "JOB_NAME"
+	EndpointName  = "ENDPOINT_NAME"
 	NameCollision = "NAME_COLLISION"
 	NameReserved  = "NAME_RESERVED"
 
@@ -100,6 +102,13 @@ const (
 	ConsumerLift       = "CONSUMER_LIFT"
 	ImportUnknown      = "IMPORT_UNKNOWN"
 	ImportCopy         = "IMPORT_COPY"
+	JobQueue           = "JOB_QUEUE"
+	JobSchedule        = "JOB_SCHEDULE"
+	EndpointRoute      = "ENDPOINT_ROUTE"
+	EndpointIgnore     = "ENDPOINT_IGNORE"
+	EndpointResponse   = "ENDPOINT_RESPONSE"
+	EndpointFinish     = "ENDPOINT_FINISH"
+	ReconcileInvalid   = "RECONCILE_INVALID"
 	ImportBehind       = "IMPORT_BEHIND"
 
 	MigrationNeeded    = "MIGRATION_NEEDED"
@@ -127,6 +136,10 @@ const (
 	LintKeyEventID        = "LINT_KEY_EVENT_ID"
 	LintImportUnused      = "LINT_IMPORT_UNUSED"
 	LintHeaderBroker      = "LINT_HEADER_BROKER"
+	LintQueueUnused       = "LINT_QUEUE_UNUSED"
+	LintJobTransaction    = "LINT_JOB_TRANSACTION"
+	LintJobResult         = "LINT_JOB_RESULT"
+	LintEndpointScope     = "LINT_ENDPOINT_SCOPE"
 	LintIgnoreUnused      = "LINT_IGNORE_UNUSED"
 
 	EventNoDelete           = "EVENT_NO_DELETE"
@@ -234,6 +247,10 @@ var rules = []Rule{
 	{EventName, CategoryNames, Error,
 		"an event name must have the form noun.past_participle@version"},
 	{ConsumerName, CategoryNames, Error, "a consumer name must be snake_case"},
+	{JobName, CategoryNames, Error,
+		"a job must be named like payment.capture@1, and a queue in snake_case"},
+	{EndpointName, CategoryNames, Error,
+		"an endpoint must be named like charge.create, and its errors in snake_case"},
 	{NameCollision, CategoryNames, Error, "Go names, JSON names and file names must be unique"},
 	{NameReserved, CategoryNames, Error,
 		"names reserved by generated code or the catalogue cannot be used"},
@@ -263,6 +280,18 @@ var rules = []Rule{
 	{ImportUnknown, CategoryModel, Error,
 		"the service of an imported event must be listed under imports"},
 	{ImportCopy, CategoryModel, Error, "imported events must have been fetched"},
+	{JobQueue, CategoryModel, Error, "a job's queue must be declared"},
+	{JobSchedule, CategoryModel, Error,
+		"a schedule must be valid, and belong to one job version without required arguments"},
+	{EndpointRoute, CategoryModel, Error,
+		"a route must be valid and unambiguous, and its wildcards must be request fields"},
+	{EndpointIgnore, CategoryModel, Error, "ignore must name request fields"},
+	{EndpointResponse, CategoryModel, Error,
+		"a declared response must be possible to send and replay"},
+	{EndpointFinish, CategoryModel, Error,
+		"finish needs a route, and a job whose result matches the response"},
+	{ReconcileInvalid, CategoryModel, Error,
+		"reconcile needs valid names, an event key and a longer relay.retention"},
 
 	{MigrationNeeded, CategoryOutput, Error, "a change to the tables needs a migration"},
 	{MigrationDuplicate, CategoryOutput, Error,
@@ -280,12 +309,12 @@ var rules = []Rule{
 		"other Go files in the output directory must use its package and distinct names"},
 	{OutputUnchecked, CategoryOutput, Warning, "sqlc should be available to verify its output"},
 
-	{LintCatalogueEmpty, CategoryLint, Warning, "a catalogue without events"},
+	{LintCatalogueEmpty, CategoryLint, Warning, "a catalogue that declares nothing"},
 	{LintEventDoc, CategoryLint, Warning, "an event without doc"},
 	{LintEventTense, CategoryLint, Info, "an event name that is not in the past tense"},
 	{LintEventUnhandled, CategoryLint, Info, "an event that no consumer in this catalogue handles"},
 	{LintFloatMoney, CategoryLint, Warning, "a float64 that looks like money"},
-	{LintTypeUnused, CategoryLint, Warning, "a type that no event uses"},
+	{LintTypeUnused, CategoryLint, Warning, "a type that no event, job or endpoint uses"},
 	{LintConsumerLoop, CategoryLint, Warning, "consumers that trigger each other in a cycle"},
 	{LintConsumerRetention, CategoryLint, Warning,
 		"a consumer whose retention is shorter than relay.retention"},
@@ -295,6 +324,12 @@ var rules = []Rule{
 		"a key that is unique to each event, and so orders nothing"},
 	{LintImportUnused, CategoryLint, Warning, "an import that no consumer uses"},
 	{LintHeaderBroker, CategoryLint, Warning, "a header that the Kafka or NATS publisher rejects"},
+	{LintQueueUnused, CategoryLint, Warning, "a queue without jobs"},
+	{LintJobTransaction, CategoryLint, Warning,
+		"a job timeout that SQLite cannot honour in a transaction"},
+	{LintJobResult, CategoryLint, Info, "a job result that is deleted before it can be read"},
+	{LintEndpointScope, CategoryLint, Warning,
+		"an endpoint whose callers may receive the same response"},
 	{LintIgnoreUnused, CategoryLint, Warning,
 		"an outboxgen:ignore comment that suppresses nothing"},
 

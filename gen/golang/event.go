@@ -23,7 +23,7 @@ func (g *generator) eventSource(e *catalogue.Event) source {
 		s.err = err
 		return s
 	}
-	objects, err := g.typesOf(e)
+	objects, err := g.typesOf(g.types[e])
 	if err != nil {
 		s.err = err
 		return s
@@ -51,7 +51,7 @@ func (g *generator) eventSource(e *catalogue.Event) source {
 		s.declarations = append(s.declarations, logValueMethod(e.GoName, e.TypeName()),
 			formatMethod(e.GoName, e.TypeName()))
 	}
-	s.declarations = append(s.declarations, g.privacyOf(e)...)
+	s.declarations = append(s.declarations, privacyOf(g.types[e])...)
 	if e.Import == nil {
 		s.declarations = append(s.declarations, g.addPayloadType(e))
 	}

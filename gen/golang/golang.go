@@ -56,10 +56,15 @@ func newGenerator(
 		catalogue:  c,
 		dialect:    engine,
 		importPath: importPath,
+		bodies:     map[string][]*catalogue.Type{},
 		patterns:   namePatterns(c),
 		types:      map[*catalogue.Event][]*catalogue.Type{},
 	}
 	for _, t := range c.Types {
+		if t.Owner != "" {
+			g.bodies[t.Owner] = append(g.bodies[t.Owner], t)
+			continue
+		}
 		g.types[t.Event] = append(g.types[t.Event], t)
 	}
 	return g
@@ -98,6 +103,8 @@ type generator struct {
 	// types are those that have a name in the catalogue, or are part of one, by nil; and those that
 	// an event's payload declares in place, by the event.
 	types map[*catalogue.Event][]*catalogue.Type
+	// bodies are the types that jobs and endpoints declare, by their owner.
+	bodies map[string][]*catalogue.Type
 }
 
 // source is a file before it is rendered: its name and its declarations.
@@ -117,6 +124,7 @@ func (g *generator) sources() []func() source {
 	if g.catalogue.Go.Examples {
 		sources = append(sources, g.examplesSource)
 	}
+	sources = append(sources, g.bodySources()...)
 	sources = append(sources, g.eventSources()...)
 	for _, c := range g.catalogue.Consumers {
 		sources = append(sources, func() source { return g.consumerSource(c) })

@@ -9,13 +9,12 @@ import (
 // hold some, in their own fields or in what these contain. Events, and the types that they declare
 // in place, have theirs in the events' files.
 func (g *generator) privacySource() source {
-	return source{name: "privacy.gen.go", declarations: g.privacyOf(nil)}
+	return source{name: "privacy.gen.go", declarations: privacyOf(g.types[nil])}
 }
 
-// privacyOf returns the methods of the types that an event declares in place, or of those that have
-// a name if the event is nil.
-func (g *generator) privacyOf(e *catalogue.Event) (methods []jen.Code) {
-	for _, t := range g.types[e] {
+// privacyOf returns the methods that hide the personal data of types.
+func privacyOf(types []*catalogue.Type) (methods []jen.Code) {
+	for _, t := range types {
 		if t.Union != nil && t.Union.Open { // nobody knows what is in it
 			name := unknownName(t)
 			methods = append(methods, logValueMethod(name, t.Name), formatMethod(name, t.Name))

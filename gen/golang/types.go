@@ -12,7 +12,7 @@ import (
 // typesSource is types.gen.go: the structs and enums that payloads are made of.
 func (g *generator) typesSource() source {
 	s := source{name: "types.gen.go"}
-	s.declarations, s.err = g.typesOf(nil)
+	s.declarations, s.err = g.typesOf(g.types[nil])
 	s.declarations = append(s.declarations, g.ownTypes()...)
 	return s
 }
@@ -68,10 +68,10 @@ func ownType(t *catalogue.Type) jen.Code {
 		Type().Id(t.GoName).Op("=").Add(scalarType(t.Scalar, t.Go))
 }
 
-// typesOf makes the types that an event declares in place, or those that belong to none.
-func (g *generator) typesOf(e *catalogue.Event) ([]jen.Code, error) {
+// typesOf makes types with their methods and former names.
+func (g *generator) typesOf(types []*catalogue.Type) ([]jen.Code, error) {
 	var all []jen.Code
-	for _, t := range g.types[e] {
+	for _, t := range types {
 		declarations, err := g.namedType(t)
 		if err != nil {
 			return nil, err
@@ -134,12 +134,18 @@ func scalarAlias(t *catalogue.Type) jen.Code {
 //		…
 //	}
 func namedStruct(t *catalogue.Type) jen.Code {
-	whole := "payloads"
-	if t.Event != nil {
-		whole = t.Event.GoName
+	summary := " is part of payloads."
+	switch {
+	case t.Role == "args":
+		summary = " holds the arguments of " + t.Owner + "."
+	case t.Role != "":
+		summary = " is the " + t.Role + " of " + t.Owner + "."
+	case t.Owner != "":
+		summary = " is part of " + t.Owner + "."
+	case t.Event != nil:
+		summary = " is part of " + t.Event.GoName + "."
 	}
-	return deprecatedComment(t.Deprecated, t.GoName+" is part of "+whole+".",
-		sentence(t.Doc)).Line().
+	return deprecatedComment(t.Deprecated, t.GoName+summary, sentence(t.Doc)).Line().
 		Add(structType(t.GoName, t.Fields, nil))
 }
 

@@ -42,10 +42,10 @@ func layoutOf(c *catalogue.Catalogue) []string {
 	keys := []string{heading + "all types"}
 	inline := map[*catalogue.Event][]string{}
 	for _, t := range c.Types {
-		if t.Event == nil {
-			keys = append(keys, heading+t.Name, "model.types "+t.Name)
-		} else {
+		if t.Event != nil {
 			inline[t.Event] = append(inline[t.Event], "model.types "+t.Name)
+		} else if t.Owner == "" {
+			keys = append(keys, heading+t.Name, "model.types "+t.Name)
 		}
 	}
 	keys = append(keys, heading+"all events")
@@ -56,6 +56,36 @@ func layoutOf(c *catalogue.Catalogue) []string {
 	keys = append(keys, heading+"all consumers")
 	for _, r := range c.Consumers {
 		keys = append(keys, heading+r.Name, "model.consumers "+r.Name, file(r.FileName))
+	}
+	return append(keys, workLayout(c)...)
+}
+
+// workLayout returns the keys of the blocks of queues, jobs and endpoints.
+func workLayout(c *catalogue.Catalogue) (keys []string) {
+	inline := map[string][]string{}
+	for _, t := range c.Types {
+		inline[t.Owner] = append(inline[t.Owner], "model.types "+t.Name)
+	}
+	block := func(i int, kind, name string, files ...string) {
+		if i == 0 {
+			keys = append(keys, heading+"all "+kind+"s")
+		}
+		keys = append(keys, heading+kind+" "+name, "model."+kind+"s "+name)
+		for _, file := range files {
+			keys = append(keys, "files "+path.Join(c.Go.Dir, file))
+		}
+	}
+	for i, q := range c.Queues {
+		block(i, "queue", q.Name, q.Name+queueSuffix)
+	}
+	for i, j := range c.Jobs {
+		block(i, "job", j.TypeName(), j.FileName, strings.Replace(j.FileName, ".", "_job.", 1))
+		keys = append(keys, inline[j.TypeName()]...)
+	}
+	for i, e := range c.Endpoints {
+		block(i, "endpoint", e.Name, e.FileName,
+			strings.Replace(e.FileName, "_bodies.", "_endpoint.", 1))
+		keys = append(keys, inline[e.Name]...)
 	}
 	return keys
 }
@@ -137,6 +167,9 @@ func (l *Lock) Encode() ([]byte, error) {
 	entries(e, "model.types", l.Model.Types)
 	entries(e, "model.events", l.Model.Events)
 	entries(e, "model.consumers", l.Model.Consumers)
+	entries(e, "model.queues", l.Model.Queues)
+	entries(e, "model.jobs", l.Model.Jobs)
+	entries(e, "model.endpoints", l.Model.Endpoints)
 	entries(e, "model.imports", l.Model.Imports)
 	for _, name := range l.FormerEvents {
 		e.member("former_events "+name, true)
@@ -157,12 +190,22 @@ func (l *Lock) Encode() ([]byte, error) {
 
 // sharedFiles hold the code of several declarations. Their hashes would conflict whenever two
 // branches change different ones.
-var sharedFiles = []string{"types.gen.go", "privacy.gen.go", "example_gen_test.go"}
+var sharedFiles = []string{
+	"types.gen.go", "privacy.gen.go", "example_gen_test.go", "jobs.gen.go", "endpoints.gen.go",
+	"openapi.json",
+}
+
+// queueSuffix ends the name of a queue's file, which its jobs share.
+const queueSuffix = "_queue.gen.go"
 
 // hashes returns l.Files with empty hashes for the shared files.
 func (l *Lock) hashes() map[string]string {
 	files := maps.Clone(l.Files)
-	for _, name := range sharedFiles {
+	shared := slices.Clone(sharedFiles)
+	for queue := range l.Model.Queues {
+		shared = append(shared, queue+queueSuffix)
+	}
+	for _, name := range shared {
 		if name = path.Join(l.Model.Go.Dir, name); files[name] != "" {
 			files[name] = ""
 		}
@@ -221,6 +264,12 @@ func (l *Lock) join(members []member) (err error) {
 			err = entry(&l.Model.Events, name, m.value)
 		case "model.consumers":
 			err = entry(&l.Model.Consumers, name, m.value)
+		case "model.queues":
+			err = entry(&l.Model.Queues, name, m.value)
+		case "model.jobs":
+			err = entry(&l.Model.Jobs, name, m.value)
+		case "model.endpoints":
+			err = entry(&l.Model.Endpoints, name, m.value)
 		case "model.imports":
 			err = entry(&l.Model.Imports, name, m.value)
 		case "model.removed":
@@ -256,10 +305,7 @@ func entry[V any](all *map[string]V, name string, data []byte) error {
 	if err := json.Unmarshal(data, &v); err != nil {
 		return err
 	}
-	if *all == nil {
-		*all = map[string]V{}
-	}
-	(*all)[name] = v
+	put(all, name, v)
 	return nil
 }
 

@@ -19,6 +19,9 @@ type Model struct {
 	Events    map[string]Event    `json:"events,omitempty"` // by name and version: order.placed@1
 	Consumers map[string]Consumer `json:"consumers,omitempty"`
 	Imports   map[string]Import   `json:"imports,omitempty"` // those that were fetched
+	Queues    map[string]Queue    `json:"queues,omitempty"`
+	Jobs      map[string]Job      `json:"jobs,omitempty"` // by name and version
+	Endpoints map[string]Endpoint `json:"endpoints,omitempty"`
 
 	// Exceptions are the entries of breaking.allow, as catalogue.Exception.String returns them.
 	Exceptions []string `json:"-"`
@@ -91,6 +94,7 @@ type Event struct {
 	Stability string `json:"stability,omitempty"`
 	// PreviousNames are those that consumers know beside its own.
 	PreviousNames []string `json:"previous_names,omitempty"`
+	Reconcile     string   `json:"reconcile,omitempty"`
 }
 
 // Retry says how often an event is tried, and when.
@@ -143,6 +147,7 @@ type Consumer struct {
 	Deprecated  string   `json:"deprecated,omitempty"`
 	// PreviousNames begins with the name by which the inbox knows the consumer.
 	PreviousNames []string `json:"previous_names,omitempty"`
+	Enqueues      []string `json:"enqueues,omitempty"` // the jobs listed under emits
 }
 
 // Import is a service of whose events consumers handle some.
@@ -176,15 +181,18 @@ func Normalise(c *catalogue.Catalogue) Model {
 		m.Exceptions = append(m.Exceptions, x.String())
 	}
 	for _, t := range c.Types {
-		m.Types[t.Name] = normaliseType(t)
+		if t.Role == "" {
+			m.Types[t.Name] = normaliseType(t)
+		}
 	}
+	m.addWork(c)
 	for _, e := range c.Events {
 		event := Event{
 			GoName: e.GoName, Topic: e.Topic, Key: keyPath(e.Key), Deprecated: e.Deprecated,
 			Ordering: normaliseOrdering(e), Retry: normaliseRetry(e.Retry), MaxBytes: e.MaxBytes,
 			Fields: normaliseFields(e.Fields), Headers: e.Headers, Stability: e.Stability,
 			Reserved:      slices.Sorted(slices.Values(e.Reserved)),
-			PreviousNames: formerNames(e.PreviousNames),
+			PreviousNames: formerNames(e.PreviousNames), Reconcile: normaliseReconcile(e.Reconcile),
 		}
 		for _, path := range e.ID {
 			event.ID = append(event.ID, keyPath(path))
@@ -230,6 +238,7 @@ func normaliseConsumer(c *catalogue.Consumer) Consumer {
 		MaxAttempts: c.MaxAttempts, OnFailure: c.OnFailure, Unknown: c.Unknown,
 		Sources: slices.Sorted(slices.Values(c.Sources)), Batch: c.Batch,
 		Deprecated: c.Deprecated, PreviousNames: formerNames(c.PreviousNames),
+		Enqueues: emitted(nil, c.Enqueues),
 	}
 	if c.Retention > 0 {
 		out.Retention = c.Retention.String()

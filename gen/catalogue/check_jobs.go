@@ -1,0 +1,112 @@
+package catalogue
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+)
+
+const defaultQueue = "default"
+
+// jobs resolves the queues, keys and emitted events of jobs.
+func (k *checker) jobs() {
+	scheduled := map[string]*jobDraft{}
+	for _, j := range k.jobDrafts {
+		if !j.valid {
+			continue
+		}
+		k.Jobs = append(k.Jobs, j.Job)
+		if j.Queue = k.queueOf(j); j.Queue != nil {
+			j.Queue.Jobs = append(j.Queue.Jobs, j.Job)
+		}
+		j.Emits, j.Enqueues = k.emitted(j.TypeName(), j.emittedNames)
+		if j.keyWord.isSet() {
+			j.Key = k.path(j.args.fieldDrafts, j.TypeName(),
+				reference{j.keyWord, "key", "a key", "an id"})
+		}
+		for _, w := range j.uniqueWords {
+			j.Unique.By = append(j.Unique.By, k.path(j.args.fieldDrafts, j.TypeName(),
+				reference{w, "unique field", "a unique field", "an id"}))
+		}
+		if j.Schedule != nil {
+			k.schedule(j, scheduled[j.Name])
+			scheduled[j.Name] = j
+		}
+	}
+}
+
+func (k *checker) queueOf(j *jobDraft) *Queue {
+	name := j.queueWord.text
+	var names []string
+	for _, q := range k.Queues {
+		if q.Name == name || name == "" && q.Name == defaultQueue {
+			return q
+		}
+		names = append(names, q.Name)
+	}
+	if len(k.Queues) == 0 && (name == "" || name == defaultQueue) {
+		k.Queues = []*Queue{{Name: defaultQueue, GoName: camel(defaultQueue), Pos: k.pos}}
+		return k.Queues[0]
+	}
+	if name == "" {
+		return k.Queues[0]
+	}
+	k.unknownName(diag.JobQueue, j.queueWord, "queue", names)
+	return nil
+}
+
+// unknownName reports a reference to a queue or job that is not declared.
+func (k *checker) unknownName(rule string, w word, kind string, names []string) {
+	d := diag.New(rule, w.pos, "unknown %s %q", kind, w.text).WithHelp("declare it under %ss", kind)
+	if near := k.nearest(w.text, names); near != "" {
+		d = d.WithHelp("did you mean %q?", near)
+	}
+	k.add(d)
+}
+
+func (k *checker) unknownJob(rule string, w word) {
+	k.unknownName(rule, w, "job", slices.Sorted(maps.Keys(k.jobsByName)))
+}
+
+// schedule checks a scheduled job. other is another scheduled version of it, or nil.
+func (k *checker) schedule(j, other *jobDraft) {
+	if other != nil {
+		k.add(diag.New(diag.JobSchedule, j.schedulePos, "two versions of %s have a schedule",
+			j.Name).WithHelp("keep the schedule on the latest version").
+			WithRelated(other.schedulePos, "the other schedule"))
+	}
+	for _, f := range j.Args {
+		if f.isRequired() {
+			k.add(diag.New(diag.JobSchedule, f.Pos,
+				"a schedule cannot supply the required argument %s", f.Name).
+				WithHelp("make it optional, or give it a default"))
+		}
+	}
+}
+
+// emitted resolves the list under emits, which names events and jobs.
+func (k *checker) emitted(owner string, words []word) (_ []*Event, jobs []*Job) {
+	var events []word
+	for _, w := range words {
+		name, _, _ := strings.Cut(w.text, "@")
+		hasName := func(j *jobDraft) bool { return j.Name == name }
+		switch j, e := k.jobsByName[w.text], k.eventsByName[w.text]; {
+		case j != nil && slices.Contains(jobs, j.Job):
+			k.add(diag.New(diag.ConsumerDuplicate, w.pos, "%s emits %q twice", owner, w.text).
+				WithHelp("remove it"))
+		case j != nil:
+			jobs = append(jobs, j.Job)
+		case e == nil && slices.ContainsFunc(k.jobDrafts, hasName):
+			k.unknownJob(diag.ConsumerEvent, w)
+		case e != nil && e.Import != nil:
+			k.add(diag.New(diag.ConsumerEvent, w.pos, "%s emits %q, which is for %s to enqueue",
+				owner, w.text, e.Import.Contract.Service).
+				WithHelp("emit an event of this catalogue"))
+		default:
+			events = append(events, w)
+		}
+	}
+	return k.eventList(events, owner+" emits"), jobs
+}

@@ -1,0 +1,61 @@
+package catalogue
+
+import (
+	"time"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+)
+
+// Queue is a group of jobs that share workers.
+type Queue struct {
+	Name    string
+	Doc     string
+	GoName  string // Billing
+	Workers int    // per process; 0 for the runtime's default
+	Limit   int    // across all processes; 0 for none
+	Jobs    []*Job
+	Pos     diag.Pos
+}
+
+// Job is one version of a job.
+type Job struct {
+	Name       string // payment.capture
+	Version    int
+	Doc        string
+	Deprecated string
+	Queue      *Queue
+	GoName     string // of the arguments: PaymentCaptureV1
+	// Stem starts the job's other Go names. It is PaymentCapture for version 1, and GoName for
+	// later versions.
+	Stem         string
+	FileName     string // of the arguments and result: payment_capture_v1.gen.go
+	Args, Result []*Field
+	Transaction  bool          // the handler runs in the transaction that completes the job
+	Timeout      time.Duration // 0 for the runtime's default
+	Retention    time.Duration // 0 if the job is deleted when it is done
+	Retry        Retry
+	Key          []*Field // the path to the ordering key, if any
+	Priority     string   // high, normal or low
+	Unique       *Unique
+	Schedule     *Schedule
+	Emits        []*Event
+	Enqueues     []*Job
+	Pos          diag.Pos
+}
+
+// TypeName returns the job's name and version: payment.capture@1.
+func (j *Job) TypeName() string { return typeName(j.Name, j.Version) }
+
+// Unique defines when a job is a duplicate.
+type Unique struct {
+	By     [][]*Field // paths to the arguments that are compared
+	While  string     // pending or unfinished; "" if Period is set
+	Period time.Duration
+}
+
+// Schedule defines when a job is enqueued automatically.
+type Schedule struct {
+	Cron   string
+	Zone   string
+	Missed string // last or skip
+}

@@ -1,0 +1,45 @@
+package golang
+
+import (
+	"slices"
+
+	"github.com/dave/jennifer/jen"
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+)
+
+// bodySources returns a file for each job's arguments and result, and for each endpoint's request
+// and response.
+func (g *generator) bodySources() []func() source {
+	var sources []func() source
+	for _, j := range g.catalogue.Jobs {
+		sources = append(sources, func() source { return g.bodySource(j.FileName, j.TypeName()) })
+	}
+	for _, e := range g.catalogue.Endpoints {
+		sources = append(sources, func() source {
+			s := g.bodySource(e.FileName, e.Name)
+			isResponse := func(t *catalogue.Type) bool { return t.Role == "response" }
+			if e.Finish != nil && !slices.ContainsFunc(g.bodies[e.Name], isResponse) {
+				s.declarations = append(s.declarations, responseAlias(e))
+			}
+			return s
+		})
+	}
+	return sources
+}
+
+func (g *generator) bodySource(file, owner string) source {
+	s := source{name: file}
+	s.declarations, s.err = g.typesOf(g.bodies[owner])
+	s.declarations = append(s.declarations, privacyOf(g.bodies[owner])...)
+	return s
+}
+
+// responseAlias makes:
+//
+//	// ChargeCreateResponse is the result of the job that finishes charge.create.
+//	type ChargeCreateResponse = PaymentCaptureResult
+func responseAlias(e *catalogue.Endpoint) jen.Code {
+	name := e.GoName + "Response"
+	return comment(name + " is the result of the job that finishes " + e.Name + ".").Line().
+		Type().Id(name).Op("=").Id(e.Finish.Job.Stem + "Result")
+}

@@ -1,0 +1,27 @@
+outboxgen: 1
+service: shop/payments
+go: {package: events, dir: events}
+database: {engine: postgresql}
+relay: {retention: 72h}
+
+events:
+  charge.created@1:
+    topic: charges
+    key: id
+    id: [id]
+    payload: {id: uuid}
+    reconcile: {table: billing.Charges, key: id, since: created_at, within: 15m}
+
+jobs:
+  payment.capture@1:
+    args:
+      amount: {type: int64, min: 1}
+      card: {type: {holder: {type: string, pii: true}}}
+    result: {reference: {type: string, pattern: "^pay_"}}
+
+endpoints:
+  charge.create:
+    scope: caller
+    route: POST /charges
+    request: {email: {type: string, pii: true, format: email}}
+    finish: {job: payment.capture@1}
