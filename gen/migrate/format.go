@@ -79,17 +79,19 @@ func (p *planner) newStep(known *lock.Migration, all ...sql.Migration) (*step, e
 	}
 	// A file is the same migration with or without the locking statement, which earlier releases
 	// did not write.
-	locking := text(all[0].Lock(c.Database, t.marks))
-	for _, first := range slices.CompactFunc([][]byte{nil, locking}, bytes.Equal) {
-		up, down := slices.Concat(first, up), slices.Concat(first, down)
+	lockUp, lockDown, err := all[0].Locks(c.Database, t.marks)
+	for _, locks := range []struct{ up, down []byte }{{}, {lockUp, lockDown}} {
+		up, down := slices.Concat(locks.up, up), slices.Concat(locks.down, down)
 		s.written = append(s.written,
-			output.Hash(bare(up)), output.Hash(bare(slices.Concat(first, former))))
+			output.Hash(bare(up)), output.Hash(bare(slices.Concat(locks.up, former))))
 		s.down = append(s.down, trimmed(down))
-		if known == nil || known.Hash != output.Hash(s.text) {
-			s.text, s.undo = t.files(up, down)
+		// A deleted file is restored in the form that the lock records.
+		text, undo := t.files(up, down)
+		if known == nil || known.Hash != output.Hash(s.text) || bytes.Equal(text, s.text) {
+			s.text, s.undo = text, undo
 		}
 	}
-	return s, failed
+	return s, cmp.Or(failed, err)
 }
 
 // files returns a migration's file and, if the tool keeps it apart, that of its down statements.

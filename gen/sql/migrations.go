@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
@@ -71,11 +72,22 @@ var locked = map[string][]string{
 	},
 }
 
-// Lock returns the statement to run before Up or Down, in the same transaction, so that they cannot
-// deadlock with running services. It returns nil if the migration needs none.
-func (m Migration) Lock(db catalogue.Database, s Statement) ([]byte, error) {
-	tables := locked[db.Engine+"/"+m.ID()]
-	if tables == nil {
+// lockedDown lists further tables that only the down migration locks.
+var lockedDown = map[string][]string{"postgresql/inbox_2": {"inbox_attempt", "inbox_dead"}}
+
+// Locks returns the statements to run before Up and before Down, in the same transaction, so that
+// they cannot deadlock with running services. Each is nil if none is needed.
+func (m Migration) Locks(db catalogue.Database, s Statement) (up, down []byte, err error) {
+	key := db.Engine + "/" + m.ID()
+	if up, err = lock(db, s, locked[key]); err != nil {
+		return nil, nil, err
+	}
+	down, err = lock(db, s, slices.Concat(locked[key], lockedDown[key]))
+	return up, down, err
+}
+
+func lock(db catalogue.Database, s Statement, tables []string) ([]byte, error) {
+	if len(tables) == 0 {
 		return nil, nil
 	}
 	f := functions(db, "", s)

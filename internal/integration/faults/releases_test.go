@@ -36,7 +36,9 @@ func loadSchema(w *world) (s schema) {
 		must(w.T, err)
 		down, err := m.Down(c.Database, sql.Statement{})
 		must(w.T, err)
-		loaded := migration{m.ID(), string(up), string(down)}
+		lockUp, lockDown, err := m.Locks(c.Database, sql.Statement{})
+		must(w.T, err)
+		loaded := migration{m.ID(), string(lockUp) + string(up), string(lockDown) + string(down)}
 		s.today = append(s.today, loaded)
 		if m.Version > formerVersions[m.Feature] {
 			s.later = append(s.later, loaded)

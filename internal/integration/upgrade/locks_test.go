@@ -29,6 +29,17 @@ func TestMigrationsDoNotDeadlockWithServices(t *testing.T) {
 	}
 }
 
+func TestInboxDownMigrationDoesNotDeadlockWithConsumers(t *testing.T) {
+	t.Parallel()
+	const inbox2 = before + 4
+	w, tables := newWorld(t), []string{"inbox_attempt", "inbox_dead"}
+	for range 2 {
+		w.migrate(inbox2)
+		w.migrateBetween(tables, inbox2, false)
+		slices.Reverse(tables)
+	}
+}
+
 func (w *world) migrateBetween(tables []string, version int64, up bool) {
 	provider, ended := w.goose(), make(chan error, 1)
 	w.inTx(func(tx pgx.Tx) error {

@@ -52,6 +52,40 @@ CREATE INDEX "inbox_dead_waiting" ON "inbox_dead" (consumer, number) WHERE repla
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'inbox';
 
 -- +goose Down
+-- +goose StatementBegin
+-- Take all locks together or none, so that the migration cannot deadlock with running services.
+-- Queued transactions proceed between attempts. The session's lock_timeout limits the total wait.
+DO $lock$
+DECLARE
+    tables   text[] := ARRAY['"inbox_attempt"', '"inbox_dead"'];
+    setting  CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + NULLIF(setting::interval, interval '0');
+    wait_ms  integer := 100;
+    wanted   text;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM set_config('lock_timeout', wait_ms::text, true);
+            FOREACH wanted IN ARRAY tables LOOP
+                EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', wanted);
+                PERFORM set_config('lock_timeout', '20', true);
+            END LOOP;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+            -- Start with the busy table, and wait longer: autovacuum yields after deadlock_timeout.
+            tables := wanted || array_remove(tables, wanted);
+            wait_ms := wait_ms + 100;
+            PERFORM pg_sleep(0.1);
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', setting, true);
+END
+$lock$;
+-- +goose StatementEnd
+
 -- The broker does not have the dead messages any more: this fails while there are some.
 ALTER TABLE "inbox_dead" ADD CONSTRAINT replay_or_discard_the_dead_messages_first CHECK (false);
 

@@ -22,7 +22,8 @@ type witness struct{}
 func (witness) HandleThingHappenedV1(
 	ctx context.Context, _ pgx.Tx, e events.ThingHappenedV1, emit events.WitnessEmitter,
 ) error {
-	fmt.Println(e.Entity, e.N)
+	m, _ := inbox.MessageFrom(ctx)
+	fmt.Println(m.Key, e.N)
 	_, err := emit.StrayHappenedV1(ctx, events.StrayHappenedV1{})
 	return err
 }
