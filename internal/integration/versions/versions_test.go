@@ -224,14 +224,14 @@ type reader struct {
 // subscribe runs a replica of the consumer of invoices.
 func (s *shop) subscribe(h inbox.Handler) *reader {
 	s.Helper()
-	// Each subscriber has a value of its own: Info may be called by one goroutine only.
-	consumer, err := s.stream.Consumer(s.Context(), s.consumer.CachedInfo().Name)
-	s.must(err)
-	return s.subscribeTo(consumer, h)
+	return s.subscribeTo(s.consumer, h)
 }
 
 func (s *shop) subscribeTo(consumer jetstream.Consumer, h inbox.Handler) *reader {
 	s.Helper()
+	// Each subscriber has a value of its own: Info may be called by one goroutine only.
+	consumer, err := s.stream.Consumer(s.Context(), consumer.CachedInfo().Name)
+	s.must(err)
 	subscriber, err := outboxnats.NewSubscriber(consumer, h, outboxnats.SubscriberConfig{
 		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 100 * time.Millisecond,
 		Logger: silent(),
