@@ -17,6 +17,9 @@ import (
 // contractName is the file that says what other services rely on.
 const contractName = "CONTRACT.md"
 
+// adapterDir is where golang.Emit puts the adapter, below the generated package.
+const adapterDir = "internal/outboxstore"
+
 // addContract adds the contract, which reviewers read in place of the generated code. The lock has
 // no hash of it, because nearly every change would alter that.
 func (g *generator) addContract() {
@@ -78,15 +81,14 @@ func sameLines(a, b string) bool {
 	return slices.Equal(distinct(a), distinct(b))
 }
 
-// addAttributes adds what git has to know: reviews fold what is generated, but for the contract,
-// and merges keep what either branch has added to the contract and to the lock. A .gitattributes
-// that the team wrote is left alone.
+// addAttributes tells git to collapse the adapter, sqlc's output and the lock in reviews, and to
+// keep both branches' lines in the contract and the lock. A team's own file is left alone.
 func (g *generator) addAttributes() {
 	dir := path.Clean(g.catalogue.Go.Dir)
 	lines := map[string][]string{
 		".": {"/" + lock.Name + " linguist-generated merge=union"},
 	}
-	lines[dir] = append(lines[dir], "*.gen.go linguist-generated",
+	lines[dir] = append(lines[dir], "/"+adapterDir+"/** linguist-generated",
 		"/"+sql.Package+"/** linguist-generated", "/"+contractName+" merge=union")
 	for _, dir := range sortedKeys(lines) {
 		name := path.Join(dir, ".gitattributes")

@@ -326,7 +326,7 @@ func (g *generator) begun() *lock.Lock {
 func (g *generator) orphans() diag.List {
 	var list diag.List
 	var names []string
-	for _, dir := range g.goDirs() {
+	for _, dir := range append(g.goDirs(), path.Join(g.catalogue.Go.Dir, adapterDir)) {
 		// The pattern is valid, since the directory's name was checked.
 		found, _ := fs.Glob(g.Dir, path.Join(dir, "*.gen.go"))
 		names = append(names, found...)

@@ -34,6 +34,10 @@ type Dialect struct {
 	// Tx is the transaction type that generated code accepts. Batch is the type that sends several
 	// statements in one round trip, or the zero GoType if the driver has none.
 	Tx, Batch GoType
+
+	// Drivers lists the drivers that generated code can use. The first is the default, and Tx and
+	// Batch are its types.
+	Drivers []*Driver
 }
 
 // IsSystemTable reports whether the engine reserves the table name.

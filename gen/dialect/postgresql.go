@@ -22,8 +22,9 @@ var postgresql = Dialect{
 	Quote:   doubling(`"`), // PostgreSQL manual, 4.1.1
 	Literal: doubling(`'`), // without backslash escapes: PostgreSQL manual, 4.1.2.1
 	LockKey: advisoryLock,
-	Tx:      GoType{Path: pgxPath, Package: "pgx", Name: "Tx"},
-	Batch:   GoType{Path: pgxPath, Package: "pgx", Name: "Batch", Pointer: true},
+	Tx:      pgx.Tx,
+	Batch:   pgx.Batch,
+	Drivers: []*Driver{&pgx},
 }
 
 // doubling returns a function that puts a text between two quotes, and doubles those within it.

@@ -10,5 +10,6 @@ var sqlite = Dialect{
 	SystemPrefix:  "sqlite_",     // https://sqlite.org/fileformat2.html, "Internal Schema Objects"
 	Quote:         doubling(`"`), // https://sqlite.org/lang_keywords.html
 	Literal:       doubling(`'`), // https://sqlite.org/lang_expr.html, "Literal Values"
-	Tx:            GoType{Path: "database/sql", Package: "sql", Name: "Tx", Pointer: true},
+	Tx:            databaseSQL.Tx,
+	Drivers:       []*Driver{&databaseSQL},
 }

@@ -70,7 +70,7 @@ func ctxParam() *jen.Statement { return jen.Id("ctx").Qual("context", "Context")
 // txType makes the type of the transaction that generated code takes:
 //
 //	pgx.Tx
-func (g *generator) txType() *jen.Statement { return driverType(g.dialect.Tx) }
+func (g *generator) txType() *jen.Statement { return driverType(g.driver.Tx) }
 
 // txParam makes the parameter:
 //

@@ -43,7 +43,7 @@ func (g *generator) eventSource(e *catalogue.Event) source {
 	if e.Import == nil {
 		s.declarations = append(s.declarations, g.enqueueEvent(e))
 	}
-	if e.Import == nil && g.dialect.Batch.Name != "" {
+	if e.Import == nil && g.driver.Batch.Name != "" {
 		s.declarations = append(s.declarations, g.queueEvent(e))
 	}
 	s.declarations = append(s.declarations, g.formerEvents(e)...)
@@ -307,5 +307,5 @@ func optionsParam() *jen.Statement { return jen.Id("opts").Op("...").Add(outbox(
 //
 //	batch *pgx.Batch
 func (g *generator) batchParam() *jen.Statement {
-	return jen.Id("batch").Add(driverType(g.dialect.Batch))
+	return jen.Id("batch").Add(driverType(g.driver.Batch))
 }

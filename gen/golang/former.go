@@ -67,7 +67,7 @@ func (g *generator) formerEvents(e *catalogue.Event) []jen.Code {
 			continue
 		}
 		method("Enqueue", f.GoName, "tx", g.txParam())
-		if g.dialect.Batch.Name != "" {
+		if g.driver.Batch.Name != "" {
 			method("Queue", f.GoName, "batch", g.batchParam())
 		}
 	}

@@ -29,7 +29,7 @@ func Emit(c *catalogue.Catalogue, importPath string) ([]File, error) {
 		return nil, fmt.Errorf("golang: there is no dialect of engine %q", c.Database.Engine)
 	}
 	g := newGenerator(c, engine, importPath)
-	constant := parallel.Start(g.engineFiles)
+	constant := parallel.Start(g.storeFiles)
 	files, err := g.renderAll(g.sources())
 	if err != nil {
 		return nil, err
@@ -55,6 +55,7 @@ func newGenerator(
 	g := &generator{
 		catalogue:  c,
 		dialect:    engine,
+		driver:     engine.Drivers[0],
 		importPath: importPath,
 		bodies:     map[string][]*catalogue.Type{},
 		patterns:   namePatterns(c),
@@ -98,6 +99,7 @@ func (g *generator) renderAll(sources []func() source) ([]File, error) {
 type generator struct {
 	catalogue  *catalogue.Catalogue
 	dialect    *dialect.Dialect
+	driver     *dialect.Driver
 	importPath string
 	patterns   map[*catalogue.Constraints]string // the variables' names
 	// types are those that have a name in the catalogue, or are part of one, by nil; and those that

@@ -5,33 +5,16 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/golang"
 )
 
-// constantFiles are the same for every catalogue with consumers, and for every one without, but for
-// a few words, so that two cases have golden files of them. The examples' compile_test.go makes the
-// others' of these.
-var constantFiles = []string{"events/store.gen.go", "events/operator.gen.go"}
-
-// constantCase returns which case has the golden files of constantFiles for a catalogue.
-func constantCase(c *catalogue.Catalogue) string {
-	if c.Database.Engine == "sqlite" {
-		return "sqlite"
-	}
-	if len(c.Consumers) > 0 {
-		return "orders"
-	}
-	return "minimal"
-}
-
-// withGolden returns the files of a case that have a golden file.
-func withGolden(name string, files []golang.File) []golang.File {
-	constant := []string{"orders", "minimal", "sqlite"} // see constantCase
+// withoutAdapter drops the adapter's files, for which the fixtures serve as golden files.
+func withoutAdapter(files []golang.File) []golang.File {
 	return slices.DeleteFunc(files, func(f golang.File) bool {
-		return slices.Contains(constantFiles, f.Path) && !slices.Contains(constant, name)
+		return strings.Contains(f.Path, "/internal/outboxstore/")
 	})
 }
 

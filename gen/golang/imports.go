@@ -110,7 +110,7 @@ func (g *generator) newFile(s source) *jen.File {
 	f.ImportName(g.importPath, g.catalogue.Go.Package)
 	f.ImportNames(standard)
 	f.ImportNames(others)
-	f.ImportName(g.dialect.Tx.Path, g.dialect.Tx.Package)
+	f.ImportName(g.driver.Tx.Path, g.driver.Tx.Package)
 	f.ImportName(g.databasePath(), sql.Package)
 	for _, t := range g.catalogue.Go.Types {
 		name := packageName(t.Path)

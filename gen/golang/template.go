@@ -3,46 +3,59 @@ package golang
 import (
 	"bytes"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 	"text/template"
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/sql"
 	"github.com/outboxgen/outboxgen/templates"
 )
 
-// engineFiles returns what is the same for every catalogue of a database engine but for a few
-// words. Each file NAME.gen.go is made of the engine's template NAME.go.tmpl.
-func (g *generator) engineFiles() ([]File, error) {
-	pattern := g.catalogue.Database.Engine + "/*.go.tmpl"
-	all, err := template.New("").Option("missingkey=error").ParseFS(templates.FS, pattern)
+// adapterDir holds the adapter, below the generated package.
+const adapterDir = "internal/outboxstore"
+
+// storeFiles returns outbox.gen.go and the adapter. The adapter's NAME.gen.go is the template
+// store/NAME followed by ENGINE/NAME; either may be absent. Templates hold only declarations.
+func (g *generator) storeFiles() ([]File, error) {
+	h, err := g.holes()
 	if err != nil {
 		return nil, fmt.Errorf("golang: %w", err)
 	}
-	paths, err := fs.Glob(templates.FS, pattern)
-	if err != nil {
-		return nil, fmt.Errorf("golang: %w", err)
-	}
-	holes, err := g.holes()
-	if err != nil {
-		return nil, fmt.Errorf("golang: %w", err)
+	all := template.New("").Option("missingkey=error")
+	bodies := map[string][]byte{}
+	for _, dir := range []string{"store", g.dialect.Engine, "package"} {
+		paths, _ := fs.Glob(templates.FS, dir+"/*.go.tmpl") // the pattern is valid
+		for _, at := range paths {
+			name := strings.TrimSuffix(path.Base(at), ".go.tmpl")
+			if !h.needs(name) {
+				continue
+			}
+			if dir != "package" {
+				name = path.Join(adapterDir, name)
+			}
+			out := bytes.NewBuffer(append(bodies[name], '\n'))
+			if _, err = all.ParseFS(templates.FS, at); err == nil {
+				err = all.ExecuteTemplate(out, path.Base(at), h)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("golang: %s: %w", at, err)
+			}
+			bodies[name] = out.Bytes()
+		}
 	}
 	var files []File
-	for _, at := range paths {
-		name := strings.TrimSuffix(path.Base(at), ".go.tmpl")
-		if !g.has(name) {
-			continue
-		}
+	for _, name := range slices.Sorted(maps.Keys(bodies)) {
 		f := File{Path: g.path(name + ".gen.go")}
-		var out bytes.Buffer
-		err := all.ExecuteTemplate(&out, name+".go.tmpl", holes)
-		if err == nil {
-			f.Content, err = splitImports(out.Bytes())
-		}
-		if err != nil {
+		if f.Content, err = g.withImports(g.packageClause(name), bodies[name]); err != nil {
 			return nil, fmt.Errorf("golang: %s: %w", f.Path, err)
 		}
 		files = append(files, f)
@@ -50,50 +63,90 @@ func (g *generator) engineFiles() ([]File, error) {
 	return files, nil
 }
 
-// has reports whether the catalogue needs a file: that of a feature only if it has the feature.
-func (g *generator) has(name string) bool {
+// packageClause returns a store file's package clause, with the package's comment in its main file.
+func (g *generator) packageClause(file string) string {
+	c := g.catalogue
+	switch file {
+	case "outbox":
+		doc := "Package " + c.Go.Package + " holds the events of " + oneLine(c.Service) + "."
+		return commentText("", doc) + "\npackage " + c.Go.Package
+	case adapterDir + "/store":
+		return "// Package outboxstore connects the runtime to sqlc's queries.\npackage outboxstore"
+	}
+	return "package outboxstore"
+}
+
+// withImports makes a file of declarations, importing the packages that they refer to.
+func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
+	f, err := parser.ParseFile(token.NewFileSet(), "", clause+"\n"+string(body),
+		parser.SkipObjectResolution)
+	if err != nil {
+		return nil, err
+	}
+	used := map[string]bool{}
+	for node := range ast.Preorder(f) {
+		if s, ok := node.(*ast.SelectorExpr); ok {
+			if x, ok := s.X.(*ast.Ident); ok {
+				used[x.Name] = true
+			}
+		}
+	}
+	var imports strings.Builder
+	for _, p := range slices.Concat(slices.Collect(maps.Keys(standard)), storeImports,
+		g.driver.Imports, []string{g.databasePath(), path.Join(g.importPath, adapterDir)}) {
+		if used[packageName(p)] {
+			fmt.Fprintf(&imports, "%q\n", p)
+		}
+	}
+	return splitImports(
+		fmt.Appendf(nil, "%s\n\n%s\n\nimport (\n%s)\n%s", header, clause, &imports, body))
+}
+
+// storeImports lists the runtime packages that templates may use.
+var storeImports = []string{
+	runtimePath + "/adapter",
+	inboxPath, inboxPath + "/pgsession",
+	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
+}
+
+// holes is the data of the store's templates.
+type holes struct {
+	Engine, Service          string
+	Tx, Pool                 string // the driver's types
+	Shards                   int
+	Retention, DeadRetention string // Go expressions
+	Prefix                   string // of every table's name
+	Channel                  string // for NOTIFY
+	Settle                   string // the query that settles published events
+	Migrations               string // their directory
+	Features                 []sql.Version
+
+	Consumers bool
+	Handlers  bool // users' handlers run in the store's transactions
+	Retains   bool // the tables of published events exist
+}
+
+// needs reports whether the catalogue uses the feature that a template is named after.
+func (h holes) needs(name string) bool {
 	switch name {
 	case "inbox", "dead_inbox":
-		return len(g.catalogue.Consumers) > 0
+		return h.Consumers
+	case "handler":
+		return h.Handlers
 	case "retention":
-		return g.catalogue.Database.Has(catalogue.FeatureRetention)
+		return h.Retains
 	}
 	return true
 }
 
-// holes are what the engine's templates say of a catalogue.
-type holes struct {
-	PackageDoc   string // a comment
-	Package      string // the package's name
-	Outboxdb     string // the import path of what sqlc makes of the queries
-	Service      string
-	Shards       int
-	RetentionDoc string // a comment
-	Retention    string // an expression
-	// DeadRetention is an expression.
-	DeadRetention string
-	Prefix        string // of every table's name
-	Channel       string // of NOTIFY
-	Settle        string // the query that settles what was published
-	Migrations    string // their directory
-	Features      []sql.Version
-	Consumers     bool // whether there are any
-	Retains       bool // published events, for some time
-}
-
-func (g *generator) holes() (holes, error) {
+func (g *generator) holes() (h holes, err error) {
 	c := g.catalogue
-	h := holes{
-		PackageDoc: commentText("",
-			"Package "+c.Go.Package+" holds the events of "+oneLine(c.Service)+".",
-			"Its Store makes an event part of a transaction. It serves the relay, which "+
-				"publishes\ncommitted events, and the consumers, which apply the events that a "+
-				"broker delivers."),
-		Package:       c.Go.Package,
-		Outboxdb:      g.databasePath(),
+	h = holes{
+		Engine:        g.dialect.Name,
 		Service:       c.Service,
+		Tx:            driverTypeText(g.driver.Tx),
+		Pool:          driverTypeText(g.driver.Pool),
 		Shards:        c.Relay.Shards,
-		RetentionDoc:  "// Retention is how long published events stay readable.",
 		Retention:     duration(c.Relay.Retention),
 		DeadRetention: duration(c.Relay.DeadRetention),
 		Prefix:        c.Database.Prefix,
@@ -101,15 +154,21 @@ func (g *generator) holes() (holes, error) {
 		Settle:        "MoveEventsToSent",
 		Migrations:    c.Migrations.Dir,
 		Consumers:     len(c.Consumers) > 0,
+		Handlers:      len(c.Consumers) > 0,
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
 	}
 	if c.Relay.Retention == 0 {
-		h.RetentionDoc = "// Retention is how long published events stay readable: not at all."
 		h.Settle = "DeleteEvents"
 	}
-	var err error
 	h.Features, err = sql.Versions(c.Database)
 	return h, err
+}
+
+func driverTypeText(t dialect.GoType) string {
+	if t.Pointer {
+		return "*" + t.Package + "." + t.Name
+	}
+	return t.Package + "." + t.Name
 }
 
 // duration returns a duration as an expression, in the largest unit of which it is a whole number:

@@ -22,6 +22,9 @@ const SupportsGenerated2 = true
 // messages and keep them.
 const SupportsGenerated3 = true
 
+// SupportsGenerated4 marks support for generated stores that use package adapter.
+const SupportsGenerated4 = true
+
 // Ordering says what one event may expect of another with the same key.
 type Ordering uint8
 

@@ -1,7 +1,6 @@
 package goldens_test
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,13 +8,16 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/golang"
 )
 
 const (
 	module  = ".."
 	goldens = module + "/../../gen/golang/testdata"
 	// Their Go is the same for every catalogue of a database engine.
-	postgresqlQueries = module + "/../../examples/orders/internal/events/outboxdb"
+	postgresqlQueries = module + "/../fixtures/postgresql/prefixed/events/outboxdb"
 	sqliteQueries     = module + "/../fixtures/sqlite/prefixed/events/outboxdb"
 )
 
@@ -97,41 +99,37 @@ func compilable(t *testing.T, cases ...string) string {
 			queries := sqliteQueries
 			if filepath.Base(filepath.Dir(events)) != "sqlite" {
 				queries = postgresqlQueries
-				writeConstant(t, to, "store.gen.go")
-				writeConstant(t, to, "operator.gen.go")
 			}
+			writeAdapter(t, filepath.Dir(to))
 			copyFiles(t, filepath.Join(to, "outboxdb"), glob(t, filepath.Join(queries, "*.go")))
 		}
 	}
 	return dir
 }
 
-var packageClause = regexp.MustCompile(`(?m)^package .*$`)
-
-// writeConstant writes a file of a case that differs from those of the other cases with or without
-// consumers in its package and imports only. A test of gen/golang checks that.
-func writeConstant(t *testing.T, dir, file string) {
+// writeAdapter generates the adapter, which has no golden files, of the case in dir.
+func writeAdapter(t *testing.T, dir string) {
 	t.Helper()
-	read := func(file string) []byte {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return data
-	}
-	of := "minimal"
-	if _, err := os.Stat(filepath.Join(dir, "inbox.gen.go")); err == nil {
-		of = "orders"
-	}
-	text := read(filepath.Join(goldens, of, "events", file))
-	clause := packageClause.Find(read(filepath.Join(dir, "outbox.gen.go")))
-	text = packageClause.ReplaceAll(text, clause)
-	name := filepath.Base(filepath.Dir(dir))
-	text = bytes.ReplaceAll(text, []byte("/goldens/"+of+"/"), []byte("/goldens/"+name+"/"))
-	if err := os.WriteFile(filepath.Join(dir, file), text, 0o600); err != nil {
+	name := filepath.Base(dir)
+	from := filepath.Join(goldens, strings.Replace(name, "hostile", "orders", 1)) // it has no YAML
+	data, err := os.ReadFile(filepath.Join(from, "outbox.yaml"))
+	if err != nil {
 		t.Fatal(err)
 	}
+	c, _ := catalogue.Read("outbox.yaml", data, os.DirFS(from)).Parse()
+	files, err := golang.Emit(c,
+		"github.com/outboxgen/outboxgen/internal/integration/goldens/"+name+"/events")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, f := range files {
+		if isAdapter(f) {
+			write(t, filepath.Join(dir, f.Path), f.Content)
+		}
+	}
 }
+
+func isAdapter(f golang.File) bool { return strings.Contains(f.Path, "internal/outboxstore/") }
 
 var relative = regexp.MustCompile(`(?m)=> (\.\S*)`)
 

@@ -22,7 +22,7 @@ const catalogues = 24
 // every shape of type. Those that are refused have to be so for a collision of names.
 func TestWhateverIsAcceptedCompiles(t *testing.T) {
 	t.Parallel()
-	dir := compilable(t, "minimal")
+	dir := filepath.Join(compilable(t, "orders"), "goldens", "orders", "events")
 	sources := map[string]string{}
 	for seed := uint64(1); len(sources) < catalogues; seed++ {
 		text := drawCatalogue(rand.New(rand.NewPCG(seed, 0)))
@@ -31,15 +31,15 @@ func TestWhateverIsAcceptedCompiles(t *testing.T) {
 			refusedForItsNames(t, seed, text, list)
 			continue
 		}
-		// One package of queries serves them all.
+		// One adapter serves them all.
 		files, err := golang.Emit(c,
-			"github.com/outboxgen/outboxgen/internal/integration/goldens/minimal/events")
+			"github.com/outboxgen/outboxgen/internal/integration/goldens/orders/events")
 		if err != nil {
 			t.Fatalf("seed %d: %v\n%s", seed, err, text)
 		}
 		name := fmt.Sprintf("random%d", seed)
 		sources[name] = text
-		for _, f := range files {
+		for _, f := range slices.DeleteFunc(files, isAdapter) {
 			write(t, filepath.Join(dir, "internal", name, filepath.Base(f.Path)), f.Content)
 		}
 	}

@@ -1,0 +1,161 @@
+package adapter
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Postgres describes the properties of a PostgreSQL database that a relay depends on.
+type Postgres struct {
+	Service                        string // the owner of the tables
+	Version                        int32
+	ServerEncoding, ClientEncoding string
+	Standby, ReadOnly              bool
+	InOrder                        bool // the sequence issues numbers in order
+	Forgets                        bool // outbox_relay is unlogged
+	Role                           string
+	Hidden                         string // a table that row-level security hides from Role
+	SequenceIsBehind               bool
+}
+
+// Check reports why service's relay cannot use the database. The error wraps storage.ErrUnusable if
+// retrying cannot help.
+func (d Postgres) Check(service string) error {
+	const oldest = 140000
+	switch {
+	case d.Service == "":
+		return fmt.Errorf("the row of outbox_meta is missing, or hidden from the role %q: "+
+			"insert it again as the migration does, with the service %q, or grant SELECT",
+			d.Role, service)
+	case d.Service != service:
+		return CheckOwner(d.Service, service)
+	case d.Version < oldest:
+		return fmt.Errorf("%w: the server's version is %d, and at least %d (PostgreSQL 14) "+
+			"is needed: upgrade it",
+			storage.ErrUnusable, d.Version, oldest)
+	case d.ServerEncoding != "UTF8":
+		return fmt.Errorf("%w: its encoding is %s, which cannot hold every key and header: "+
+			"create it with ENCODING 'UTF8'",
+			storage.ErrUnusable, d.ServerEncoding)
+	case d.ClientEncoding != "UTF8":
+		return fmt.Errorf("client_encoding is %s, and pgx reads UTF8: "+
+			"remove the setting from the role %q, the database or the connection string",
+			d.ClientEncoding, d.Role)
+	case d.Standby:
+		return errors.New("the server is a standby, and a relay writes: connect to the primary, " +
+			"such as with target_session_attrs=read-write")
+	case d.ReadOnly:
+		return fmt.Errorf("transactions are read-only, and a relay writes: "+
+			"set default_transaction_read_only to off for the role %q", d.Role)
+	case !d.InOrder:
+		return errors.New("the sequence outbox_seq would hand out numbers that are not in order, " +
+			"and events would be lost: ALTER SEQUENCE … CACHE 1 INCREMENT BY 1 NO CYCLE, " +
+			"then restart the applications that enqueue")
+	case d.SequenceIsBehind:
+		return errors.New("the sequence outbox_seq is behind the pending events, so new events " +
+			"would overtake them: run SELECT setval('outbox_seq', max(seq)) FROM outbox")
+	case !d.Forgets:
+		return errors.New("outbox_relay is not an unlogged table, and a crash of the database " +
+			"would go unnoticed: ALTER TABLE outbox_relay SET UNLOGGED")
+	case d.Hidden != "":
+		return fmt.Errorf("row-level security hides every row of %s from the role %q: "+
+			"create a policy for the role that allows SELECT, UPDATE and DELETE", d.Hidden, d.Role)
+	}
+	return nil
+}
+
+// A listener checks every listenInterval that notifications arrive, which may take listenTimeout.
+const (
+	listenInterval = 10 * time.Second
+	listenTimeout  = 5 * time.Second
+)
+
+// errPooler is returned for connections through a pooler. A LISTEN would stay in effect on a server
+// connection that the pooler then gives to others, and some versions of PgBouncer crash when a
+// notification arrives on it.
+var errPooler = errors.New("the connection goes through a pooler, which would " +
+	"pass notifications to others: events of other processes are found by polling; " +
+	"if the proxy never shares server connections, set Config.DirectConnection")
+
+// A Listener receives PostgreSQL notifications on a dedicated connection.
+type Listener interface {
+	// Connect opens the connection, and reports whether it seems to go through a pooler.
+	Connect(context.Context) (pooled bool, err error)
+	Subscribe(context.Context) error
+	// Send sends a notification on another connection.
+	Send(ctx context.Context, message string) error
+	Receive(context.Context) (message string, err error)
+	// Close is called even if Connect failed.
+	Close(context.Context)
+}
+
+// Listen implements storage.Store.Listen. It regularly sends itself a notification, and returns an
+// error if that does not arrive.
+func Listen(ctx context.Context, l Listener, p storage.ListenParams) error {
+	defer func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listenTimeout)
+		defer cancel()
+		l.Close(ctx)
+	}()
+	if err := subscribe(ctx, l, p.Direct); err != nil {
+		return err
+	}
+	for {
+		if err := probe(ctx, l, p.Ring); err != nil {
+			return err
+		}
+		p.Ready()
+		interval, cancel := context.WithTimeout(ctx, listenInterval)
+		err := receive(interval, l, "", p.Ring)
+		cancel()
+		if ctx.Err() != nil || !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+	}
+}
+
+func subscribe(ctx context.Context, l Listener, direct bool) error {
+	ctx, cancel := context.WithTimeout(ctx, listenTimeout)
+	defer cancel()
+	pooled, err := l.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	if pooled && !direct {
+		return errPooler
+	}
+	return l.Subscribe(ctx)
+}
+
+func probe(ctx context.Context, l Listener, ring func()) error {
+	ctx, cancel := context.WithTimeout(ctx, listenTimeout)
+	defer cancel()
+	message := rand.Text()
+	if err := l.Send(ctx, message); err != nil {
+		return err
+	}
+	if err := receive(ctx, l, message, ring); err != nil {
+		return fmt.Errorf("a notification was sent and did not arrive: %w", err)
+	}
+	return nil
+}
+
+// receive calls ring for each notification without a message, until it receives probe or ctx ends.
+func receive(ctx context.Context, l Listener, probe string, ring func()) error {
+	for {
+		message, err := l.Receive(ctx)
+		switch {
+		case err != nil:
+			return err
+		case message == "":
+			ring()
+		case message == probe:
+			return nil
+		}
+	}
+}

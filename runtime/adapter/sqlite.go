@@ -1,0 +1,160 @@
+package adapter
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// SQLite manages the write lock and the file of a SQLite database, with any database/sql driver. It
+// is safe for concurrent use.
+type SQLite struct {
+	pool     *sql.DB
+	schema   storage.Schema
+	takeLock func(context.Context, *sql.Tx) error
+	writer   chan struct{} // full while Transact runs
+	opened   atomic.Pointer[openedFile]
+}
+
+// NewSQLite returns a SQLite for pool. takeLock runs a write statement that changes nothing.
+func NewSQLite(
+	pool *sql.DB, schema storage.Schema, takeLock func(context.Context, *sql.Tx) error,
+) *SQLite {
+	return &SQLite{pool: pool, schema: schema, takeLock: takeLock, writer: make(chan struct{}, 1)}
+}
+
+// Transact waits for the write lock, and runs f in a transaction that commits if f returns nil.
+func (s *SQLite) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
+	select {
+	case s.writer <- struct{}{}:
+		defer func() { <-s.writer }()
+	case <-ctx.Done():
+		return fmt.Errorf("outbox: wait for another transaction (a handler, or a function of "+
+			"Transact, that calls Transact waits for itself): %w", ctx.Err())
+	}
+	conn, err := s.pool.Conn(ctx)
+	if err != nil {
+		return fmt.Errorf("outbox: begin: %w", err)
+	}
+	defer func() { _ = conn.Close() }()
+	if err := s.CheckFile(ctx, conn); err != nil {
+		return fmt.Errorf("outbox: begin: %w", err)
+	}
+	tx, err := s.lock(ctx, conn)
+	if err != nil {
+		return fmt.Errorf("outbox: begin: %w", ExplainSQLite(err, s.schema))
+	}
+	defer func() { _ = tx.Rollback() }() // without effect after a commit
+	if err := f(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
+}
+
+// lockPause is the time between two attempts to get the write lock. SQLite's own waiting pauses for
+// up to 100 ms, during which others get the lock again and again.
+const lockPause = time.Millisecond
+
+// lock begins a transaction as soon as no other one writes.
+func (s *SQLite) lock(ctx context.Context, conn *sql.Conn) (tx *sql.Tx, err error) {
+	err = withoutWaiting(ctx, conn, func() error {
+		for {
+			tx, err = s.tryLock(ctx, conn)
+			if !isLocked(err) {
+				return err
+			}
+			select {
+			case <-ctx.Done():
+				return errors.Join(ctx.Err(), err)
+			case <-time.After(lockPause):
+			}
+		}
+	})
+	return tx, err
+}
+
+// tryLock begins a transaction that writes. Some drivers take the lock when it begins, and others
+// with its first statement that writes.
+func (s *SQLite) tryLock(ctx context.Context, conn *sql.Conn) (*sql.Tx, error) {
+	tx, err := conn.BeginTx(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.takeLock(ctx, tx); err != nil {
+		_ = tx.Rollback()
+		return nil, err
+	}
+	return tx, nil
+}
+
+// withoutWaiting calls f while the connection reports at once if another one holds a lock.
+func withoutWaiting(ctx context.Context, conn *sql.Conn, f func() error) error {
+	var timeout int
+	if err := conn.QueryRowContext(ctx, "PRAGMA busy_timeout").Scan(&timeout); err != nil {
+		return err
+	}
+	if _, err := conn.ExecContext(ctx, "PRAGMA busy_timeout = 0"); err != nil {
+		return err
+	}
+	defer func() {
+		restore := fmt.Sprintf("PRAGMA busy_timeout = %d", timeout)
+		if _, err := conn.ExecContext(context.WithoutCancel(ctx), restore); err != nil {
+			_ = conn.Raw(func(any) error { return driver.ErrBadConn })
+		}
+	}()
+	return f()
+}
+
+// isLocked reports whether err says that another connection writes. Every driver has error codes of
+// its own, but quotes SQLite's text.
+func isLocked(err error) bool {
+	return err != nil && strings.Contains(err.Error(), "database is locked")
+}
+
+// errLocked explains why a transaction did not get the write lock.
+var errLocked = errors.New("the transaction has read before it wrote, or has waited for another " +
+	"one for longer than busy_timeout: roll it back and repeat it from its start, by " +
+	"Store.Transact, or with _txlock=immediate and _pragma=busy_timeout(10000) in the data " +
+	"source name")
+
+// ExplainSQLite adds advice to the SQLite errors that users can fix.
+func ExplainSQLite(err error, schema storage.Schema) error {
+	switch text := fmt.Sprint(err); {
+	case errors.As(err, new(advised)):
+		return err
+	case isLocked(err):
+		return advised{fmt.Errorf("%w: %w", err, errLocked)}
+	case strings.Contains(text, "no such table"):
+		return advised{fmt.Errorf("%w: %w", schema.Check(nil), err)}
+	case strings.Contains(text, "readonly database"), strings.Contains(text, "unable to open"):
+		return advised{fmt.Errorf("%w: the process needs the right to write to the database's "+
+			"file and to its directory, in which SQLite keeps two more files", err)}
+	case strings.Contains(text, "disk I/O error"), strings.Contains(text, "locking protocol"):
+		return advised{fmt.Errorf("%w: the disk has failed, or the file is on a network file "+
+			"system, which does not work with WAL: move it to a local disk", err)}
+	}
+	return err
+}
+
+// advised is an error that ExplainSQLite has already handled.
+type advised struct{ error }
+
+func (a advised) Unwrap() error { return a.error }
+
+// CheckSQLiteTx returns an error if SQLite has rolled tx back, after which each statement would
+// commit on its own. It relies on an open transaction refusing to begin another.
+func CheckSQLiteTx(ctx context.Context, tx *sql.Tx) error {
+	if _, err := tx.ExecContext(ctx, "BEGIN"); err != nil {
+		return nil
+	}
+	_, err := tx.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
+	return errors.Join(errors.New("SQLite has rolled the transaction back, since an earlier "+
+		"statement failed: return the errors of statements, and repeat the transaction"), err)
+}

@@ -1,0 +1,163 @@
+package adapter
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+type openedFile struct {
+	path string
+	info fs.FileInfo // nil for a database in memory
+}
+
+// CheckFile returns an error that wraps storage.ErrUnusable if the database file was replaced since
+// the first call. Open connections would keep writing to the old file, and lose those writes.
+func (s *SQLite) CheckFile(ctx context.Context, db interface {
+	QueryRowContext(context.Context, string, ...any) *sql.Row
+}) error {
+	opened := s.opened.Load()
+	if opened == nil {
+		var number int
+		var name string
+		var path sql.NullString
+		err := db.QueryRowContext(ctx, "PRAGMA database_list").Scan(&number, &name, &path)
+		if err != nil {
+			return ExplainSQLite(err, s.schema)
+		}
+		opened = &openedFile{path: path.String}
+		opened.info, _ = os.Stat(opened.path)
+		s.opened.CompareAndSwap(nil, opened)
+	}
+	if opened.path == "" && s.pool.Stats().MaxOpenConnections != 1 {
+		return fmt.Errorf("%w: it is in memory, where every connection of the pool has a database "+
+			"of its own: call SetMaxOpenConns(1), or use a file", storage.ErrUnusable)
+	}
+	if opened.info == nil {
+		return nil
+	}
+	now, err := os.Stat(opened.path)
+	if err == nil && os.SameFile(opened.info, now) ||
+		err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return fmt.Errorf("%w: the file %s was replaced or removed while this process used it, and "+
+		"whatever the process still writes is lost: restart it; to restore a backup, stop every "+
+		"process first", storage.ErrUnusable, opened.path)
+}
+
+// Warnings describes connection settings that work badly, and how to fix them.
+func (s *SQLite) Warnings(ctx context.Context) (warnings []string, err error) {
+	var journal string
+	if err := s.pool.QueryRowContext(ctx, "PRAGMA journal_mode").Scan(&journal); err != nil {
+		return nil, err
+	}
+	if journal == "delete" || journal == "truncate" || journal == "persist" {
+		warnings = append(warnings, "journal_mode is "+journal+", so that readers and writers wait "+
+			"for each other: open the database with _pragma=journal_mode(wal)")
+	}
+	deferred, err := s.beginsDeferred(ctx)
+	if deferred {
+		warnings = append(warnings, "transactions are deferred: one that reads before it writes "+
+			"fails if another one has written meanwhile: open the database with _txlock=immediate")
+	}
+	return warnings, err
+}
+
+// beginsDeferred reports whether a transaction of the pool leaves the write lock to others until it
+// writes. One that wants the lock at once may find it taken, and one that holds it cannot move the
+// write-ahead log into the database.
+func (s *SQLite) beginsDeferred(ctx context.Context) (deferred bool, err error) {
+	conn, err := s.pool.Conn(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = conn.Close() }()
+	err = withoutWaiting(ctx, conn, func() error {
+		tx, err := conn.BeginTx(ctx, nil)
+		if err == nil {
+			defer func() { _ = tx.Rollback() }()
+			_, err = tx.ExecContext(ctx, "PRAGMA wal_checkpoint")
+		}
+		deferred = err == nil
+		if err != nil && strings.Contains(err.Error(), "is locked") {
+			return nil
+		}
+		return err
+	})
+	return deferred, err
+}
+
+// MissingIndexes describes each of the named indexes that does not exist.
+func (s *SQLite) MissingIndexes(ctx context.Context, names []string) ([]string, error) {
+	const query = "SELECT count(*) FROM sqlite_master WHERE type = 'index' AND name = ?"
+	var problems []string
+	for _, name := range names {
+		var n int
+		if err := s.pool.QueryRowContext(ctx, query, name).Scan(&n); err != nil {
+			return nil, err
+		}
+		if n == 0 {
+			problems = append(problems, "the index "+name+" is missing: create it as in schema.sql")
+		}
+	}
+	return problems, nil
+}
+
+// Checkpoint moves the write-ahead log into the database and empties it, unless it is in use.
+func (s *SQLite) Checkpoint(ctx context.Context) error {
+	conn, err := s.pool.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	return withoutWaiting(ctx, conn, func() error {
+		_, err := conn.ExecContext(ctx, "PRAGMA wal_checkpoint(TRUNCATE)")
+		if isLocked(err) {
+			return nil
+		}
+		return err
+	})
+}
+
+// commitPoll is how often Listen looks for other connections' commits.
+const commitPoll = 2 * time.Millisecond
+
+// Listen implements storage.Store.Listen by polling data_version on a dedicated connection.
+func (s *SQLite) Listen(ctx context.Context, p storage.ListenParams) error {
+	if n := s.pool.Stats().MaxOpenConnections; n == 1 || n == 2 {
+		return storage.ErrUnsupported
+	}
+	conn, err := s.pool.Conn(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+	tick := time.NewTicker(commitPoll)
+	defer tick.Stop()
+	for seen, first := int64(0), true; ; first = false {
+		var version int64
+		err := conn.QueryRowContext(ctx, "PRAGMA data_version").Scan(&version)
+		switch {
+		case err != nil:
+			return err
+		case first:
+			p.Ready()
+		case version != seen:
+			p.Ring()
+		}
+		seen = version
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-tick.C:
+		}
+	}
+}

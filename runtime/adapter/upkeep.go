@@ -1,0 +1,71 @@
+package adapter
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+const (
+	chunkSize      = 5000 // rows that one transaction deletes
+	schemaInterval = 10 * time.Second
+)
+
+// InChunks calls remove until it fails or removes fewer rows than its limit, and returns the total.
+func InChunks(remove func(limit int) (int, error)) (total int, err error) {
+	for {
+		n, err := remove(chunkSize)
+		if total += n; err != nil || n < chunkSize {
+			return total, err
+		}
+	}
+}
+
+// PurgeDeadLetters deletes the dead letters that died before a time, and returns their number.
+func PurgeDeadLetters(ctx context.Context, s storage.Operator, before time.Time) (int, error) {
+	return InChunks(func(limit int) (int, error) {
+		r, err := s.Purge(ctx,
+			storage.PurgeParams{What: storage.PurgeDead, Before: before, Limit: limit})
+		return r.Rows, err
+	})
+}
+
+// ReadProblems runs queries that name every column the store reads, and describes their failures.
+func ReadProblems(ctx context.Context, s interface {
+	storage.Store
+	storage.Operator
+}) (problems []string) {
+	try := func(_ any, err error) {
+		if err != nil {
+			problems = append(problems, err.Error()+": grant SELECT to the role, or compare the "+
+				"tables with schema.sql, beside the queries")
+		}
+	}
+	try(s.FindEvents(ctx, storage.FindEventsParams{State: storage.StateDead, Limit: 1}))
+	try(s.Read(ctx, storage.ReadParams{Shards: []storage.ShardRead{{Limit: 1}}, MaxBytes: 1}))
+	try(s.ListActions(ctx, storage.ListActionsParams{}))
+	try(s.ListUnreachable(ctx, storage.ListUnreachableParams{}))
+	if consumers, ok := s.(inbox.Operator); ok {
+		try(consumers.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Limit: 1}))
+	}
+	return problems
+}
+
+// SchemaCheck limits how often handlers check the schema. The zero value is ready for use.
+type SchemaCheck struct{ passed atomic.Int64 }
+
+// Do calls check unless it succeeded in the last ten seconds.
+func (c *SchemaCheck) Do(check func() error) error {
+	now := time.Now().UnixNano()
+	if time.Duration(now-c.passed.Load()).Abs() <= schemaInterval {
+		return nil
+	}
+	err := check()
+	if err == nil {
+		c.passed.Store(now)
+	}
+	return err
+}
