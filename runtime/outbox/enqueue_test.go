@@ -41,7 +41,7 @@ func TestEncodeRefuses(t *testing.T) {
 		"a long key": {note{Key: strings.Repeat(secret, 200)}, nil,
 			"outbox: enqueue note.taken@2: the key has 1200 bytes, at most 1024 are allowed"},
 		"broken text": {note{Key: "k", Text: secret + "\xff"}, nil,
-			"outbox: enqueue note.taken@2: payload: text: not a string in UTF-8"},
+			"outbox: enqueue note.taken@2: payload: text: not a UTF-8 string"},
 		"a header of two lines": {note{Key: "k"},
 			[]EnqueueOption{WithHeader("h", secret+"\r\nx: y")},
 			`outbox: enqueue: header "h": the value is not one line of valid UTF-8 without blanks around it`},
@@ -251,7 +251,7 @@ func TestVersionsOfOneFactShareAnID(t *testing.T) {
 			"outbox: enqueue note.taken@3: another key than that of note.taken@2: they are no " +
 				"versions of one fact"},
 		"an invalid version": {[]Event{note{Key: "a"}, noteV3{Key: "a", Text: "secret\xff"}},
-			"outbox: enqueue note.taken@3: payload: text: not a string in UTF-8"},
+			"outbox: enqueue note.taken@3: payload: text: not a UTF-8 string"},
 	} {
 		_, err := EncodeVersions(t.Context(), 4, c.versions)
 		var invalid *EventError

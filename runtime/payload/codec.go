@@ -1,12 +1,13 @@
 package payload
 
 import (
-	"encoding/json"
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -15,15 +16,28 @@ type codec struct {
 	// encode appends the JSON of v to b. depth is how deep v is nested; lists, maps and structs
 	// count.
 	encode func(b []byte, v reflect.Value, depth int) ([]byte, error)
-	// decode sets v, which is zero, to what parse returned.
-	decode func(tree any, v reflect.Value) error
+	// decode sets v, which is zero, to the value of n.
+	decode func(n node, v reflect.Value) error
 }
 
-// codecOf returns the codec of a type that a catalogue can declare, or that parse returns.
+// codecOf returns the codec of a type that a catalogue can declare.
 func codecOf(t reflect.Type) codec {
 	if c, ok := scalars[t]; ok {
 		return c
 	}
+	if t.Kind() == reflect.Interface { // not cached, because it may be registered later
+		return unionCodec(t)
+	}
+	c, ok := codecs.Load(t)
+	if !ok {
+		c, _ = codecs.LoadOrStore(t, newCodec(t))
+	}
+	return c.(codec)
+}
+
+var codecs sync.Map // reflect.Type → codec
+
+func newCodec(t reflect.Type) codec {
 	switch kind := t.Kind(); {
 	case t == rawType:
 		return codec{encodeRaw, decodeRaw}
@@ -45,20 +59,18 @@ func codecOf(t reflect.Type) codec {
 		return named(basicTypes[kind])
 	case kind == reflect.Pointer:
 		return codec{encodePointer, decodePointer}
-	case kind == reflect.Interface:
-		return unionCodec(t)
 	default:
 		return codec{encodeInvalid, decodeInvalid}
 	}
 }
 
 func encodeInvalid(_ []byte, v reflect.Value, _ int) ([]byte, error) {
-	return nil, decodeInvalid(nil, v)
+	return nil, decodeInvalid(node{}, v)
 }
 
 // decodeInvalid says that v is no valid value of its type, or that the type is none of a
 // catalogue's.
-func decodeInvalid(_ any, v reflect.Value) error {
+func decodeInvalid(_ node, v reflect.Value) error {
 	return problem(fmt.Sprintf("not a valid %s", v.Type()))
 }
 
@@ -91,12 +103,15 @@ func addressable(v reflect.Value) reflect.Value {
 	return c
 }
 
-func decodePointer(tree any, v reflect.Value) error {
-	if tree == nil {
+func decodePointer(n node, v reflect.Value) error {
+	if n.kind() == kindNull {
 		return nil
 	}
+	if err := n.doc.spend(1, v.Type().Elem().Size()); err != nil {
+		return err
+	}
 	v.Set(reflect.New(v.Type().Elem()))
-	return codecOf(v.Type().Elem()).decode(tree, v.Elem())
+	return codecOf(v.Type().Elem()).decode(n, v.Elem())
 }
 
 // encodeList writes a nil slice as [].
@@ -115,18 +130,41 @@ func encodeList(b []byte, v reflect.Value, depth int) (_ []byte, err error) {
 }
 
 // decodeList reads [] as a slice that is empty and not nil.
-func decodeList(tree any, v reflect.Value) error {
-	list, ok := tree.([]any)
-	if !ok {
+func decodeList(n node, v reflect.Value) error {
+	if n.kind() != kindList {
 		return problem("not a list")
 	}
-	elem := codecOf(v.Type().Elem())
-	v.Set(reflect.MakeSlice(v.Type(), len(list), len(list)))
-	for i, element := range list {
+	elem, count, i := codecOf(v.Type().Elem()), n.countChildren(), 0
+	if count == 0 {
+		return grow(n.doc, v, 0)
+	}
+	for element := range n.children {
+		if i == v.Len() {
+			if err := grow(n.doc, v, count); err != nil {
+				return err
+			}
+		}
 		if err := elem.decode(element, v.Index(i)); err != nil {
 			return within(fmt.Sprintf("[%d]", i), err)
 		}
+		i++
 	}
+	return nil
+}
+
+// grow lengthens a slice towards its final length in steps of …, 1/64, 1/8 and 1. An invalid list
+// then fails before most of it is allocated, and a valid one wastes only a seventh.
+func grow(d *document, v reflect.Value, length int) error {
+	size := v.Type().Elem().Size()
+	for length/8 > v.Len() && int64(length)*int64(size) > 1024 {
+		length /= 8
+	}
+	if err := cmp.Or(d.spend(1, v.Type().Size()), d.spend(length, size)); err != nil {
+		return err
+	}
+	grown := reflect.MakeSlice(v.Type(), length, length)
+	reflect.Copy(grown, v)
+	v.Set(grown)
 	return nil
 }
 
@@ -154,19 +192,32 @@ func encodeMap(b []byte, v reflect.Value, depth int) (_ []byte, err error) {
 }
 
 // decodeMap reads {} as a map that is empty and not nil.
-func decodeMap(tree any, v reflect.Value) error {
-	object, ok := tree.(map[string]any)
-	if !ok {
+func decodeMap(n node, v reflect.Value) error {
+	if n.kind() != kindObject {
 		return problem("not an object")
 	}
-	v.Set(reflect.MakeMapWithSize(v.Type(), len(object)))
-	elem, value := codecOf(v.Type().Elem()), reflect.New(v.Type().Elem()).Elem()
-	for key, member := range object {
+	defer n.doc.popTo(len(n.doc.stack))
+	return decodeEntries(n.doc, n.sorted(), v)
+}
+
+func decodeEntries(d *document, entries []member, v reflect.Value) error {
+	// A map has a header and, unless it is empty, at least eight slots, of which half may be free.
+	const header, keySize = 48, 16
+	t, slots := v.Type(), max(2*len(entries), 10*min(len(entries), 1))
+	if err := cmp.Or(d.spend(1, header), d.spend(slots, keySize+t.Elem().Size())); err != nil {
+		return err
+	}
+	if v.Set(reflect.MakeMapWithSize(t, len(entries))); len(entries) == 0 {
+		return nil
+	}
+	elem, key, value := codecOf(t.Elem()), reflect.New(t.Key()).Elem(), reflect.New(t.Elem()).Elem()
+	for _, m := range entries {
 		value.SetZero()
-		if err := elem.decode(member, value); err != nil {
+		if err := elem.decode(m.node, value); err != nil {
 			return within("[*]", err)
 		}
-		v.SetMapIndex(reflect.ValueOf(key), value)
+		key.SetString(strings.Clone(m.name))
+		v.SetMapIndex(key, value)
 	}
 	return nil
 }
@@ -195,11 +246,11 @@ func encodeEnum(b []byte, v reflect.Value, _ int) ([]byte, error) {
 	return appendQuoted(b, v.String()), nil
 }
 
-func decodeEnum(tree any, v reflect.Value) error {
-	text, ok := tree.(string)
-	v.SetString(text)
+func decodeEnum(n node, v reflect.Value) error {
+	text, ok := n.unquote()
+	v.SetString(strings.Clone(text))
 	if !ok || !accepts(v) {
-		return decodeInvalid(tree, v)
+		return decodeInvalid(n, v)
 	}
 	return nil
 }
@@ -213,12 +264,11 @@ func encodeIntegerEnum(b []byte, v reflect.Value, _ int) ([]byte, error) {
 	return strconv.AppendInt(b, v.Int(), 10), nil
 }
 
-func decodeIntegerEnum(tree any, v reflect.Value) error {
-	number, ok := tree.(json.Number)
-	n, err := parseInt[int64](number)
-	v.SetInt(n)
-	if !ok || err != nil || !knows(v) && !isOpen(v) {
-		return decodeInvalid(tree, v)
+func decodeIntegerEnum(n node, v reflect.Value) error {
+	number, err := strconv.ParseInt(n.text, 10, 64)
+	v.SetInt(number)
+	if err != nil || !knows(v) && !isOpen(v) {
+		return decodeInvalid(n, v)
 	}
 	return nil
 }
@@ -242,26 +292,11 @@ func named(basic reflect.Type) codec {
 		}
 		return c.encode(b, v.Addr().Convert(pointer).Elem(), depth)
 	}
-	decode := func(tree any, v reflect.Value) error {
-		if err := c.decode(tree, v.Addr().Convert(pointer).Elem()); err != nil {
+	decode := func(n node, v reflect.Value) error {
+		if err := c.decode(n, v.Addr().Convert(pointer).Elem()); err != nil {
 			return err
 		}
 		return validate(v)
 	}
 	return codec{encode, decode}
-}
-
-// encodeRaw writes any JSON value in canonical form with sorted names, but numbers as they are.
-func encodeRaw(b []byte, v reflect.Value, depth int) ([]byte, error) {
-	tree, err := parse(v.Bytes())
-	if err != nil {
-		return nil, err
-	}
-	return encodePointer(b, reflect.ValueOf(&tree).Elem(), depth)
-}
-
-func decodeRaw(tree any, v reflect.Value) error {
-	raw, err := encodePointer(nil, reflect.ValueOf(&tree).Elem(), 1)
-	v.SetBytes(raw)
-	return err
 }

@@ -1,9 +1,9 @@
 package payload
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
-	"math/big"
 	"regexp"
 	"strconv"
 	"unicode/utf8"
@@ -73,8 +73,8 @@ func AtMost[N ~int32 | ~int64 | ~float64](field string, v *N, maximum N) error {
 	return &Error{Path: field, Problem: fmt.Sprintf("greater than %v", maximum)}
 }
 
-// MultipleOf checks that *v divided by n is a whole number. Numbers with a fraction are taken as
-// they are written: 0.3 is a multiple of 0.1.
+// MultipleOf checks that *v divided by n is a whole number. Fractions are compared in
+// decimal: 0.3 is a multiple of 0.1.
 func MultipleOf[N ~int32 | ~int64 | ~float64](field string, v *N, n N) error {
 	if v == nil || isMultiple(*v, n) {
 		return nil
@@ -86,10 +86,28 @@ func isMultiple[N ~int32 | ~int64 | ~float64](v, n N) bool {
 	if half := N(1) / 2; half == 0 {
 		return int64(v)%int64(n) == 0
 	}
-	written := func(x N) (*big.Rat, bool) {
-		return new(big.Rat).SetString(strconv.FormatFloat(float64(x), 'g', -1, 64))
+	if !finite(float64(v)) || !finite(float64(n)) {
+		return false
 	}
-	x, ok := written(v)
-	divisor, ok2 := written(n)
-	return ok && ok2 && x.Quo(x, divisor).IsInt()
+	rest, exponent := shortestDecimal(float64(v))
+	divisor, divisorExponent := shortestDecimal(float64(n))
+	// rest has no trailing zeros, so a smaller exponent leaves a fraction. A uint64 has fewer than
+	// 64 factors of 2 or 5, so further powers of ten make no difference.
+	for range min(exponent-divisorExponent, 64) {
+		rest = rest * 10 % divisor
+	}
+	return v == 0 || exponent >= divisorExponent && rest%divisor == 0
+}
+
+// shortestDecimal returns the absolute value of x as at most 17 digits times a power of ten.
+func shortestDecimal(x float64) (digits uint64, exponent int) {
+	var buf [32]byte
+	mantissa, power, _ := bytes.Cut(strconv.AppendFloat(buf[:0], x, 'e', -1, 64), []byte("e"))
+	exponent, _ = strconv.Atoi(string(power))
+	for _, c := range mantissa {
+		if c != '-' && c != '.' {
+			digits, exponent = digits*10+uint64(c-'0'), exponent-1
+		}
+	}
+	return digits, exponent + 1
 }

@@ -8,11 +8,10 @@ import (
 	"unicode/utf8"
 )
 
-// What follows checks the formats of strings, as the functions of constraint.go check the rest.
+// The format checks follow the conventions of constraint.go.
 
 // Email checks that *v is a single address such as ann@example.org, without a display name. Letters
-// of any script are allowed on both sides of the @. Whether there is such a mailbox, only a message
-// to it can tell.
+// of any script are allowed on both sides of the @. It does not check that the mailbox exists.
 func Email[S ~string](field string, v *S) error {
 	return format(field, v, "an email address", func(s string) bool {
 		at := strings.LastIndexByte(s, '@')
@@ -23,8 +22,8 @@ func Email[S ~string](field string, v *S) error {
 	})
 }
 
-// Hostname checks that *v is a name of RFC 1123: labels of letters, digits and hyphens, joined by
-// points. Names in other scripts have their ASCII form: xn--bcher-kva.example.
+// Hostname checks that *v is an RFC 1123 name: labels of letters, digits and hyphens, joined by
+// dots. Internationalised names must be in ASCII form: xn--bcher-kva.example.
 func Hostname[S ~string](field string, v *S) error {
 	return format(field, v, "a hostname", func(s string) bool {
 		return isHostname(s, func(r rune) bool { return false })

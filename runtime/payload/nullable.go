@@ -2,7 +2,7 @@ package payload
 
 import "reflect"
 
-// Nullable is a member of which null and absent mean different things, such as "remove the note"
+// Nullable is a member for which null and absent mean different things, such as "remove the note"
 // and "leave the note alone". A nil pointer to a Nullable is an absent member.
 type Nullable[T any] struct {
 	Value *T // nil for null
@@ -33,4 +33,4 @@ func encodeNullable(b []byte, v reflect.Value, depth int) ([]byte, error) {
 	return encodePointer(b, v.Field(0), depth)
 }
 
-func decodeNullable(tree any, v reflect.Value) error { return decodePointer(tree, v.Field(0)) }
+func decodeNullable(n node, v reflect.Value) error { return decodePointer(n, v.Field(0)) }

@@ -1,21 +1,16 @@
-// Package payload turns generated payload structs into JSON and back.
+// Package payload encodes and decodes generated structs as JSON.
 //
-// Marshal refuses every value that Unmarshal would refuse. It writes every value that Unmarshal
-// accepts, including unknown values of open enums, so that a consumer can pass on what it received.
-// The exceptions are the zero UUID and the zero time, which are read but not written, since the
-// field was probably forgotten. Unmarshal ignores unknown members. Constraints are checked in both
-// directions, by the Validate methods of generated structs. The same value always gives the same
-// bytes. All errors are of type *Error.
+// Marshal and Unmarshal accept the same values, including unknown values of open enums, so that a
+// consumer can forward any event it receives. The exceptions are the zero UUID and the zero time,
+// which Marshal rejects because the field was probably left unset. Both check constraints with the
+// generated Validate methods. Encoding is deterministic. All errors are of type *Error.
 package payload
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
 	"reflect"
 	"sync"
-	"unicode/utf8"
 )
 
 // Marshal returns the JSON of v, a generated struct or a pointer to one.
@@ -43,41 +38,47 @@ var scratches = sync.Pool{New: func() any { return new([]byte) }}
 // for ever.
 const maxScratch = 64 << 10
 
-// Unmarshal reads the JSON object in data into v, a pointer to a generated struct, which it
-// overwrites as a whole. After an error *v is the zero value.
+// Unmarshal decodes a JSON object into v, a pointer to a generated struct, and overwrites all its
+// fields. After an error, *v is the zero value.
 //
-// A required member that is missing or null is an error. An optional member that is null is absent.
-// Names are case-sensitive; of members with the same name, the last one counts.
-func Unmarshal(data []byte, v any) error {
+// A missing or null member is an error if it is required, and absent if it is optional. Unknown
+// members are ignored. Names are case-sensitive; if a name is repeated, the last value is used.
+//
+// The size of the result is not limited, so that every stored event stays readable. Use
+// UnmarshalLimited for untrusted input.
+func Unmarshal(data []byte, v any) error { return unmarshal(data, v, parse) }
+
+// UnmarshalLimited is Unmarshal for untrusted input, in which each {} can stand for a large struct.
+// It returns ErrTooLarge if the lists, maps, pointers and unions of the result need more than
+// 16 MiB plus eight times len(data). It also rejects JSON nested more than 1,000 levels deep.
+func UnmarshalLimited(data []byte, v any) error { return unmarshal(data, v, parseLimited) }
+
+func parseLimited(data []byte) (node, error) {
+	n, err := parse(data)
+	if err != nil {
+		return n, err
+	}
+	if n.doc.depth > maxDepth {
+		return n, errDepth
+	}
+	n.doc.budget = 16<<20 + 8*int64(len(data))
+	return n, nil
+}
+
+func unmarshal(data []byte, v any, parse func([]byte) (node, error)) error {
 	rv := reflect.ValueOf(v)
 	if rv.Kind() != reflect.Pointer || rv.Elem().Kind() != reflect.Struct {
 		return problem(fmt.Sprintf("a %T is not a pointer to a struct", v))
 	}
 	rv = rv.Elem()
 	rv.SetZero()
-	tree, err := parse(data)
+	n, err := parse(data)
 	if err == nil {
-		err = decodeStruct(tree, rv)
+		err = decodeStruct(n, rv)
 	}
 	if err != nil {
 		rv.SetZero()
 		return asError(err)
 	}
 	return nil
-}
-
-// parse reads one JSON value as encoding/json sees it: a map[string]any, []any, string,
-// json.Number, bool or nil.
-func parse(data []byte) (any, error) {
-	if !utf8.Valid(data) {
-		return nil, problem("not valid UTF-8")
-	}
-	d := json.NewDecoder(bytes.NewReader(data))
-	d.UseNumber() // an int64 does not fit a float64
-	var tree any
-	err := d.Decode(&tree)
-	if _, end := d.Token(); err != nil || end != io.EOF {
-		return nil, problem("not valid JSON")
-	}
-	return tree, nil
 }

@@ -44,9 +44,9 @@ func TestMarshalRefuses(t *testing.T) {
 		want   string
 	}{
 		"NaN": {func(r *rich) { r.Float = math.NaN() },
-			"float: not a finite number of 64 bits"},
+			"float: not a finite 64-bit number"},
 		"infinity": {func(r *rich) { r.Float = math.Inf(-1) },
-			"float: not a finite number of 64 bits"},
+			"float: not a finite 64-bit number"},
 		"decimal with exponent": {func(r *rich) { r.Decimal = "1e5" },
 			"decimal: not a valid payload.Decimal"},
 		"empty decimal": {func(r *rich) { r.Decimal = "" },
@@ -59,9 +59,9 @@ func TestMarshalRefuses(t *testing.T) {
 		}, "time: not an RFC 3339 time in the years 0 to 9999 UTC"},
 		"30 February": {func(r *rich) {
 			r.Date = payload.Date{Year: 2026, Month: 2, Day: 30}
-		}, "date: not a day of the form 2006-01-02"},
+		}, "date: not a date of the form 2006-01-02"},
 		"zero date": {func(r *rich) { r.Date = payload.Date{} },
-			"date: not a day of the form 2006-01-02"},
+			"date: not a date of the form 2006-01-02"},
 		"no JSON": {func(r *rich) { r.JSON = nil }, "json: not valid JSON"},
 		"invalid JSON": {func(r *rich) { r.JSON = json.RawMessage(`{"secret"`) },
 			"json: not valid JSON"},
@@ -70,11 +70,11 @@ func TestMarshalRefuses(t *testing.T) {
 		"JSON not in UTF-8": {func(r *rich) { r.JSON = json.RawMessage("\"\xff\"") },
 			"json: not valid UTF-8"},
 		"string not in UTF-8": {func(r *rich) { r.String = "secret\xff" },
-			"string: not a string in UTF-8"},
+			"string: not a UTF-8 string"},
 		"key not in UTF-8": {func(r *rich) { r.Labels = map[string]string{"secret\xff": ""} },
 			"labels: a key is not valid UTF-8"},
 		"value not in UTF-8": {func(r *rich) { r.Labels = map[string]string{"secret": "\xff"} },
-			"labels[*]: not a string in UTF-8"},
+			"labels[*]: not a UTF-8 string"},
 		"undeclared enum value": {func(r *rich) { r.Channel = "secret" },
 			"channel: not a valid payload_test.channel"},
 		"forgotten, open enum": {func(r *rich) { r.Origin = "" },
@@ -95,7 +95,7 @@ func TestMarshalRefuses(t *testing.T) {
 			r.OptTotal = &money{Amount: -1_000_001, Currency: "EUR"}
 		}, "opt_total.amount: less than -1000000"},
 		"list in a list": {func(r *rich) { r.Maybe = []*string{nil, ptr("\xff")} },
-			"maybe[1]: not a string in UTF-8"},
+			"maybe[1]: not a UTF-8 string"},
 		"cycle": {func(r *rich) { r.Tree.Next = &r.Tree },
 			"nested more than 1000 levels deep"},
 		"too deep JSON": {func(r *rich) {

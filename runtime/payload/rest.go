@@ -11,7 +11,7 @@ import (
 func encodeRest(b []byte, v reflect.Value, declared []*field, depth int) ([]byte, error) {
 	for _, f := range declared {
 		if !f.rest && hasKey(v, f.name) {
-			return nil, problem("the rest has " + f.name + ", which has a field of its own")
+			return nil, problem("the rest field contains the declared member " + f.name)
 		}
 	}
 	members, err := encodeMap(nil, v, depth)
@@ -24,16 +24,13 @@ func encodeRest(b []byte, v reflect.Value, declared []*field, depth int) ([]byte
 	return append(b, members[1:len(members)-1]...), nil
 }
 
-// decodeRest reads the members of an object that are not declared into a map.
-func decodeRest(object map[string]any, v reflect.Value, declared []*field) error {
-	rest := map[string]any{}
-	for name, member := range object {
-		isIt := func(f *field) bool { return !f.rest && f.name == name }
-		if !slices.ContainsFunc(declared, isIt) {
-			rest[name] = member
-		}
-	}
-	return decodeMap(rest, v)
+// decodeRest reads an object's undeclared members into a map. tag is a union's tag member, or "".
+func decodeRest(n node, v reflect.Value, declared []*field, tag string) error {
+	defer n.doc.popTo(len(n.doc.stack))
+	return decodeEntries(n.doc, slices.DeleteFunc(n.sorted(), func(m member) bool {
+		hasName := func(f *field) bool { return !f.rest && f.name == m.name }
+		return tag != "" && m.name == tag || slices.ContainsFunc(declared, hasName)
+	}), v)
 }
 
 // restHas reports whether a struct has a member of some name in its rest.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"reflect"
-	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -21,23 +20,23 @@ import (
 // type with a method Valid, as Decimal is, needs no entry: codecOf treats it as an enum.
 var scalars = map[reflect.Type]codec{
 	reflect.TypeFor[bool](): plain("true or false", nil, strconv.AppendBool, same[bool]),
-	reflect.TypeFor[int32](): plain("an integer of 32 bits", nil, appendInt[int32],
+	reflect.TypeFor[int32](): plain("a 32-bit integer", nil, appendInt[int32],
 		parseInt[int32]),
-	reflect.TypeFor[int64](): plain("an integer of 64 bits", nil, appendInt[int64],
+	reflect.TypeFor[int64](): plain("a 64-bit integer", nil, appendInt[int64],
 		parseInt[int64]),
-	reflect.TypeFor[float64](): plain("a finite number of 64 bits", finite, appendFloat,
+	reflect.TypeFor[float64](): plain("a finite 64-bit number", finite, appendFloat,
 		json.Number.Float64),
 	reflect.TypeFor[json.Number](): plain("a number", nil, appendText[json.Number],
-		same[json.Number]),
-	reflect.TypeFor[string](): plain("a string in UTF-8", utf8.ValidString, appendQuoted,
-		same[string]),
+		cloned[json.Number]),
+	reflect.TypeFor[string](): plain("a UTF-8 string", utf8.ValidString, appendQuoted,
+		cloned[string]),
 	reflect.TypeFor[uuid.UUID](): filled("the zero UUID",
 		quoted("a UUID", nil, appendUUID, parseUUID)),
 	reflect.TypeFor[time.Time](): filled("the zero time",
 		quoted("an RFC 3339 time in the years 0 to 9999 UTC", fourDigits, appendTime, parseTime)),
-	reflect.TypeFor[Date](): quoted("a day of the form 2006-01-02", Date.Valid,
+	reflect.TypeFor[Date](): quoted("a date of the form 2006-01-02", Date.Valid,
 		appendText[Date], ParseDate),
-	reflect.TypeFor[time.Duration](): quoted("an ISO 8601 duration in 64 bits of nanoseconds", nil,
+	reflect.TypeFor[time.Duration](): quoted("an ISO 8601 duration of at most 292 years", nil,
 		appendDuration, parseDuration),
 	reflect.TypeFor[[]byte](): quoted("base64", nil, base64.StdEncoding.AppendEncode,
 		base64.StdEncoding.DecodeString),
@@ -58,8 +57,8 @@ func plain[T any, J bool | json.Number | string](
 		}
 		return write(b, *x), nil
 	}
-	decode := func(tree any, v reflect.Value) error {
-		j, ok := tree.(J)
+	decode := func(n node, v reflect.Value) error {
+		j, ok := scalarOf[J](n)
 		if !ok {
 			return isNot
 		}
@@ -73,6 +72,19 @@ func plain[T any, J bool | json.Number | string](
 	return codec{encode, decode}
 }
 
+// scalarOf returns the value of n, and reports whether it is a J.
+func scalarOf[J bool | json.Number | string](n node) (j J, ok bool) {
+	switch p := any(&j).(type) {
+	case *bool:
+		*p, ok = n.text == "true", n.kind() == kindBoolean
+	case *json.Number:
+		*p, ok = json.Number(n.text), n.kind() == kindNumber
+	case *string:
+		*p, ok = n.unquote()
+	}
+	return j, ok
+}
+
 // quoted returns a codec for values that are strings in JSON without escapes.
 func quoted[T any](
 	noun string, valid func(T) bool, write func([]byte, T) []byte, read func(string) (T, error),
@@ -81,13 +93,14 @@ func quoted[T any](
 	return plain(noun, valid, inQuotes, read)
 }
 
+const unsetHelp = ", so it was not set; set it, or declare an optional field with ? after its type"
+
 // filled returns a codec that refuses to write a zero value of c, since the field was probably
 // forgotten. It reads zero values, so that events of other or older producers do not become poison
 // messages.
 func filled(zero string, c codec) codec {
 	encode := c.encode
-	isZero := problem("is " + zero +
-		", so it was not set; leave out an optional field (with ? behind its type) for none")
+	isZero := problem("is " + zero + unsetHelp)
 	c.encode = func(b []byte, v reflect.Value, depth int) ([]byte, error) {
 		t, isTime := v.Addr().Interface().(*time.Time)
 		if v.IsZero() || isTime && t.IsZero() {
@@ -108,15 +121,16 @@ func inText(c codec) codec {
 		}
 		return append(append(append(b, '"'), number...), '"'), nil
 	}
-	decode := func(tree any, v reflect.Value) error {
-		text, ok := tree.(string)
+	decode := func(n node, v reflect.Value) error {
+		text, ok := n.unquote()
+		number := node{text: text, doc: n.doc}
 		switch {
-		case tree == nil:
-			return c.decode(nil, v)
-		case !ok || !json.Valid([]byte(text)):
+		case n.kind() == kindNull:
+			return c.decode(n, v)
+		case !ok || number.kind() != kindNumber || !json.Valid([]byte(text)):
 			return problem("not a number in quotes")
 		}
-		return c.decode(json.Number(text), v)
+		return c.decode(number, v)
 	}
 	return codec{encode, decode}
 }
@@ -131,6 +145,8 @@ func appendUUID(b []byte, x uuid.UUID) []byte {
 	b = append(hex.AppendEncode(b, x[8:10]), '-')
 	return hex.AppendEncode(b, x[10:])
 }
+
+func cloned[T ~string](x T) (T, error) { return T(strings.Clone(string(x))), nil }
 
 func same[T any](x T) (T, error) { return x, nil }
 
@@ -216,7 +232,7 @@ func DateOf(t time.Time) (d Date) {
 	return d
 }
 
-// ParseDate reads a day of the form 2026-11-30.
+// ParseDate parses a date of the form 2026-11-30.
 func ParseDate(s string) (Date, error) {
 	t, err := time.Parse(time.DateOnly, s)
 	if err != nil {
@@ -236,15 +252,15 @@ func (d Date) Valid() bool { return fourDigits(d.Time(time.UTC)) && DateOf(d.Tim
 // String returns d in the form 2026-11-30.
 func (d Date) String() string { return fmt.Sprintf("%04d-%02d-%02d", d.Year, int(d.Month), d.Day) }
 
-// MarshalText returns what String returns, and refuses an invalid day.
+// MarshalText formats d like String. It returns an error if d is not valid.
 func (d Date) MarshalText() ([]byte, error) {
 	if !d.Valid() {
-		return nil, problem("not a day of the calendar in the years 0 to 9999")
+		return nil, problem("not a valid date in the years 0 to 9999")
 	}
 	return []byte(d.String()), nil
 }
 
-// UnmarshalText reads what MarshalText writes.
+// UnmarshalText parses a date of the form 2026-11-30.
 func (d *Date) UnmarshalText(text []byte) (err error) {
 	*d, err = ParseDate(string(text))
 	return err
@@ -272,17 +288,30 @@ func appendDuration(b []byte, d time.Duration) []byte {
 	return b
 }
 
-// isoDuration is ISO 8601 without years, months and weeks. A day is 24 hours.
-var isoDuration = regexp.MustCompile(`^([+-]?)P(?:(\d{1,9})D)?(T(?:\d+H)?(?:\d+M)?(?:\d+(?:\.\d{1,9})?S)?)?$`)
-
-// parseDuration leaves the arithmetic and its limits to time.ParseDuration.
+// parseDuration reads ISO 8601 without years, months and weeks. A day is 24 hours. It leaves the
+// arithmetic and its limits to time.ParseDuration.
 func parseDuration(text string) (time.Duration, error) {
-	m := isoDuration.FindStringSubmatch(text)
-	if m == nil || strings.HasSuffix(text, "T") {
+	sign, rest, isPeriod := strings.Cut(text, "P")
+	days, clock, hasClock := strings.Cut(rest, "T")
+	seconds := skipUnit(skipUnit(clock, "H"), "M")
+	if fraction := skipUnit(seconds, "."); fraction != "" && len(fraction) <= 10 {
+		seconds = fraction
+	}
+	if !isPeriod || sign != "" && sign != "+" && sign != "-" || hasClock && clock == "" ||
+		len(days) > 10 || skipUnit(days, "D") != "" || skipUnit(seconds, "S") != "" {
 		return 0, problem("not an ISO 8601 duration")
 	}
-	if days, err := strconv.Atoi(m[2]); err == nil {
-		m[2] = strconv.Itoa(24*days) + "h"
+	if days != "" {
+		n, _ := strconv.ParseInt(days[:len(days)-1], 10, 64) // at most nine digits
+		days = strconv.FormatInt(24*n, 10) + "h"
 	}
-	return time.ParseDuration(m[1] + m[2] + strings.ToLower(strings.TrimPrefix(m[3], "T")))
+	return time.ParseDuration(sign + days + strings.ToLower(clock))
+}
+
+// skipUnit removes leading digits from s if the unit follows them, and the unit too.
+func skipUnit(s, unit string) string {
+	if number, rest, ok := strings.Cut(s, unit); ok && digits(number) {
+		return rest
+	}
+	return s
 }

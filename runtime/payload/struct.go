@@ -2,9 +2,9 @@ package payload
 
 import (
 	"cmp"
-	"encoding/json"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 )
@@ -68,15 +68,15 @@ func hasOption(options, name string) bool {
 
 // valueOf returns the value of a type that a tag has as text.
 func valueOf(t reflect.Type, text string) (reflect.Value, error) {
-	var tree any = text
+	n := stringNode(text)
 	switch t.Kind() {
 	case reflect.Int32, reflect.Int64, reflect.Float64:
-		tree = json.Number(text)
+		n.text = text
 	case reflect.Bool:
-		tree = text == "true"
+		n.text = strconv.FormatBool(text == "true")
 	}
 	v := reflect.New(t).Elem()
-	return v, codecOf(t).decode(tree, v)
+	return v, codecOf(t).decode(n, v)
 }
 
 // constantCodec returns the codec of a member that always has the same value. It does not touch the
@@ -90,9 +90,9 @@ func constantCodec(t reflect.Type, text string) codec {
 		}
 		return c.encode(b, want, depth)
 	}
-	decode := func(tree any, _ reflect.Value) error {
+	decode := func(n node, _ reflect.Value) error {
 		got := reflect.New(t).Elem()
-		if c.decode(tree, got) != nil || !got.Equal(want) {
+		if c.decode(n, got) != nil || !got.Equal(want) {
 			return isNot
 		}
 		return nil
@@ -131,27 +131,39 @@ func encodeStruct(b []byte, v reflect.Value, depth int) (_ []byte, err error) {
 	return append(b, '}'), nil
 }
 
-func decodeStruct(tree any, v reflect.Value) error {
-	object, ok := tree.(map[string]any)
-	if !ok {
+func decodeStruct(n node, v reflect.Value) error { return decodeVariant(n, v, "") }
+
+// decodeVariant reads a struct from an object that may also have a union's tag member.
+func decodeVariant(n node, v reflect.Value, tag string) error {
+	if n.kind() != kindObject {
 		return problem("not an object")
 	}
 	fields := fieldsOf(v.Type())
-	for _, f := range fields {
-		member, found := object[f.name]
+	defer n.doc.popTo(len(n.doc.stack))
+	members := n.doc.push(len(fields))
+	for name, value := range n.members {
+		for i, f := range fields {
+			if f.name == name {
+				members[i].node = value
+			}
+		}
+	}
+	for i, f := range fields {
+		member := members[i].node
+		found, null := member.text != "", member.kind() == kindNull
 		switch {
 		case f.rest:
-			if err := decodeRest(object, v.Field(f.index), fields); err != nil {
+			if err := decodeRest(n, v.Field(f.index), fields, tag); err != nil {
 				return err
 			}
 			continue
-		case f.nullable && found && member == nil:
+		case f.nullable && found && null:
 			v.Field(f.index).Set(reflect.New(v.Field(f.index).Type().Elem()))
 			continue
-		case member == nil && f.fallback.IsValid():
+		case null && f.fallback.IsValid():
 			v.Field(f.index).Set(f.fallback)
 			continue
-		case f.optional && member == nil:
+		case f.optional && null:
 			continue
 		case !found:
 			return within(f.name, problem("missing"))
@@ -171,8 +183,7 @@ func validate(v reflect.Value) error {
 	return nil
 }
 
-// Names returns the names in JSON of the members that a generated struct declares. v is such a
-// struct or a pointer to one.
+// Names returns the JSON names of the fields of v, a generated struct or a pointer to one.
 func Names(v any) []string {
 	t := reflect.TypeOf(v)
 	if t.Kind() == reflect.Pointer {

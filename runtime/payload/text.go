@@ -5,11 +5,10 @@ import (
 	"reflect"
 )
 
-// RegisterText makes values of T known to Marshal and Unmarshal. In JSON they are what an As is, of
-// the types that a catalogue's texts have in Go: string, Decimal, uuid.UUID, time.Time, Date or
-// time.Duration. T is written by its method MarshalText and read by UnmarshalText; a text that is
-// no As is refused in both directions. Generated code calls RegisterText for the types under
-// go.types, in a variable's declaration: when functions run, all of them are known.
+// RegisterText registers T, a custom type under go.types, with Marshal and Unmarshal. They use its
+// MarshalText and UnmarshalText methods, and check that the text is a valid As: a string, Decimal,
+// uuid.UUID, time.Time, Date or time.Duration. It must be called during initialisation, and returns
+// a value so that generated code can call it in a variable declaration.
 func RegisterText[T, As any, P interface {
 	*T
 	encoding.TextMarshaler
@@ -22,17 +21,17 @@ func RegisterText[T, As any, P interface {
 			return encodeInvalid(b, v, depth) // The error may quote the value.
 		}
 		x := reflect.New(reflect.TypeFor[As]()).Elem()
-		if err := as.decode(string(text), x); err != nil {
+		if err := as.decode(stringNode(string(text)), x); err != nil {
 			return nil, err
 		}
 		return as.encode(b, x, depth)
 	}
-	decode := func(tree any, v reflect.Value) error {
-		if err := as.decode(tree, reflect.New(reflect.TypeFor[As]()).Elem()); err != nil {
+	decode := func(n node, v reflect.Value) error {
+		if err := as.decode(n, reflect.New(reflect.TypeFor[As]()).Elem()); err != nil {
 			return err
 		}
-		if v.Addr().Interface().(P).UnmarshalText([]byte(tree.(string))) != nil {
-			return decodeInvalid(tree, v)
+		if text, _ := n.unquote(); v.Addr().Interface().(P).UnmarshalText([]byte(text)) != nil {
+			return decodeInvalid(n, v)
 		}
 		return nil
 	}
@@ -40,7 +39,7 @@ func RegisterText[T, As any, P interface {
 	return struct{}{}
 }
 
-// Text returns what v is as text, for the key of an event. It returns "" if v is invalid, which
+// Text returns the text form of v, for an event key. It returns "" if v is invalid, which
 // enqueueing reports.
 func Text(v encoding.TextMarshaler) string {
 	text, err := v.MarshalText()

@@ -1,28 +1,25 @@
 package payload
 
 import (
-	"encoding/json"
 	"reflect"
 	"slices"
 	"sync"
 )
 
-// Union describes U, a sealed interface that the types of a union implement.
+// Union describes U, the sealed interface that a union's variants implement.
 type Union[U any] struct {
-	// Tag is the member of the JSON object that names the type. Without it, the form of the JSON
-	// value tells the type.
+	// Tag is the JSON member that names the variant. If it is empty, the JSON type selects it.
 	Tag string
-	// Members has a value of each type by its tag, or by its form: object, string, number or
+	// Members holds a value of each variant, by tag or by JSON type: object, string, number or
 	// boolean.
 	Members map[string]U
-	// Unknown is a value of a type made of json.RawMessage, which holds what Members lacks. It is
-	// nil for a union whose readers refuse that.
+	// Unknown is a value of the json.RawMessage type that holds unknown variants. It is nil for a
+	// closed union.
 	Unknown U
 }
 
-// RegisterUnion makes values of U known to Marshal and Unmarshal. Generated code calls it, since Go
-// cannot list the types that implement an interface. It returns nothing of use, so that a
-// variable's declaration can call it.
+// RegisterUnion registers the variants of U with Marshal and Unmarshal. It returns a value so that
+// generated code can call it in a variable declaration.
 func RegisterUnion[U any](u Union[U]) struct{} {
 	known := &union{tag: u.Tag, types: map[string]reflect.Type{}, names: map[reflect.Type]string{},
 		unknown: reflect.TypeOf(u.Unknown)}
@@ -30,11 +27,11 @@ func RegisterUnion[U any](u Union[U]) struct{} {
 		t := reflect.TypeOf(member)
 		known.types[name], known.names[t] = t, name
 	}
-	unions.Store(reflect.TypeFor[U](), known)
+	unions.Store(reflect.TypeFor[U](), codec{known.encode, known.decode})
 	return struct{}{}
 }
 
-var unions sync.Map // reflect.Type of an interface → *union
+var unions sync.Map // reflect.Type of an interface → codec
 
 type union struct {
 	tag     string
@@ -43,19 +40,18 @@ type union struct {
 	unknown reflect.Type // nil for a closed union
 }
 
-// unionCodec returns the codec of an interface: that of a union, or that of what parse returns.
+// unionCodec returns the codec of a union. An empty interface can only be encoded.
 func unionCodec(t reflect.Type) codec {
 	if t.NumMethod() == 0 {
 		return codec{encodePointer, decodeInvalid}
 	}
 	if u, ok := unions.Load(t); ok {
-		return codec{u.(*union).encode, u.(*union).decode}
+		return u.(codec)
 	}
 	return codec{encodeInvalid, decodeInvalid}
 }
 
-var errNoUnion = problem("is nil, so it was not set; leave out an optional field (with ? behind " +
-	"its type) for none")
+var errNoUnion = problem("is nil" + unsetHelp)
 
 // encode writes a value of one of the types, or a pointer to one.
 func (u *union) encode(b []byte, v reflect.Value, depth int) ([]byte, error) {
@@ -71,7 +67,7 @@ func (u *union) encode(b []byte, v reflect.Value, depth int) ([]byte, error) {
 	case !known:
 		return encodeInvalid(b, v, depth)
 	case u.tag != "" && restHas(x, u.tag):
-		return nil, problem("the rest has the member " + u.tag + ", which the type is told by")
+		return nil, problem("the rest field contains the union's tag, " + u.tag)
 	}
 	start := len(b)
 	b, err := codecOf(x.Type()).encode(b, x, depth)
@@ -87,59 +83,55 @@ func (u *union) encode(b []byte, v reflect.Value, depth int) ([]byte, error) {
 
 // encodeUnknown refuses JSON that would be read as a type that is known, or not at all.
 func (u *union) encodeUnknown(b []byte, v reflect.Value, depth int) ([]byte, error) {
-	tree, err := parse(v.Bytes())
+	n, err := parse(v.Bytes())
 	if err != nil {
 		return nil, err
 	}
-	if name, ok := u.nameOf(tree); !ok || u.types[name] != nil {
+	if name, ok := u.nameOf(n); !ok || u.types[name] != nil {
 		return encodeInvalid(b, v, depth)
 	}
-	return encodePointer(b, reflect.ValueOf(&tree).Elem(), depth)
+	return appendCanonical(b, n, depth)
 }
 
-func (u *union) decode(tree any, v reflect.Value) error {
-	name, ok := u.nameOf(tree)
+func (u *union) decode(n node, v reflect.Value) error {
+	name, ok := u.nameOf(n)
 	t := u.types[name]
 	switch {
 	case !ok && u.tag != "":
-		return problem("not an object with a text as " + u.tag)
+		return problem("not an object with the string member " + u.tag)
 	case !ok || t == nil && u.unknown == nil:
-		return decodeInvalid(tree, v)
+		return decodeInvalid(n, v)
 	case t == nil:
-		raw, err := encodePointer(nil, reflect.ValueOf(&tree).Elem(), 1)
-		v.Set(reflect.ValueOf(raw).Convert(u.unknown))
-		return err
+		t = u.unknown
 	}
-	if object, ok := tree.(map[string]any); ok {
-		delete(object, u.tag) // which is no member of the rest
+	if err := n.doc.spend(2, t.Size()); err != nil { // Set copies the value.
+		return err
 	}
 	x := reflect.New(t).Elem()
-	if err := codecOf(t).decode(tree, x); err != nil {
-		return err
+	var err error
+	switch {
+	case t == u.unknown:
+		err = decodeRaw(n, x)
+	case u.tag != "" && t.Kind() == reflect.Struct:
+		err = decodeVariant(n, x, u.tag)
+	default:
+		err = codecOf(t).decode(n, x)
 	}
 	v.Set(x)
-	return nil
+	return err
 }
 
-// nameOf returns the tag or the form of what parse returned.
-func (u *union) nameOf(tree any) (name string, ok bool) {
-	if u.tag != "" {
-		object, _ := tree.(map[string]any)
-		name, ok = object[u.tag].(string)
-		return name, ok
+// nameOf returns the value of n's tag, or its kind if the union has no tag.
+func (u *union) nameOf(n node) (name string, ok bool) {
+	if u.tag == "" {
+		return n.kind(), n.kind() != kindNull
 	}
-	switch tree.(type) {
-	case map[string]any:
-		return "object", true
-	case []any:
-		return "list", true
-	case string:
-		return "string", true
-	case json.Number:
-		return "number", true
-	case bool:
-		return "boolean", true
-	default:
-		return "", false
+	if n.kind() == kindObject {
+		for member, value := range n.members {
+			if member == u.tag {
+				name, ok = value.unquote()
+			}
+		}
 	}
+	return name, ok
 }
