@@ -17,7 +17,9 @@ const (
 )
 
 // Features returns all features, in the order in which their tables are made.
-func Features() []Feature { return []Feature{FeatureOutbox, FeatureInbox, FeatureRetention} }
+func Features() []Feature {
+	return []Feature{FeatureOutbox, FeatureInbox, FeatureRetention, FeatureJobs}
+}
 
 // features returns those that a catalogue uses.
 func (c *Catalogue) features() []Feature {
@@ -27,6 +29,9 @@ func (c *Catalogue) features() []Feature {
 	}
 	if c.Relay.Retention > 0 {
 		used = append(used, FeatureRetention)
+	}
+	if len(c.Jobs) > 0 {
+		used = append(used, FeatureJobs)
 	}
 	return used
 }

@@ -15,17 +15,26 @@ func (g *generator) consumerSource(c *catalogue.Consumer) source {
 		name:         c.FileName,
 		declarations: []jen.Code{g.consumerInterface(c), g.consumerConstructor(c), g.consumerTx(c)},
 	}
+	s.declarations = slices.Concat(s.declarations, emitMethods(c, "Message"), g.formerConsumers(c))
+	return s
+}
+
+// emitMethods makes the methods that enqueue in a handler's transaction. The ID of the field named
+// cause becomes the events' causation id.
+func emitMethods(c *catalogue.Consumer, cause string) (all []jen.Code) {
 	for _, e := range c.Emits {
-		s.declarations = append(append(s.declarations, emitMethod(c, e)), formerEmits(c, e)...)
+		all = append(append(all, emitMethod(c, e)), formerEmits(c, e)...)
+	}
+	for _, j := range c.Enqueues {
+		all = append(all, enqueueJobMethod(c.GoName+"Tx", j))
 	}
 	if emitsVersions(c) {
-		s.declarations = append(s.declarations, emitVersions(c))
+		all = append(all, emitVersions(c))
 	}
 	if len(c.Emits) > 0 {
-		s.declarations = append(s.declarations, emit(c))
+		all = append(all, emit(c, cause))
 	}
-	s.declarations = append(s.declarations, g.formerConsumers(c)...)
-	return s
+	return all
 }
 
 // consumerInterface makes:
@@ -287,15 +296,15 @@ func versionsParam() *jen.Statement { return jen.Id("versions").Index().Id("Even
 
 // emit makes:
 //
-//	// enqueue rings no doorbell, as the inbox does so once tx has committed.
+//	// enqueue leaves the doorbell to be rung after the commit.
 //	func (tx InventoryTx) enqueue(
 //		ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 //	) (outbox.ID, error) {
 //		opts = append(slices.Clip(opts), outbox.WithCausation(tx.Message.ID))
 //		return enqueueVersions(ctx, tx.Tx, versions, opts)
 //	}
-func emit(c *catalogue.Consumer) jen.Code {
-	return comment("enqueue rings no doorbell, as the inbox does so once tx has committed.").Line().
+func emit(c *catalogue.Consumer, cause string) jen.Code {
+	return comment("enqueue leaves the doorbell to be rung after the commit.").Line().
 		Func().Add(txReceiver(c)).Id("enqueue").
 		Add(longParams(ctxParam(), versionsParam(),
 			jen.Id("opts").Index().Add(outbox("EnqueueOption")))).
@@ -303,7 +312,7 @@ func emit(c *catalogue.Consumer) jen.Code {
 		Block(
 			jen.Id("opts").Op("=").Append(
 				jen.Qual("slices", "Clip").Call(jen.Id("opts")),
-				outbox("WithCausation").Call(selector("tx", "Message", "ID")),
+				outbox("WithCausation").Call(selector("tx", cause, "ID")),
 			),
 			jen.Return(jen.Id("enqueueVersions").Call(
 				jen.Id("ctx"), selector("tx", "Tx"), jen.Id("versions"), jen.Id("opts"),

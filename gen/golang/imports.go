@@ -55,6 +55,7 @@ var (
 		uuidPath:    "uuid",
 		outboxPath:  "outbox",
 		inboxPath:   "inbox",
+		jobsPath:    "jobs",
 		payloadPath: "payload",
 	}
 )

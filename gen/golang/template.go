@@ -70,6 +70,8 @@ func (g *generator) packageClause(file string) string {
 	case "outbox":
 		doc := "Package " + c.Go.Package + " holds the events of " + oneLine(c.Service) + "."
 		return commentText("", doc) + "\npackage " + c.Go.Package
+	case path.Base(file):
+		return "package " + c.Go.Package
 	case adapterDir + "/store":
 		return "// Package outboxstore connects the runtime to sqlc's queries.\npackage outboxstore"
 	}
@@ -105,6 +107,7 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 // storeImports lists the runtime packages that templates may use.
 var storeImports = []string{
 	runtimePath + "/adapter",
+	jobsPath, jobsPath + "/jobstore",
 	inboxPath, inboxPath + "/pgsession",
 	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
 }
@@ -122,6 +125,7 @@ type holes struct {
 	Features                 []sql.Version
 
 	Consumers bool
+	Jobs      bool
 	Handlers  bool // users' handlers run in the store's transactions
 	Retains   bool // the tables of published events exist
 }
@@ -131,6 +135,8 @@ func (h holes) needs(name string) bool {
 	switch name {
 	case "inbox", "dead_inbox":
 		return h.Consumers
+	case "job", "jobs":
+		return h.Jobs
 	case "handler":
 		return h.Handlers
 	case "retention":
@@ -154,7 +160,8 @@ func (g *generator) holes() (h holes, err error) {
 		Settle:        "MoveEventsToSent",
 		Migrations:    c.Migrations.Dir,
 		Consumers:     len(c.Consumers) > 0,
-		Handlers:      len(c.Consumers) > 0,
+		Jobs:          len(c.Jobs) > 0,
+		Handlers:      len(c.Consumers)+len(c.Jobs) > 0,
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
 	}
 	if c.Relay.Retention == 0 {

@@ -44,6 +44,10 @@ func (s *SQLite) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 		return fmt.Errorf("outbox: begin: %w", err)
 	}
 	defer func() { _ = conn.Close() }()
+	return s.transactOn(ctx, conn, f)
+}
+
+func (s *SQLite) transactOn(ctx context.Context, conn *sql.Conn, f func(tx *sql.Tx) error) error {
 	if err := s.CheckFile(ctx, conn); err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)
 	}

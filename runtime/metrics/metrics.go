@@ -121,5 +121,6 @@ func All() []*Metric {
 		Shards, Listening, Unreachable,
 		Pending, Retrying, Oldest, DeadLetters, Delayed, Handled, Replayed,
 		HandleTime, Enqueued, DeadMessages, BlockingMessages,
+		JobAttempts, JobsExpired, JobTime, JobWait, Jobs, OldestJob,
 	}
 }

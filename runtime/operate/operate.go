@@ -24,6 +24,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -52,6 +53,9 @@ type Config struct {
 	// commands call it first, with a timeout of one minute. They log and retry errors that wrap
 	// outbox.ErrUnreachable or a net.Error, including timeouts, and exit on any other.
 	Setup func(context.Context) error
+	// Queues are the job queues that the work command runs, and Jobs configures their runner.
+	Queues []jobs.Queue
+	Jobs   jobs.Config
 }
 
 // TopicChecker is implemented by publishers that can check a topic on the broker.
@@ -124,11 +128,19 @@ var commands = []command{
 	{"events show", "ID…", "show events, their state and their payloads", runEventsShow},
 	{"events retry-now", "[ID…]", "retry failed events immediately", runEventsRetry},
 	{"events replay", "[ID…]", "publish events again for one consumer", runEventsReplay},
+	{"jobs list", "[ID…]", "list jobs, oldest first", withJobs(jobCall.list)},
+	{"jobs show", "ID…", "show jobs with their arguments and results", withJobs(jobCall.show)},
+	{"jobs cancel", "[ID…]", "cancel waiting and running jobs", withJobs(jobCall.cancel)},
+	{"jobs replay", "[ID…]", "run dead jobs again", withJobs(jobCall.replay)},
+	{"jobs discard", "[ID…]", "delete dead jobs", withJobs(jobCall.discard)},
+	{"jobs pause", "NAME…", "pause queues or schedules", withJobs(jobCall.pause)},
+	{"jobs resume", "NAME…", "resume queues or schedules", withJobs(jobCall.resume)},
 	{"purge", "", "delete old events, dead letters, inbox records or log entries", runPurge},
 	{"log", "", "list operator actions, newest first", runLog},
 	{"verify", "", "check the database and the broker against this release", runVerify},
 	{"relay", "", "publish events until interrupted", runRelay},
 	{"consume", "[NAME…]", "run the named consumers, or all, until interrupted", runConsume},
+	{"work", "[QUEUE…]", "run the named queues, or all, until interrupted", withJobs(jobCall.work)},
 }
 
 // call is a command that is being run.

@@ -105,6 +105,9 @@ func runStatus(ctx context.Context, c *call) error {
 		err = c.printInbox(ctx, limit, now)
 	}
 	if err == nil {
+		err = c.printJobs(ctx, limit)
+	}
+	if err == nil {
 		// Types includes imported events, but shards exist only once a relay has run.
 		publishes := len(counts) > 0 || len(c.Types) > 0 && len(shards.Shards) > 0
 		err = c.printRelays(shards.Shards, publishes)

@@ -110,6 +110,7 @@ func runVerify(ctx context.Context, c *call) error {
 		v.notifications,
 		v.topics,
 		v.subscribers,
+		func(ctx context.Context) error { return v.storedJobs(ctx, *sample) },
 		func(ctx context.Context) error { return v.payloads(ctx, *sample) },
 	} {
 		if err := check(ctx); err != nil {

@@ -61,7 +61,7 @@ func (tx InvoicesTx) EnqueueInvoiceWrittenV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx InvoicesTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -55,7 +55,7 @@ func (tx BillingTx) EnqueueOrderPlacedV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx BillingTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

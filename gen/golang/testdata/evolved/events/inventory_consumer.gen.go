@@ -78,7 +78,7 @@ func (tx InventoryTx) EnqueueOrderCreatedV2(
 	return tx.EnqueueOrderPlacedV1(ctx, e, opts...)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx InventoryTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -72,7 +72,7 @@ func (tx ParcelsTx) EnqueueParcelSentV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx ParcelsTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -53,7 +53,7 @@ func (tx InventoryTx) EnqueueStockReservedV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx InventoryTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -49,7 +49,7 @@ func (tx ArchiveTx) EnqueueReceiptArchivedV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue rings no doorbell, as the inbox does so once tx has committed.
+// enqueue leaves the doorbell to be rung after the commit.
 func (tx ArchiveTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -68,6 +68,9 @@ func (s *Store) EnqueueVersions(
 	return outboxstore.EnqueueVersions(ctx, &s.storeAdapter, tx, versions, opts)
 }
 
+// enqueueVersions serves handlers, whose runner wakes the relay after the commit.
+var enqueueVersions = outboxstore.Emit[Event]
+
 // QueueVersions adds the statements of EnqueueVersions to batch. Send it with tx.SendBatch: a batch
 // sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
 // leaves batch unchanged.

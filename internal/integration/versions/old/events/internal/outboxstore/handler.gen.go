@@ -23,6 +23,10 @@ var handlerTx = pgx.TxOptions{
 // runHandler calls run in a transaction. It keeps one connection free, so that handlers which
 // use the pool in addition to their transaction do not wait for each other.
 func (s *Store) runHandler(ctx context.Context, run func(Tx) error) error {
+	return s.runHandlerWith(ctx, handlerTx, run)
+}
+
+func (s *Store) runHandlerWith(ctx context.Context, o pgx.TxOptions, run func(Tx) error) error {
 	select {
 	case s.handlers <- struct{}{}:
 		defer func() { <-s.handlers }()
@@ -36,7 +40,7 @@ func (s *Store) runHandler(ctx context.Context, run func(Tx) error) error {
 	}
 	defer conn.Release()
 	handled := false
-	err = pgx.BeginTxFunc(ctx, conn, handlerTx, func(tx pgx.Tx) error {
+	err = pgx.BeginTxFunc(ctx, conn, o, func(tx pgx.Tx) error {
 		if err := run(tx); err != nil {
 			return withLostConnection(tx, err)
 		}

@@ -1,0 +1,154 @@
+package golang
+
+import (
+	"time"
+
+	"github.com/dave/jennifer/jen"
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+)
+
+const jobsPath = runtimePath + "/jobs"
+
+func jobs(name string) *jen.Statement { return jen.Qual(jobsPath, name) }
+
+// jobSources returns the files that enqueue and run jobs.
+func (g *generator) jobSources() (sources []func() source) {
+	if len(g.catalogue.Jobs) == 0 {
+		return nil
+	}
+	for _, j := range g.catalogue.Jobs {
+		sources = append(sources, func() source { return g.jobHandlingSource(j) })
+	}
+	for _, q := range g.catalogue.Queues {
+		sources = append(sources, func() source { return g.queueSource(q) })
+	}
+	return sources
+}
+
+// jobHandlingSource is payment_capture_v1_job.gen.go and so on.
+func (g *generator) jobHandlingSource(j *catalogue.Job) source {
+	all := []jen.Code{jobType(j), jobSpec(j), g.enqueueJob(j)}
+	if len(j.Result) > 0 {
+		all = append(all, findJob(j))
+	}
+	all = append(all, g.jobTx(j)...)
+	if !j.Transaction {
+		all = append(all, jobHandle(j), g.completeJob(j), g.checkpointJob(j))
+	}
+	name := j.FileName[:len(j.FileName)-len(".gen.go")] + "_job.gen.go"
+	return source{name: name, declarations: all}
+}
+
+// jobType makes:
+//
+//	var jobPaymentCaptureV1 = declareJob(jobs.Type{Name: "payment.capture", …})
+func jobType(j *catalogue.Job) jen.Code {
+	fields := []jen.Code{
+		pair("Name", jen.Lit(j.Name)), pair("Version", jen.Lit(j.Version)),
+		pair("Queue", jen.Lit(j.Queue.Name)), pair("Args", jen.Id(j.GoName).Values()),
+	}
+	add := func(isSet bool, name string, value jen.Code) {
+		if isSet {
+			fields = append(fields, pair(name, value))
+		}
+	}
+	addSpan := func(name string, d time.Duration) { add(d > 0, name, span(d)) }
+	add(j.Priority == "high" || j.Priority == "low", "Priority", jen.Lit(j.Priority))
+	addSpan("Timeout", j.Timeout)
+	addSpan("Retention", j.Retention)
+	add(j.Retry != catalogue.Retry{}, "Retry", retry(j.Retry))
+	add(len(j.Key) > 0, "Keyed", jen.True())
+	if u := j.Unique; u != nil {
+		add(u.Period == 0, "Unique", jen.Lit(u.While))
+		add(u.Period > 0, "Unique", jen.Lit("period"))
+		addSpan("UniquePeriod", u.Period)
+	}
+	if s := j.Schedule; s != nil {
+		add(true, "Cron", jen.Lit(s.Cron))
+		add(s.Zone != "", "Zone", jen.Lit(s.Zone))
+		add(s.Missed == "skip", "SkipMissed", jen.True())
+	}
+	add(len(j.Args) > 0, "PublicArgs", publicPaths(j.Args))
+	add(len(j.Result) > 0, "PublicResult", publicPaths(j.Result))
+	return jen.Var().Id("job" + j.GoName).Op("=").
+		Id("declareJob").Call(jobs("Type").Add(valueLines(fields...)))
+}
+
+func publicPaths(fields []*catalogue.Field) jen.Code {
+	budget := maxExpanded
+	return texts(publicMembers(fields, "", nil, &budget))
+}
+
+// jobSpec makes:
+//
+//	func (a PaymentCaptureV1) OutboxJob() jobs.Spec {
+//		return jobs.Spec{Type: jobPaymentCaptureV1, Key: a.AccountID.String(), Unique: …}
+//	}
+func jobSpec(j *catalogue.Job) jen.Code {
+	text := func(path []*catalogue.Field) jen.Code {
+		return keyText(path[len(path)-1].Type, selector("a", goNames(path)...))
+	}
+	fields := []jen.Code{pair("Type", jen.Id("job"+j.GoName))}
+	if len(j.Key) > 0 {
+		fields = append(fields, pair("Key", text(j.Key)))
+	}
+	if j.Unique != nil && len(j.Unique.By) > 0 {
+		var values []jen.Code
+		for _, path := range j.Unique.By {
+			values = append(values, text(path))
+		}
+		fields = append(fields, pair("Unique", jen.Index().String().Values(values...)))
+	}
+	return comment("OutboxJob implements jobs.Args.").Line().
+		Func().Params(jen.Id("a").Id(j.GoName)).Id("OutboxJob").Params().Add(jobs("Spec")).
+		Block(jen.Return(jobs("Spec").Add(valueLines(fields...))))
+}
+
+// enqueueJob makes:
+//
+//	func (s *Store) EnqueuePaymentCaptureV1(
+//		ctx context.Context, tx pgx.Tx, a PaymentCaptureV1, opts ...jobs.Option,
+//	) (jobs.Ref, error) {
+//		return jobs.Enqueue(ctx, s, tx, a, opts...)
+//	}
+func (g *generator) enqueueJob(j *catalogue.Job) jen.Code {
+	return enqueueJobSignature(storeReceiver(), j, ctxParam(), g.txParam()).
+		Block(jen.Return(jobs("Enqueue").
+			Call(jen.Id("ctx"), jen.Id("s"), jen.Id("tx"), jen.Id("a"), jen.Id("opts").Op("..."))))
+}
+
+// enqueueJobMethod makes the same method for a handler's transaction:
+//
+//	func (tx InventoryTx) EnqueuePaymentCaptureV1(…) (jobs.Ref, error) {
+//		return enqueueJob(ctx, tx.Tx, a, opts...)
+//	}
+func enqueueJobMethod(txType string, j *catalogue.Job) jen.Code {
+	return enqueueJobSignature(jen.Params(jen.Id("tx").Id(txType)), j, ctxParam()).
+		Block(jen.Return(jen.Id("enqueueJob").
+			Call(jen.Id("ctx"), selector("tx", "Tx"), jen.Id("a"), jen.Id("opts").Op("..."))))
+}
+
+func enqueueJobSignature(receiver jen.Code, j *catalogue.Job, first ...jen.Code) *jen.Statement {
+	name := "Enqueue" + j.GoName
+	params := append(first, jen.Id("a").Id(j.GoName), jen.Id("opts").Op("...").Add(jobs("Option")))
+	return deprecatedComment(j.Deprecated, name+" adds a job that runs if tx commits. An "+
+		"*outbox.EventError reports invalid arguments and leaves tx usable. After any other "+
+		"error, roll tx back.").Line().
+		Func().Add(receiver).Id(name).Add(longParams(params...), results(jobs("Ref"), jen.Error()))
+}
+
+// findJob makes:
+//
+//	func (s *Store) FindPaymentCaptureV1(…) (jobs.Status, PaymentCaptureResult, error) {
+//		return jobs.FindResult[PaymentCaptureResult](ctx, s, jobPaymentCaptureV1, id)
+//	}
+func findJob(j *catalogue.Job) jen.Code {
+	name, result := "Find"+j.GoName, jen.Id(j.Stem+"Result")
+	return comment(name + " returns a job and its result, if it has one yet. It returns " +
+		"jobs.ErrNotFound once the job's retention has passed.").Line().
+		Func().Add(storeReceiver()).Id(name).
+		Add(longParams(ctxParam(), jen.Id("id").Add(outbox("ID")))).
+		Add(results(jobs("Status"), result, jen.Error())).
+		Block(jen.Return(jobs("FindResult").Types(result).
+			Call(jen.Id("ctx"), jen.Id("s"), jen.Id("job"+j.GoName), jen.Id("id"))))
+}

@@ -1,0 +1,174 @@
+// Package jobs_test tests jobs on real databases, through the payments fixtures.
+package jobs_test
+
+import (
+	"context"
+	"database/sql"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
+	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
+	_ "modernc.org/sqlite"
+)
+
+func TestConformance(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		harness := func(t *testing.T) conformance.JobHarness {
+			w := newWorld(t, engine)
+			return conformance.JobHarness{
+				Transact: w.transact, Exec: execIn, Integers: w.integers,
+				NewStore: func() (jobs.Store, func() func()) {
+					other := open(t, w.url)
+					return other.store, other.fill
+				},
+			}
+		}
+		if conformance.TestJobs(t, harness); engine != "sqlite" {
+			conformance.TestJobsOverlap(t, harness)
+		}
+	})
+}
+
+func eachEngine(t *testing.T, test func(t *testing.T, engine string)) {
+	t.Parallel()
+	for _, engine := range []string{"postgresql", "pgbouncer", "sqlite"} {
+		t.Run(engine, func(t *testing.T) {
+			t.Parallel()
+			test(t, engine)
+		})
+	}
+}
+
+const poolSize = 5
+
+// world is one process's view of a database.
+type world struct {
+	t     *testing.T
+	url   string
+	db    *sql.DB
+	store interface {
+		jobs.Store
+		operate.Store
+	}
+	transact func(context.Context, func(tx any) error) error
+}
+
+// newWorld returns a migrated database with a table named effect. PostgreSQL's default isolation
+// is serializable, which the store must not depend on.
+func newWorld(t *testing.T, engine string) *world {
+	url := "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
+		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)"
+	fixture := "sqlite"
+	if engine != "sqlite" {
+		url, fixture = postgresenv.New(t).URL, "postgresql"
+	}
+	w := open(t, url)
+	migrations := os.DirFS("../../fixtures/" + fixture + "/payments/migrations")
+	w.must(migrate.Files(t.Context(), w.db, migrations))
+	w.exec("CREATE TABLE effect (n bigint)")
+	if engine != "sqlite" {
+		w.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation =
+			serializable', current_database()); END $$`)
+	}
+	if engine == "pgbouncer" {
+		url = pgbouncerenv.New(t, url) + "&default_query_exec_mode=exec"
+	}
+	return open(t, url)
+}
+
+func open(t *testing.T, url string) *world {
+	w := &world{t: t, url: url}
+	if strings.HasPrefix(url, "file:") {
+		db, err := sql.Open("sqlite", url)
+		w.must(err)
+		t.Cleanup(func() { _ = db.Close() })
+		db.SetMaxOpenConns(poolSize)
+		store := lite.NewStore(db)
+		w.db, w.store = db, store
+		w.transact = func(ctx context.Context, f func(any) error) error {
+			return store.Transact(ctx, func(tx *sql.Tx) error { return f(tx) })
+		}
+		return w
+	}
+	config, err := pgxpool.ParseConfig(url)
+	w.must(err)
+	config.MaxConns = poolSize
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	w.must(err)
+	t.Cleanup(pool.Close)
+	w.db, w.store = stdlib.OpenDBFromPool(pool), events.NewStore(pool)
+	w.transact = func(ctx context.Context, f func(any) error) error {
+		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted},
+			func(tx pgx.Tx) error { return f(tx) })
+	}
+	return w
+}
+
+func execIn(ctx context.Context, tx any, statement string) (err error) {
+	if pg, ok := tx.(pgx.Tx); ok {
+		_, err = pg.Exec(ctx, statement)
+	} else {
+		_, err = tx.(*sql.Tx).ExecContext(ctx, statement)
+	}
+	return err
+}
+
+// fill takes connections until the pool has none left.
+func (w *world) fill() (release func()) {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Second)
+	defer cancel()
+	var taken []io.Closer
+	for range poolSize {
+		if conn, err := w.db.Conn(ctx); err == nil {
+			taken = append(taken, conn)
+		}
+	}
+	return func() {
+		for _, conn := range taken {
+			_ = conn.Close()
+		}
+	}
+}
+
+func (w *world) integers(ctx context.Context, query string) (all []int64, err error) {
+	rows, err := w.db.QueryContext(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = rows.Close() }()
+	for rows.Next() {
+		var n int64
+		if err := rows.Scan(&n); err != nil {
+			return nil, err
+		}
+		all = append(all, n)
+	}
+	return all, rows.Err()
+}
+
+func (w *world) must(err error) {
+	w.t.Helper()
+	if err != nil {
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) exec(statement string) {
+	w.t.Helper()
+	_, err := w.db.ExecContext(w.t.Context(), statement)
+	w.must(err)
+}

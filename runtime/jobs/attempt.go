@@ -1,0 +1,150 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"runtime/debug"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// Info describes a running job.
+type Info struct {
+	// ID is the same in every attempt, so it can serve as a provider's idempotency key.
+	ID          outbox.ID
+	Attempt     int       // from 1
+	MaxAttempts int       // or outbox.Unlimited
+	Cursor      string    // of the last checkpoint before this attempt, or ""
+	Tick        time.Time // the scheduled time of a cron job; otherwise zero
+}
+
+// Attempt is one run of a job. Generated types such as PaymentCaptureJob wrap it.
+type Attempt struct {
+	Info Info
+
+	k       *keeper
+	q       *queue
+	route   Route
+	job     jobstore.Claimed
+	suspect bool
+	ctx     context.Context // ends with ErrLeaseLost, ErrCancelled or ErrShutdown
+	cancel  context.CancelCauseFunc
+
+	deadline                        atomic.Pointer[time.Time] // nil until the handler is called
+	waited                          atomic.Int64              // nanoseconds, for connections
+	completing, completed, finished atomic.Bool
+
+	inTx     sync.Mutex            // held by Complete and Checkpoint
+	unstored atomic.Pointer[error] // the last failure of Complete
+	txEnded  atomic.Bool           // the handler committed or rolled back by itself
+}
+
+func newAttempt(k *keeper, q *queue, job jobstore.Claimed, suspect bool) *Attempt {
+	a := &Attempt{k: k, q: q, route: q.routes[job.Type], job: job, suspect: suspect}
+	a.Info = Info{
+		ID: job.ID, Attempt: job.Attempts, Cursor: job.Cursor,
+		MaxAttempts: cmp.Or(a.route.Type.Retry.MaxAttempts, k.r.config.MaxAttempts),
+	}
+	ctx := k.base
+	if job.Headers != "" {
+		var h headers
+		_ = json.Unmarshal([]byte(job.Headers), &h) // a job can run without them
+		ctx, a.Info.Tick = outbox.ContextWithTraceparent(ctx, h.Traceparent), h.Tick
+	}
+	if a.ctx, a.cancel = context.WithCancelCause(ctx); job.Cancel {
+		a.cancel(ErrCancelled)
+	}
+	return a
+}
+
+var errGoexit = errors.New("the handler called runtime.Goexit")
+
+func (a *Attempt) run() {
+	err := errGoexit
+	defer func() { a.finish(err) }()
+	err = protect(a.handle)
+}
+
+func (a *Attempt) handle() error {
+	if a.ctx.Err() != nil {
+		return context.Cause(a.ctx)
+	}
+	if a.exhausted() {
+		return ErrLeaseLost
+	}
+	args, err := a.route.Type.Decode(a.job.Payload)
+	if err != nil {
+		return err
+	}
+	if a.route.RunTx != nil {
+		return a.complete(a.ctx, func(ctx context.Context, tx any) (any, error) {
+			return a.route.RunTx(ctx, tx, a.Info, args)
+		})
+	}
+	ctx, cancel := context.WithDeadline(a.ctx, a.startClock())
+	defer cancel()
+	err = a.route.Run(ctx, a, args)
+	if unstored := a.unstored.Load(); err == nil && unstored != nil {
+		return *unstored // the job must not be done without the writes of Complete
+	}
+	return err
+}
+
+// exhausted reports whether the job's last permitted attempt ended with an expired lease.
+func (a *Attempt) exhausted() bool {
+	return a.suspect && a.Info.MaxAttempts > 0 && a.job.Attempts > a.Info.MaxAttempts
+}
+
+func (a *Attempt) timeout() time.Duration {
+	return cmp.Or(a.route.Type.Timeout, a.k.r.config.Timeout)
+}
+
+// startClock returns the attempt's deadline, which counts from the first call.
+func (a *Attempt) startClock() time.Time {
+	deadline := time.Now().Add(a.timeout())
+	a.deadline.CompareAndSwap(nil, &deadline)
+	return *a.deadline.Load()
+}
+
+func (a *Attempt) timedOut() bool {
+	deadline := a.deadline.Load()
+	return deadline != nil && !time.Now().Before(*deadline)
+}
+
+func (a *Attempt) renewable() bool {
+	return !a.completed.Load() && !a.timedOut() && context.Cause(a.ctx) != ErrLeaseLost
+}
+
+// finish hands the attempt's outcome to the keeper. Only the first call counts.
+func (a *Attempt) finish(err error) {
+	if a.finished.Swap(true) {
+		return
+	}
+	defer a.cancel(nil)
+	a.measureTimes()
+	if a.completed.Load() {
+		a.log(outcomeDone, err)
+		a.k.release(a, outcomeDone)
+		return
+	}
+	v := a.judge(err)
+	a.log(v.outcome, err)
+	a.k.settle(a, v)
+}
+
+// protect turns a panic into an error whose text holds no personal data.
+func protect(f func() error) (err error) {
+	defer func() {
+		if v := recover(); v != nil {
+			err = &inbox.PanicError{Value: v, Stack: string(debug.Stack())}
+		}
+	}()
+	return f()
+}

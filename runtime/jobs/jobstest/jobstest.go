@@ -1,0 +1,76 @@
+// Package jobstest helps to test code that enqueues or runs jobs. Its functions affect all jobs in
+// the store, so give each test its own database.
+package jobstest
+
+import (
+	"log/slog"
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/payload"
+)
+
+// RequireEnqueued fails the test unless the unfinished jobs are exactly want, in order. It reads
+// through tx, the driver's transaction, or reads committed jobs if tx is nil.
+func RequireEnqueued(t testing.TB, store jobs.Store, tx any, want ...jobs.Args) {
+	t.Helper()
+	var s jobstore.Statements = store.JobStore()
+	if tx != nil {
+		var err error
+		s, err = store.JobStore().In(t.Context(), tx)
+		check(t, err)
+	}
+	stored, err := s.List(t.Context(), jobstore.Page{Limit: math.MaxInt32, Payloads: true})
+	check(t, err)
+	var got, wanted []string
+	for _, j := range stored {
+		if j.State.Unfinished() {
+			got = append(got, storage.TypeName(j.Type, j.Version)+" "+string(j.Payload))
+		}
+	}
+	for _, args := range want {
+		data, err := payload.Marshal(args)
+		check(t, err)
+		wanted = append(wanted, args.OutboxJob().Type.String()+" "+string(data))
+	}
+	if !slices.Equal(got, wanted) {
+		t.Fatalf("enqueued jobs:\n got %s\nwant %s", got, wanted)
+	}
+}
+
+// Drain runs the queues' jobs until none is due, and returns the outcomes. Handlers' errors go to
+// the test's log and do not fail it.
+func Drain(t testing.TB, store jobs.Store, queues ...jobs.Queue) jobs.Stats {
+	t.Helper()
+	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
+	runner, err := jobs.NewRunner(store, jobs.Config{Logger: logger}, queues...)
+	check(t, err)
+	stats, err := runner.RunOnce(t.Context())
+	check(t, err)
+	return stats
+}
+
+// MakeDue ends the wait of all delayed, snoozed and retrying jobs.
+func MakeDue(t testing.TB, store jobs.Store) {
+	t.Helper()
+	db := store.JobStore()
+	ready, err := db.List(t.Context(), jobstore.Page{State: jobs.StateReady, Limit: math.MaxInt32})
+	check(t, err)
+	refs := make([]jobstore.Ref, len(ready))
+	for i, j := range ready {
+		refs[i] = j.Ref
+	}
+	_, err = db.Move(t.Context(), refs, jobstore.Move{From: jobs.StateReady, To: jobs.StateReady})
+	check(t, err)
+}
+
+func check(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

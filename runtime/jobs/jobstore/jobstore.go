@@ -1,0 +1,97 @@
+// Package jobstore is the contract between package jobs and generated code. Applications do not
+// need it. A store only runs statements; package jobs makes every decision.
+package jobstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// DB is a database with job tables. Its own Statements commit one by one.
+type DB interface {
+	Statements
+	// Check returns an error that wraps outbox.ErrUnusable if a runner cannot use the tables.
+	Check(ctx context.Context) error
+	// SingleWriter reports whether a handler's transaction blocks all other writes.
+	SingleWriter() bool
+	// In returns statements that run in tx, a transaction of the store's driver.
+	In(ctx context.Context, tx any) (Statements, error)
+	// Transact runs f in a READ COMMITTED transaction, which the server ends if it is idle for
+	// longer than idle.
+	Transact(ctx context.Context, idle time.Duration, f func(Statements) error) error
+	// Handle runs a handler's transaction. It reports inbox.ErrTxEnded and inbox.ErrConnectionLost.
+	Handle(ctx context.Context, h Handler) error
+	// Reserve returns a connection that handlers cannot take.
+	Reserve(ctx context.Context) (Reserved, error)
+}
+
+// Handler is the work of one transaction.
+type Handler struct {
+	Run func(tx any) error
+	// Finish runs if Run succeeded, with the role and search path that the connection had before.
+	Finish func(Statements) error
+	// The server ends the transaction if it is idle for this long during Run or Finish.
+	RunIdle, FinishIdle time.Duration
+}
+
+// Reserved is a connection for one goroutine.
+type Reserved struct {
+	// Run calls f. Its statements may commit together or one by one.
+	Run   func(ctx context.Context, f func(Statements) error) error
+	Close func()
+}
+
+// Base must be embedded by implementations, so that later releases can add methods.
+type Base struct{}
+
+func (Base) base() {}
+
+// Statements are the operations on the job tables. All times are by the database's clock.
+type Statements interface {
+	base()
+	Now(ctx context.Context) (time.Time, error)
+	// Insert adds a job, and returns false if its id or unique key exists.
+	Insert(ctx context.Context, j NewJob) (bool, error)
+	// Duplicate returns the id of the job that made Insert fail, or the zero ID if it has gone.
+	// With lock it also locks that job and raises its retention to j's.
+	Duplicate(ctx context.Context, j NewJob, lock bool) (outbox.ID, error)
+
+	// Claim starts the due jobs that c selects, skipping locked rows. It finds none in a paused
+	// queue.
+	Claim(ctx context.Context, c Claim) ([]Claimed, error)
+	// Candidates locks and returns the jobs that Claim would start.
+	Candidates(ctx context.Context, c Claim) ([]Candidate, error)
+	// Start claims candidates.
+	Start(ctx context.Context, c Claim, seqs []int64) ([]Claimed, error)
+	// Heads returns each key's first blocked job, unless a job of the key is running or an earlier
+	// one is ready.
+	Heads(ctx context.Context, queue string, keys []string) ([]Ref, error)
+	// Due returns jobs whose AvailableAt is at most s.Ahead from now.
+	Due(ctx context.Context, s Scan) ([]Ref, error)
+
+	// Move changes the jobs that still have their fence and the state m.From, and returns their
+	// seqs. It skips locked rows.
+	Move(ctx context.Context, jobs []Ref, m Move) ([]int64, error)
+	// Delete is like Move, but deletes. It skips running and ended jobs that have a retention.
+	Delete(ctx context.Context, jobs []Ref, from State) ([]int64, error)
+	// Complete is Delete for one running job, and waits if its row is locked.
+	Complete(ctx context.Context, job Ref) (bool, error)
+	// Cancel flags ready, blocked and running jobs, and returns how many it flagged.
+	Cancel(ctx context.Context, ids []outbox.ID) (int, error)
+
+	// Get returns jobs by id, in any order.
+	Get(ctx context.Context, ids []outbox.ID, payloads bool) ([]Job, error)
+	// List returns jobs in seq order.
+	List(ctx context.Context, p Page) ([]Job, error)
+	// Count groups up to s.Limit jobs, due or not.
+	Count(ctx context.Context, s Scan) ([]Count, error)
+	// NextQueue returns the first queue after the given name that has jobs, or "".
+	NextQueue(ctx context.Context, after string) (string, error)
+
+	// Lock locks a control row until the transaction ends, and creates it if necessary.
+	Lock(ctx context.Context, name string) (Control, error)
+	SetControl(ctx context.Context, c Control) error
+	Controls(ctx context.Context) ([]Control, error)
+}

@@ -1,0 +1,138 @@
+package jobstore
+
+import (
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// State is a job's stored state.
+type State string
+
+// The states, with the meaning of Job.AvailableAt in each.
+const (
+	Ready   State = "ready"   // when the job is due
+	Running State = "running" // when its lease ends
+	Blocked State = "blocked" // when it started to wait for another job of its key
+	Ended   State = "ended"   // when it ended; its key's next job has not been released yet
+	Done    State = "done"    // when it is deleted
+	Dead    State = "dead"    // when it failed or was cancelled
+)
+
+// Unfinished reports whether a job in this state is waiting or running.
+func (s State) Unfinished() bool { return s == Ready || s == Running || s == Blocked }
+
+// NewJob is a job to insert. It is due after Delay, but not before At.
+type NewJob struct {
+	ID                outbox.ID
+	Queue, Type, Key  string
+	Version, Priority int
+	Unique            outbox.ID // zero for none
+	UniqueWhile       string    // pending, unfinished, period or ""
+	Payload           []byte
+	Headers           string // a JSON object, or ""
+	At                time.Time
+	Delay, Retention  time.Duration
+}
+
+// Ref identifies a job as of its last claim.
+type Ref struct {
+	Seq, Fence int64
+	Key        string
+	Outcome    State // of an ended job: Done or Dead
+}
+
+// Position is a place among the ready jobs of one queue and priority.
+type Position struct {
+	At  time.Time
+	Seq int64
+}
+
+// Claim selects due jobs.
+type Claim struct {
+	Queue    string
+	Priority int
+	Types    []string // with versions
+	After    Position
+	Limit    int
+	Fence    int64 // each job's fence is this plus its seq
+	Lease    time.Duration
+}
+
+// Candidate is a due job.
+type Candidate struct {
+	Ref
+	Blocked bool // its key has a running job or an earlier unfinished one
+}
+
+// Claimed is a job that has just started.
+type Claimed struct {
+	Ref
+	ID                     outbox.ID
+	Type                   string // with its version
+	Attempts               int
+	Cancel                 bool
+	Payload                []byte
+	Headers, Cursor, Error string
+	DueAt, LeaseEnd        time.Time
+}
+
+// Scan selects jobs of one queue and state.
+type Scan struct {
+	Queue string
+	State State
+	Ahead time.Duration
+	Limit int
+}
+
+// Move is a change of jobs. Leaving the unfinished states clears a unique key that has no period.
+type Move struct {
+	From, To, Outcome State
+	// Delay sets AvailableAt from now. Done jobs add their retention, and cancelled jobs that
+	// become ready have no delay.
+	Delay   time.Duration
+	OnlyDue bool // skip jobs whose AvailableAt is in the future
+	Refund  bool // take back one attempt
+	Reset   bool // clear the attempts and the cancellation
+
+	// Zero values leave these columns unchanged.
+	Priority                       int
+	Cursor, Result, Failure, Error string
+}
+
+// Job is a stored job. Payload, Result and Failure are read only on request.
+type Job struct {
+	Ref
+	ID                       outbox.ID
+	Queue, Type              string
+	Version, Attempts        int
+	State                    State
+	Cancel                   bool
+	Cursor, Error            string
+	Payload, Result, Failure []byte
+	CreatedAt, AvailableAt   time.Time
+}
+
+// Page selects the jobs after a seq. Empty fields match every job.
+type Page struct {
+	Queue, Type string
+	Version     int
+	State       State // also matches an ended job's outcome
+	After       int64
+	Limit       int
+	Payloads    bool
+}
+
+// Count describes jobs of one type.
+type Count struct {
+	Type                          string
+	Version, Jobs, Due, Cancelled int
+	Age                           time.Duration // since the earliest AvailableAt
+}
+
+// Control is the row of a queue, named queue:NAME, or of a schedule, named schedule:NAME.
+type Control struct {
+	Name     string
+	Paused   bool
+	LastTick time.Time // initially the time of the row's creation
+}

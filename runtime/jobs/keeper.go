@@ -1,0 +1,182 @@
+package jobs
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// keeper looks after the jobs that one run has claimed. It renews their leases and records their
+// outcomes in batches, on a reserved connection.
+type keeper struct {
+	r      *Runner
+	base   context.Context // for handlers; it never ends
+	cancel context.CancelFunc
+	loops  sync.WaitGroup
+	conn   jobstore.Reserved
+	work   chan *Attempt // received by idle workers
+	wake   chan struct{}
+	empty  chan struct{}
+
+	mu      sync.Mutex
+	held    map[*Attempt]time.Time // when each lease was last requested
+	pending []settlement
+}
+
+// settlement is an outcome that has not been stored yet.
+type settlement struct {
+	a *Attempt
+	verdict
+}
+
+func startKeeper(ctx context.Context, r *Runner) *keeper {
+	k := &keeper{
+		r: r, base: context.WithoutCancel(ctx), held: map[*Attempt]time.Time{},
+		work: make(chan *Attempt), wake: make(chan struct{}, 1), empty: make(chan struct{}, 1),
+	}
+	if r.config.Observer != nil {
+		k.base = outbox.ContextWithObserver(k.base, r.config.Observer)
+	}
+	r.logError(ctx, r.call(ctx, k.connect)) // before handlers can fill the pool
+	ctx, k.cancel = context.WithCancel(k.base)
+	k.loops.Go(func() { k.run(ctx) })
+	k.loops.Go(func() { k.watch(ctx) })
+	return k
+}
+
+// start runs jobs whose claim was sent at the given time.
+func (k *keeper) start(q *queue, claimed []jobstore.Claimed, sent time.Time, suspect bool) {
+	q.busy.Add(int64(len(claimed)))
+	for i := range claimed {
+		a := newAttempt(k, q, claimed[i], suspect)
+		if k.expiring(sent) {
+			a.cancel(ErrLeaseLost)
+		}
+		k.mu.Lock()
+		k.held[a] = sent
+		k.mu.Unlock()
+		select {
+		case k.work <- a:
+		default:
+			go k.worker(a)
+		}
+	}
+}
+
+// worker runs a and then later attempts, so that they reuse its grown stack.
+func (k *keeper) worker(a *Attempt) {
+	for ; a != nil; a = <-k.work {
+		a.run()
+	}
+}
+
+// settle queues an outcome to be stored.
+func (k *keeper) settle(a *Attempt, v verdict) {
+	k.mu.Lock()
+	k.pending = append(k.pending, settlement{a, v})
+	k.mu.Unlock()
+	signal(k.wake)
+}
+
+// release frees an attempt's worker. Later calls for the same attempt do nothing.
+func (k *keeper) release(a *Attempt, o outcome) {
+	k.mu.Lock()
+	_, held := k.held[a]
+	if held {
+		delete(k.held, a)
+		k.r.count(o)
+		a.q.busy.Add(-1)
+		if a.suspect {
+			k.r.suspect.Store(false)
+			a.q.rescan.Store(true)
+		}
+	}
+	if len(k.held) == 0 {
+		signal(k.empty)
+	}
+	k.mu.Unlock()
+	if !held {
+		return
+	}
+	if a.job.Key != "" {
+		a.q.ended.Store(true)
+	}
+	signal(a.q.wake)
+	a.measureOutcome(o)
+}
+
+// expiring reports whether a lease requested at the given time is about to end.
+func (k *keeper) expiring(requested time.Time) bool {
+	return time.Since(requested) > k.r.config.Lease/10*9
+}
+
+// watch cancels handlers before their leases expire. It does no I/O, so an outage cannot delay it.
+func (k *keeper) watch(ctx context.Context) {
+	for sleep(ctx, k.r.config.Lease/30) {
+		k.mu.Lock()
+		for a, requested := range k.held {
+			if k.expiring(requested) && !a.completed.Load() {
+				a.cancel(ErrLeaseLost)
+			}
+		}
+		k.mu.Unlock()
+	}
+}
+
+func (k *keeper) attempts() []*Attempt {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return slices.Collect(maps.Keys(k.held))
+}
+
+// wait returns when no job is held or ctx ends.
+func (k *keeper) wait(ctx context.Context) {
+	for ctx.Err() == nil && len(k.attempts()) > 0 {
+		select {
+		case <-ctx.Done():
+		case <-k.empty:
+		}
+	}
+}
+
+// stop drains the running jobs, then cancels them, then releases those that ignore their context.
+func (k *keeper) stop() {
+	after := func(d time.Duration, f func(*Attempt)) {
+		ctx, cancel := context.WithTimeout(k.base, d)
+		defer cancel()
+		k.wait(ctx)
+		for _, a := range k.attempts() {
+			f(a)
+		}
+	}
+	close(k.work)
+	after(k.r.config.DrainTimeout, func(a *Attempt) { a.cancel(ErrShutdown) })
+	after(grace, func(a *Attempt) { a.finish(ErrShutdown) })
+	after(grace, func(a *Attempt) { k.release(a, outcomeLost) })
+	k.cancel()
+	k.loops.Wait()
+	k.disconnect()
+}
+
+func (k *keeper) connect(ctx context.Context) error {
+	if k.conn.Run != nil {
+		return nil
+	}
+	conn, err := k.r.db.Reserve(ctx)
+	if err == nil {
+		k.conn = conn
+	}
+	return err
+}
+
+func (k *keeper) disconnect() {
+	if k.conn.Close != nil {
+		k.conn.Close()
+	}
+	k.conn = jobstore.Reserved{}
+}

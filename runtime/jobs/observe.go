@@ -1,0 +1,137 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+)
+
+// outcome is how an attempt ended, as a metric label.
+type outcome string
+
+const (
+	outcomeDone      outcome = "done"
+	outcomeRetried   outcome = "retried"
+	outcomeSnoozed   outcome = "snoozed"
+	outcomeReleased  outcome = "released"
+	outcomeDead      outcome = "dead"
+	outcomeCancelled outcome = "cancelled"
+	outcomeLost      outcome = "lost"
+)
+
+// Stats counts a runner's attempts by outcome.
+type Stats struct {
+	Done, Retried, Snoozed, Dead, Cancelled int
+
+	Released int // given back without using an attempt: a shutdown or a database failure
+	Lost     int // not recorded, because the lease was lost
+}
+
+// Stats returns the totals since the runner was created. It may be called at any time.
+func (r *Runner) Stats() Stats {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.stats
+}
+
+func (s Stats) since(t Stats) Stats {
+	return Stats{
+		Done: s.Done - t.Done, Retried: s.Retried - t.Retried, Snoozed: s.Snoozed - t.Snoozed,
+		Dead: s.Dead - t.Dead, Cancelled: s.Cancelled - t.Cancelled,
+		Released: s.Released - t.Released, Lost: s.Lost - t.Lost,
+	}
+}
+
+func (r *Runner) count(o outcome) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	switch o {
+	case outcomeDone:
+		r.stats.Done++
+	case outcomeRetried:
+		r.stats.Retried++
+	case outcomeSnoozed:
+		r.stats.Snoozed++
+	case outcomeReleased:
+		r.stats.Released++
+	case outcomeDead:
+		r.stats.Dead++
+	case outcomeCancelled:
+		r.stats.Cancelled++
+	case outcomeLost:
+		r.stats.Lost++
+	}
+}
+
+func (a *Attempt) log(o outcome, err error) {
+	if err == nil || o == outcomeSnoozed || errors.As(err, new(Failure)) {
+		return
+	}
+	level := slog.LevelWarn
+	if o == outcomeDead {
+		level = slog.LevelError
+	}
+	attrs := []any{
+		"type", a.job.Type, "id", a.job.ID, "attempt", a.job.Attempts, "outcome", o, "error", err,
+	}
+	if p := new(inbox.PanicError); errors.As(err, &p) {
+		attrs = append(attrs, "stack", p.Stack)
+	}
+	a.k.r.config.Logger.Log(a.ctx, level, "jobs: attempt ended with an error", attrs...)
+}
+
+func (a *Attempt) measureOutcome(result outcome) {
+	if o := a.k.r.config.Observer; o != nil {
+		o.Observe(metrics.JobAttempts.With(1, a.q.Name, a.job.Type, string(result)))
+	}
+}
+
+func (a *Attempt) measureTimes() {
+	c, deadline := &a.k.r.config, a.deadline.Load()
+	if c.Observer == nil || deadline == nil {
+		return
+	}
+	took, wait := a.timeout()-time.Until(*deadline), a.job.LeaseEnd.Sub(a.job.DueAt)-c.Lease
+	c.Observer.Observe(metrics.JobTime.With(took.Seconds(), a.q.Name, a.job.Type))
+	c.Observer.Observe(metrics.JobWait.With(max(0, wait).Seconds(), a.q.Name))
+}
+
+func (q *queue) reportExpired(n int) {
+	q.r.config.Logger.Warn("jobs: leases expired", "queue", q.Name, "jobs", n)
+	if o := q.r.config.Observer; o != nil {
+		o.Observe(metrics.JobsExpired.With(float64(n), q.Name))
+	}
+}
+
+// measureBacklog sets the gauges, counting at most 10,000 jobs per queue and state.
+func (r *Runner) measureBacklog(ctx context.Context) error {
+	o := r.config.Observer
+	if o == nil {
+		return nil
+	}
+	for _, q := range r.queues {
+		counts, err := countQueue(ctx, r.db, q.Name, 10_000)
+		if err != nil {
+			return err
+		}
+		states := map[string]int{"ready": 0, "delayed": 0, "blocked": 0, "running": 0, "dead": 0}
+		var oldest time.Duration
+		for _, c := range counts {
+			states["ready"] += c.Ready
+			states["delayed"] += c.Delayed
+			states["blocked"] += c.Blocked
+			states["running"] += c.Running
+			states["dead"] += c.Dead
+			oldest = max(oldest, c.Oldest)
+		}
+		for state, n := range states {
+			o.Observe(metrics.Jobs.With(float64(n), q.Name, state))
+		}
+		o.Observe(metrics.OldestJob.With(oldest.Seconds(), q.Name))
+	}
+	return nil
+}

@@ -1,0 +1,127 @@
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// The prefixes of control rows' names.
+const queuePrefix, schedulePrefix = "queue:", "schedule:"
+
+// operatorIdle is how long a frozen operator can hold a control row.
+const operatorIdle = 10 * time.Second
+
+// Cancel cancels unfinished jobs, and returns how many. Waiting jobs become dead at once. A running
+// job's context ends at the next renewal; the job is done if it succeeds first, and dead otherwise.
+func Cancel(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
+	db := store.JobStore()
+	n, err := db.Cancel(ctx, ids)
+	if err != nil {
+		return 0, err
+	}
+	found, err := db.Get(ctx, ids, false)
+	if err != nil {
+		return n, err
+	}
+	groups := map[jobstore.Move][]jobstore.Ref{}
+	for _, j := range found {
+		if j.Cancel && (j.State == StateReady || j.State == StateBlocked) {
+			m := ending(j.Ref, j.State, StateDead)
+			m.Error = ErrCancelled.Error()
+			groups[m] = append(groups[m], j.Ref)
+		}
+	}
+	for m, jobs := range groups { // a job that this skips is ended by its next claim
+		if _, err := db.Move(ctx, jobs, m); err != nil {
+			return n, err
+		}
+	}
+	_, err = finalised(ctx, db, ids)
+	return n, err
+}
+
+// Replay makes dead jobs ready with fresh attempts, and returns how many. They keep their id, their
+// cursor and their place in their key's order.
+func Replay(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
+	db := store.JobStore()
+	n, err := changeDead(ctx, db, ids, func(jobs []jobstore.Ref) ([]int64, error) {
+		return db.Move(ctx, jobs, jobstore.Move{From: StateDead, To: StateReady, Reset: true})
+	})
+	store.Doorbell().Ring()
+	_, _ = store.Notify(ctx, storage.NotifyParams{}) // polling covers a failure
+	return n, err
+}
+
+// Discard deletes dead jobs, and returns how many.
+func Discard(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
+	db := store.JobStore()
+	return changeDead(ctx, db, ids,
+		func(jobs []jobstore.Ref) ([]int64, error) { return db.Delete(ctx, jobs, StateDead) })
+}
+
+func changeDead(
+	ctx context.Context, db jobstore.DB, ids []outbox.ID,
+	apply func([]jobstore.Ref) ([]int64, error),
+) (int, error) {
+	found, err := finalised(ctx, db, ids)
+	var dead []jobstore.Ref
+	for _, j := range found {
+		if j.State == StateDead || j.Outcome == StateDead {
+			dead = append(dead, j.Ref)
+		}
+	}
+	if len(dead) == 0 {
+		return 0, err
+	}
+	changed, err := apply(dead)
+	if n := len(dead) - len(changed); err == nil && n > 0 {
+		err = fmt.Errorf("jobs: another transaction has locked or changed %d of the jobs", n)
+	}
+	return len(changed), err
+}
+
+// finalised returns jobs after giving the ended ones their final state, as no runner may be there
+// to do it.
+func finalised(ctx context.Context, db jobstore.DB, ids []outbox.ID) ([]jobstore.Job, error) {
+	for {
+		found, err := db.Get(ctx, ids, false)
+		i := slices.IndexFunc(found, func(j jobstore.Job) bool { return j.State == jobstore.Ended })
+		if i < 0 {
+			return found, err
+		}
+		if n, err := finishQueue(ctx, db, found[i].Queue, operatorIdle); err != nil {
+			return nil, err
+		} else if n == 0 {
+			return found, nil
+		}
+	}
+}
+
+// PauseQueue stops or resumes claims from a queue in all processes. Running jobs continue.
+func PauseQueue(ctx context.Context, store Store, queue string, paused bool) error {
+	return pause(ctx, store, queuePrefix+queue, paused)
+}
+
+// PauseSchedule stops or resumes the schedule of a job, named without its version. Runners skip the
+// ticks of a paused schedule.
+func PauseSchedule(ctx context.Context, store Store, job string, paused bool) error {
+	return pause(ctx, store, schedulePrefix+job, paused)
+}
+
+func pause(ctx context.Context, store Store, name string, paused bool) error {
+	defer store.Doorbell().Ring()
+	return store.JobStore().Transact(ctx, operatorIdle, func(s jobstore.Statements) error {
+		c, err := s.Lock(ctx, name)
+		if err != nil {
+			return err
+		}
+		c.Paused = paused
+		return s.SetControl(ctx, c)
+	})
+}

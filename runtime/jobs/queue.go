@@ -1,0 +1,213 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+)
+
+const (
+	// batchSize is the most jobs that one statement claims or changes.
+	batchSize = 1000
+	// minPause is the shortest time between polls of an idle queue.
+	minPause = 2 * time.Millisecond
+	// anyTime as Scan.Ahead selects jobs whatever the clock says.
+	anyTime = 200 * 365 * 24 * time.Hour
+)
+
+// queue claims one queue's jobs.
+type queue struct {
+	Queue
+	r       *Runner
+	routes  map[string]Route
+	types   []string
+	ordered bool // it has keys or a limit, so claims take turns
+
+	busy   atomic.Int64 // workers
+	rescan atomic.Bool  // the next claim reads every priority from the start
+	ended  atomic.Bool  // a keyed job has ended since the last claim
+	wake   chan struct{}
+
+	// Only the claiming goroutine uses these.
+	lanes      [priorityLow + 1]lane
+	nextRescan time.Time
+	unanswered []int64 // the fences of failed claims, which may have committed
+}
+
+// lane is one priority of a queue. Claims continue from the last position, because index entries
+// before it cannot be removed while an old snapshot is open, and reading them is slow.
+type lane struct {
+	declared, found bool // a known type has this priority; the last claim found jobs
+	after           jobstore.Position
+}
+
+func newQueue(r *Runner, given Queue) *queue {
+	q := &queue{
+		Queue: given, r: r, routes: map[string]Route{}, ordered: given.Limit > 0,
+		wake: make(chan struct{}, 1),
+	}
+	q.Workers = cmp.Or(q.Workers, 8)
+	for _, route := range q.Routes {
+		name := route.Type.String()
+		q.routes[name], q.types = route, append(q.types, name)
+		q.ordered = q.ordered || route.Type.Keyed
+		q.lanes[route.Type.priority()].declared = true
+	}
+	return q
+}
+
+func (q *queue) free() int { return q.Workers - int(q.busy.Load()) }
+
+// run claims jobs until ctx ends. The doorbell rings before the enqueuer commits, so each ring is
+// followed by polls at doubling intervals.
+func (q *queue) run(ctx context.Context, k *keeper) {
+	rings, stop := q.r.store.Doorbell().Wait()
+	defer stop()
+	idle, pause := false, minPause
+	for ctx.Err() == nil {
+		if q.free() > 0 {
+			q.gather()
+			began := time.Now()
+			progress, err := q.poll(ctx, k, idle)
+			if idle = !progress; err != nil {
+				q.r.logError(ctx, err)
+				sleep(ctx, min(time.Second, q.r.config.PollInterval))
+				continue
+			} else if progress {
+				pause = minPause
+				continue
+			}
+			if !q.ended.Load() { // keep frequent rings from saturating the database
+				sleep(ctx, min(max(minPause, 2*time.Since(began)), q.r.config.PollInterval))
+			}
+		}
+		select {
+		case <-ctx.Done():
+		case <-rings:
+			pause = minPause
+		case <-q.wake:
+			pause = minPause
+		case <-time.After(pause):
+			pause = min(2*pause, q.r.config.PollInterval)
+		}
+	}
+}
+
+// gather waits briefly for half the workers to be free, so that short jobs share a claim.
+func (q *queue) gather() {
+	for limit := time.After(minPause); q.free() < min(q.Workers/2, batchSize); {
+		select {
+		case <-q.wake:
+		case <-limit:
+			return
+		}
+	}
+}
+
+// poll is claim, except that an idle queue first looks for due jobs without taking locks.
+func (q *queue) poll(ctx context.Context, k *keeper, idle bool) (progress bool, err error) {
+	if ended := q.ended.Swap(false); idle && !ended && len(q.unanswered) == 0 {
+		var due []jobstore.Ref
+		err := q.r.call(ctx, func(ctx context.Context) (err error) {
+			due, err = q.r.db.Due(ctx, jobstore.Scan{Queue: q.Name, State: StateReady, Limit: 1})
+			return err
+		})
+		if len(due) == 0 {
+			return false, err
+		}
+		for p := range q.lanes {
+			q.lanes[p].after = jobstore.Position{}
+		}
+	}
+	return q.claim(ctx, k)
+}
+
+// claim starts jobs on the free workers, in order of priority, and reports whether it changed any.
+func (q *queue) claim(ctx context.Context, k *keeper) (progress bool, err error) {
+	if len(q.unanswered) > 0 {
+		if err := q.r.call(ctx, q.releaseUnanswered); err != nil {
+			return false, err
+		}
+	}
+	if q.rescan.Swap(false) || time.Now().After(q.nextRescan) {
+		for p := range q.lanes {
+			q.lanes[p].found, q.lanes[p].after = true, jobstore.Position{}
+		}
+		defer func() { q.nextRescan = time.Now().Add(time.Second) }()
+	}
+	for p := prioritySuspect; p <= priorityLow && q.free() > 0 && err == nil; p++ {
+		l := &q.lanes[p]
+		if !l.declared && !l.found {
+			continue
+		}
+		var changed, more bool
+		err = q.r.call(ctx, func(ctx context.Context) (err error) {
+			changed, more, err = q.claimLane(ctx, k, p)
+			return err
+		})
+		if progress, l.found = progress || changed, changed || more; more {
+			break
+		}
+	}
+	return progress, err
+}
+
+// claimLane claims at one priority. If more is true, that priority may have further due jobs.
+func (q *queue) claimLane(
+	ctx context.Context, k *keeper, priority int,
+) (progress, more bool, err error) {
+	c := jobstore.Claim{
+		Queue: q.Name, Priority: priority, Types: q.types, After: q.lanes[priority].after,
+		Limit: min(q.free(), batchSize), Fence: rand.Int64N(1 << 62), Lease: q.r.config.Lease,
+	}
+	var claimed []jobstore.Claimed
+	suspect := priority == prioritySuspect
+	if suspect {
+		if c.Limit = 1; !q.r.suspect.CompareAndSwap(false, true) {
+			return false, false, nil
+		}
+	}
+	began := time.Now()
+	if q.ordered {
+		claimed, progress, more, err = q.claimInOrder(ctx, c)
+	} else {
+		claimed, err = q.r.db.Claim(ctx, c)
+	}
+	if err != nil {
+		claimed, q.unanswered = nil, append(q.unanswered, c.Fence)
+	}
+	if suspect && len(claimed) == 0 {
+		q.r.suspect.Store(false)
+	}
+	after := &q.lanes[priority].after
+	for i := range claimed {
+		j := &claimed[i]
+		if cmp.Or(j.DueAt.Compare(after.At), cmp.Compare(j.Seq, after.Seq)) > 0 {
+			*after = jobstore.Position{At: j.DueAt, Seq: j.Seq}
+		}
+	}
+	k.start(q, claimed, began, suspect)
+	return progress || len(claimed) > 0, more || progress || len(claimed) == c.Limit, err
+}
+
+// releaseUnanswered undoes claims whose answer was lost, so that their jobs lose no attempt.
+func (q *queue) releaseUnanswered(ctx context.Context) error {
+	running, err := q.r.db.Due(ctx,
+		jobstore.Scan{Queue: q.Name, State: StateRunning, Ahead: anyTime, Limit: 100 * batchSize})
+	if err != nil {
+		return err
+	}
+	running = slices.DeleteFunc(running,
+		func(j jobstore.Ref) bool { return !slices.Contains(q.unanswered, j.Fence-j.Seq) })
+	_, err = move(ctx, q.r.db, running,
+		jobstore.Move{From: StateRunning, To: StateReady, Refund: true})
+	if err == nil {
+		q.unanswered = nil
+	}
+	return err
+}

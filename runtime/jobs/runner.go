@@ -1,0 +1,184 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Runner runs the jobs of some queues. Any number of runners may share a database.
+type Runner struct {
+	store     Store
+	db        jobstore.DB
+	config    Config
+	queues    []*queue
+	schedules []*schedule
+
+	active  atomic.Bool
+	suspect atomic.Bool   // a job whose last lease expired is being claimed or run
+	turn    chan struct{} // full during a handler's transaction; nil unless db has a single writer
+
+	mu    sync.Mutex
+	stats Stats
+}
+
+// NewRunner returns a runner for the queues. It does not use the database.
+func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
+	if store == nil || len(queues) == 0 {
+		return nil, errors.New("jobs: a runner needs a store and at least one queue")
+	}
+	r := &Runner{store: store, db: store.JobStore(), config: c.withDefaults()}
+	if err := r.config.validate(); err != nil {
+		return nil, err
+	}
+	if r.db.SingleWriter() {
+		r.turn = make(chan struct{}, 1)
+	}
+	for _, q := range queues {
+		switch {
+		case q.Workers < 0 || q.Limit < 0:
+			return nil, fmt.Errorf("jobs: queue %s: Workers and Limit must not be negative", q.Name)
+		case slices.ContainsFunc(r.queues, func(other *queue) bool { return other.Name == q.Name }):
+			return nil, fmt.Errorf("jobs: queue %s is given twice", q.Name)
+		}
+		r.queues = append(r.queues, newQueue(r, q))
+		for _, route := range q.Routes {
+			if err := r.addSchedule(route.Type); err != nil {
+				return nil, fmt.Errorf("jobs: %s: %w", route.Type, err)
+			}
+		}
+	}
+	return r, nil
+}
+
+// Run runs jobs until ctx ends. It then waits up to Config.DrainTimeout for running jobs, cancels
+// and releases the rest without charging an attempt, and returns nil. It logs and retries database
+// errors, except those that wrap outbox.ErrUnusable, which it returns.
+func (r *Runner) Run(ctx context.Context) error {
+	return r.withKeeper(ctx, func(k *keeper) error {
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		start := sync.OnceFunc(func() {
+			wg.Go(func() { outbox.ForwardWakeups(ctx, r.store) })
+			wg.Go(func() { r.listen(ctx) })
+			wg.Go(func() { r.upkeepLoop(ctx) })
+			for _, q := range r.queues {
+				wg.Go(func() { q.run(ctx, k) })
+			}
+		})
+		for pause := time.Duration(0); sleep(ctx, pause); {
+			err := r.call(ctx, r.db.Check)
+			if errors.Is(err, outbox.ErrUnusable) {
+				return err
+			}
+			if pause = r.config.PollInterval; err == nil {
+				start()
+				pause, err = checkInterval, r.call(ctx, r.measureBacklog)
+			}
+			r.logError(ctx, err)
+		}
+		return nil
+	})
+}
+
+// checkInterval is the time between checks of the schema and counts of the backlog.
+const checkInterval = 10 * time.Second
+
+// RunOnce runs jobs until none is due, including those that handlers enqueue, and returns the
+// outcomes. It does not wait for delays or retries. It must not overlap another Run or RunOnce of
+// the same Runner.
+func (r *Runner) RunOnce(ctx context.Context) (Stats, error) {
+	before := r.Stats()
+	err := r.withKeeper(ctx, func(k *keeper) error {
+		err := r.call(ctx, r.db.Check)
+		for more := true; more && err == nil; {
+			more, err = r.upkeep(ctx)
+			for _, q := range r.queues {
+				q.rescan.Store(true)
+				progress, claimErr := q.claim(ctx, k)
+				more, err = more || progress, cmp.Or(err, claimErr)
+			}
+			k.wait(ctx)
+			err = cmp.Or(ctx.Err(), err)
+		}
+		return err
+	})
+	return r.Stats().since(before), err
+}
+
+// withKeeper calls claim, and then drains the jobs that it started.
+func (r *Runner) withKeeper(ctx context.Context, claim func(*keeper) error) error {
+	if !r.active.CompareAndSwap(false, true) {
+		return errors.New("jobs: the runner is already running")
+	}
+	defer r.active.Store(false)
+	k := startKeeper(ctx, r)
+	defer k.stop()
+	return claim(k)
+}
+
+// listen wakes the queues when other processes enqueue. Polling covers any failure.
+func (r *Runner) listen(ctx context.Context) {
+	wake := func() {
+		for _, q := range r.queues {
+			signal(q.wake)
+		}
+	}
+	for {
+		_, err := r.store.Listen(ctx,
+			storage.ListenParams{Ready: wake, Ring: wake, Direct: r.config.DirectConnection})
+		if errors.Is(err, storage.ErrUnsupported) || !sleep(ctx, checkInterval) {
+			return
+		}
+	}
+}
+
+// grace is how long statements and cancelled handlers get to finish during shutdown.
+const grace = 2 * time.Second
+
+// call runs database work with a deadline. The work outlives ctx briefly, because an interrupted
+// claim could leave jobs that nobody runs until their leases expire.
+func (r *Runner) call(ctx context.Context, f func(context.Context) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.callTimeout())
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(grace, cancel) })()
+	return f(limited)
+}
+
+func (r *Runner) callTimeout() time.Duration { return max(r.config.Lease/2, 5*time.Second) }
+
+func (r *Runner) logError(ctx context.Context, err error) {
+	if err != nil && ctx.Err() == nil {
+		r.config.Logger.WarnContext(ctx, "jobs: database call failed; retrying", "error", err)
+	}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// sleep waits for d, and reports whether ctx is still live.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return ctx.Err() == nil
+}

@@ -1,0 +1,174 @@
+package jobs
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// maxGroups limits the statements of one round, so that many failures cannot delay renewal.
+const maxGroups = 50
+
+// round is one use of the reserved connection.
+type round struct {
+	renewals []*Attempt
+	groups   map[verdict][]*Attempt
+
+	began   time.Time
+	skipped map[*Attempt]bool      // their rows were locked or are no longer ours
+	owned   map[int64]jobstore.Job // by fence: the renewed and skipped jobs that are still running
+}
+
+func (k *keeper) run(ctx context.Context) {
+	interval := min(k.r.config.Lease/30, 100*time.Millisecond)
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		r := round{skipped: map[*Attempt]bool{}, owned: map[int64]jobstore.Job{}}
+		select {
+		case <-ctx.Done():
+			return
+		case <-k.wake:
+		case <-tick.C:
+		}
+		if r.renewals, r.groups = k.renewals(), k.takePending(); len(r.renewals)+len(r.groups) == 0 {
+			continue
+		}
+		err := k.send(ctx, &r)
+		k.applySettlements(&r, err)
+		if err == nil {
+			k.applyRenewals(&r)
+			continue
+		}
+		k.r.logError(ctx, err)
+		k.disconnect()
+		sleep(ctx, min(k.r.config.Lease/30, time.Second))
+	}
+}
+
+// renewals returns the leases to renew. Once one is due, younger ones share its statement.
+func (k *keeper) renewals() (list []*Attempt) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	now, due := time.Now(), false
+	for a, requested := range k.held {
+		if age := now.Sub(requested); age >= k.r.config.Lease/6 && a.renewable() {
+			list, due = append(list, a), due || age >= k.r.config.Lease/3
+		}
+	}
+	if !due {
+		return nil
+	}
+	return list
+}
+
+// takePending removes pending settlements, and groups those that can share a statement.
+func (k *keeper) takePending() map[verdict][]*Attempt {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	groups := map[verdict][]*Attempt{}
+	k.pending = slices.DeleteFunc(k.pending, func(s settlement) bool {
+		if len(groups) == maxGroups {
+			signal(k.wake)
+			return false
+		}
+		groups[s.verdict] = append(groups[s.verdict], s.a)
+		return true
+	})
+	return groups
+}
+
+func (k *keeper) send(ctx context.Context, r *round) error {
+	ctx, cancel := context.WithTimeout(ctx, k.r.callTimeout())
+	defer cancel()
+	if err := k.connect(ctx); err != nil {
+		return err
+	}
+	return k.conn.Run(ctx, func(s jobstore.Statements) error {
+		r.began = time.Now()
+		renew := jobstore.Move{From: StateRunning, To: StateRunning, Delay: k.r.config.Lease}
+		if err := r.move(ctx, s, r.renewals, renew); err != nil {
+			return err
+		}
+		for v, attempts := range r.groups {
+			if err := r.move(ctx, s, attempts, v.move); err != nil {
+				return err
+			}
+		}
+		return r.readOwned(ctx, s)
+	})
+}
+
+func (r *round) move(
+	ctx context.Context, s jobstore.Statements, attempts []*Attempt, m jobstore.Move,
+) error {
+	refs := make([]jobstore.Ref, len(attempts))
+	for i, a := range attempts {
+		refs[i] = a.job.Ref
+	}
+	seqs, err := move(ctx, s, refs, m)
+	for _, ref := range without(refs, seqs) {
+		r.skipped[attempts[slices.Index(refs, ref)]] = true
+	}
+	return err
+}
+
+// readOwned finds cancellations, and tells locked rows from lost leases.
+func (r *round) readOwned(ctx context.Context, s jobstore.Statements) error {
+	var ids []outbox.ID
+	for _, a := range r.renewals {
+		ids = append(ids, a.job.ID)
+	}
+	for a := range r.skipped {
+		ids = append(ids, a.job.ID)
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	jobs, err := s.Get(ctx, ids, false)
+	for _, j := range jobs {
+		if j.State == StateRunning {
+			r.owned[j.Fence] = j
+		}
+	}
+	return err
+}
+
+// applySettlements frees the settled jobs' workers, and keeps the rest for the next round.
+func (k *keeper) applySettlements(r *round, err error) {
+	for v, attempts := range r.groups {
+		for _, a := range attempts {
+			switch _, owned := r.owned[a.job.Fence]; {
+			case err != nil || owned:
+				k.mu.Lock()
+				k.pending = append(k.pending, settlement{a, v})
+				k.mu.Unlock()
+			case r.skipped[a]:
+				k.r.config.Logger.Warn("jobs: outcome not stored, because the lease was lost",
+					"type", a.job.Type, "id", a.job.ID)
+				k.release(a, outcomeLost)
+			default:
+				k.release(a, v.outcome)
+			}
+		}
+	}
+}
+
+func (k *keeper) applyRenewals(r *round) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, a := range r.renewals {
+		j, owned := r.owned[a.job.Fence]
+		if _, held := k.held[a]; held && owned && !r.skipped[a] {
+			k.held[a] = r.began
+		}
+		if j.Cancel {
+			a.cancel(ErrCancelled)
+		} else if !owned && !a.completing.Load() {
+			a.cancel(ErrLeaseLost)
+		}
+	}
+}

@@ -1,0 +1,204 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/payload"
+)
+
+// State is the state of a job.
+type State = jobstore.State
+
+// The states of a job.
+const (
+	StateReady   = jobstore.Ready   // due, delayed or waiting for a retry
+	StateRunning = jobstore.Running // claimed by a runner
+	StateBlocked = jobstore.Blocked // waiting for another job of its key
+	StateDone    = jobstore.Done    // kept for its retention
+	StateDead    = jobstore.Dead    // failed or cancelled; kept until replayed or discarded
+)
+
+// Status describes a stored job.
+type Status struct {
+	ID         outbox.ID
+	Seq        int64
+	Queue, Key string
+	Type       string // such as payment.capture@1
+	State      State
+	Cancelled  bool // cancellation was requested
+	Attempts   int
+	Cursor     string
+	Error      string // of the last failed attempt
+	CreatedAt  time.Time
+	// At is when a ready job is due, a running job's lease ends, a blocked job was blocked, a done
+	// job is deleted or a dead job died.
+	At time.Time
+	// Args, Result and Failure are JSON, or nil if absent. They may hold personal data.
+	Args, Result, Failure []byte
+}
+
+func statusOf(j jobstore.Job) Status {
+	orNil := func(data []byte) []byte { return append([]byte(nil), data...) }
+	return Status{
+		ID: j.ID, Seq: j.Seq, Queue: j.Queue, Key: j.Key, Type: storage.TypeName(j.Type, j.Version),
+		State: cmp.Or(j.Outcome, j.State), Cancelled: j.Cancel, Attempts: j.Attempts,
+		Cursor: j.Cursor, Error: j.Error, CreatedAt: j.CreatedAt, At: j.AvailableAt,
+		Args: orNil(j.Payload), Result: orNil(j.Result), Failure: orNil(j.Failure),
+	}
+}
+
+// Find returns a job, or ErrNotFound. A done job can be found only during its retention.
+func Find(ctx context.Context, store Store, id outbox.ID) (Status, error) {
+	found, err := store.JobStore().Get(ctx, []outbox.ID{id}, true)
+	if len(found) == 0 {
+		return Status{}, cmp.Or(err, ErrNotFound)
+	}
+	return statusOf(found[0]), err
+}
+
+// FindResult is Find for a job of type t, and decodes its result, if any. Generated code calls it.
+func FindResult[R any](
+	ctx context.Context, store Store, t *Type, id outbox.ID,
+) (s Status, result R, err error) {
+	if s, err = Find(ctx, store, id); err == nil && s.Type != t.String() {
+		return Status{}, result, ErrNotFound
+	}
+	if s.Result != nil {
+		err = payload.Unmarshal(s.Result, &result)
+	}
+	return s, result, err
+}
+
+// Wait calls Find until the job is done or dead, or ctx ends. It holds no connection in between.
+func Wait(ctx context.Context, store Store, id outbox.ID) (Status, error) {
+	for pause := minPause; ; pause = min(pause*3/2, 250*time.Millisecond) {
+		s, err := Find(ctx, store, id)
+		if s.State == StateDone || s.State == StateDead {
+			return s, nil
+		}
+		if err != nil || !sleep(ctx, pause) {
+			return s, cmp.Or(ctx.Err(), err)
+		}
+	}
+}
+
+// Filter selects jobs. Zero fields match every job.
+type Filter struct {
+	IDs              []outbox.ID
+	Queue, Type, Key string // Type has no version
+	Version          int
+	State            State
+	Error            string    // text within the last error
+	Since, Before    time.Time // when the job died or, if it is not dead, was enqueued
+	After            int64     // a Seq
+	Payloads         bool      // also read Args, Result and Failure
+}
+
+func (f Filter) matches(j jobstore.Job) bool {
+	state, at := cmp.Or(j.Outcome, j.State), j.CreatedAt
+	if state == StateDead {
+		at = j.AvailableAt
+	}
+	return allows(f.Queue, j.Queue) && allows(f.Type, j.Type) && allows(f.Version, j.Version) &&
+		allows(f.Key, j.Key) && allows(f.State, state) && strings.Contains(j.Error, f.Error) &&
+		!at.Before(f.Since) && (f.Before.IsZero() || at.Before(f.Before)) && j.Seq > f.After
+}
+
+func allows[T comparable](filter, value T) bool { return cmp.Or(filter, value) == value }
+
+// List yields the matching jobs in the order they were enqueued. An error ends the sequence.
+func List(ctx context.Context, store Store, f Filter) iter.Seq2[Status, error] {
+	return func(yield func(Status, error) bool) {
+		for after, more := f.After, true; more; {
+			var page []jobstore.Job
+			var err error
+			if page, more, err = f.page(ctx, store.JobStore(), after); err != nil {
+				yield(Status{}, err)
+				return
+			}
+			for _, j := range page {
+				if after = j.Seq; f.matches(j) && !yield(statusOf(j), nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (f Filter) page(
+	ctx context.Context, db jobstore.DB, after int64,
+) (page []jobstore.Job, more bool, err error) {
+	if len(f.IDs) > 0 {
+		page, err = db.Get(ctx, f.IDs, f.Payloads)
+		slices.SortFunc(page, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
+		return page, false, err
+	}
+	p := jobstore.Page{
+		Queue: f.Queue, Type: f.Type, Version: f.Version, State: f.State, After: after,
+		Limit: batchSize, Payloads: f.Payloads,
+	}
+	if f.Payloads {
+		p.Limit = 50
+	}
+	page, err = db.List(ctx, p)
+	return page, len(page) == p.Limit, err
+}
+
+// Backlog counts the jobs of one queue and type that are not done. No job is counted twice.
+type Backlog struct {
+	Queue, Type                                       string
+	Ready, Delayed, Blocked, Running, Dead, Cancelled int
+	Oldest                                            time.Duration // longest wait of a due job
+}
+
+// Count returns the backlog, counting at most limit jobs per queue and state, or all if it is 0.
+func Count(ctx context.Context, store Store, limit int) (all []Backlog, err error) {
+	for db, queue := store.JobStore(), ""; ; {
+		if queue, err = db.NextQueue(ctx, queue); queue == "" {
+			return all, err
+		}
+		counts, err := countQueue(ctx, db, queue, cmp.Or(limit, math.MaxInt32))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, counts...)
+	}
+}
+
+func countQueue(ctx context.Context, db jobstore.DB, queue string, limit int) ([]Backlog, error) {
+	var all []Backlog
+	for _, state := range []State{StateReady, StateBlocked, StateRunning, StateDead} {
+		counts, err := db.Count(ctx, jobstore.Scan{Queue: queue, State: state, Limit: limit})
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range counts {
+			name := storage.TypeName(c.Type, c.Version)
+			i, found := slices.BinarySearchFunc(all, name,
+				func(b Backlog, name string) int { return cmp.Compare(b.Type, name) })
+			if !found {
+				all = slices.Insert(all, i, Backlog{Queue: queue, Type: name})
+			}
+			switch b := &all[i]; state {
+			case StateReady:
+				b.Ready, b.Delayed, b.Oldest = c.Due, c.Jobs-c.Due, max(0, c.Age)
+			case StateBlocked:
+				b.Blocked = c.Jobs
+			case StateRunning:
+				b.Running = c.Jobs
+			case StateDead:
+				b.Dead, b.Cancelled = c.Jobs-c.Cancelled, c.Cancelled
+			}
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,182 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+const maxCursorBytes = 4096
+
+var (
+	errNoTransaction = errors.New("jobs: cannot start a transaction")
+	errTxEnded       = errors.New("jobs: the handler ended its transaction; " +
+		"check which of its writes were committed before replaying the job")
+	errTxTooLong = fmt.Errorf("jobs: this database limits a job's transaction to a third of the "+
+		"lease; use transaction: false and checkpoints: %w", context.DeadlineExceeded)
+)
+
+// Complete runs f in the transaction that completes the job, and stores its result.
+func (a *Attempt) Complete(ctx context.Context, f func(tx any) (any, error)) error {
+	return a.exclusively(ctx, func(ctx context.Context) error {
+		err := a.complete(ctx, func(_ context.Context, tx any) (any, error) { return f(tx) })
+		a.unstored.Store(&err)
+		return err
+	})
+}
+
+// Checkpoint commits f's writes together with a cursor, which later attempts find in Info.Cursor.
+func (a *Attempt) Checkpoint(ctx context.Context, cursor string, f func(tx any) error) error {
+	if cursor == "" || len(cursor) > maxCursorBytes || !storage.Storable(cursor) {
+		return fmt.Errorf("jobs: a cursor must be 1 to %d bytes of UTF-8 without NUL",
+			maxCursorBytes)
+	}
+	return a.exclusively(ctx, func(ctx context.Context) error {
+		return a.transact(ctx, func(_ context.Context, tx any) (jobstore.Move, error) {
+			return jobstore.Move{
+				From: StateRunning, To: StateRunning, Delay: a.k.r.config.Lease, Cursor: cursor,
+			}, f(tx)
+		})
+	})
+}
+
+// exclusively calls f, with a context that also ends with the attempt, if the job is unfinished.
+func (a *Attempt) exclusively(ctx context.Context, f func(context.Context) error) error {
+	if a == nil {
+		return errors.New("jobs: this job was not started by a runner; see jobstest.Drain")
+	}
+	if !a.inTx.TryLock() {
+		return errors.New("jobs: calls of Complete and Checkpoint must not overlap")
+	}
+	defer a.inTx.Unlock()
+	switch {
+	case a.completed.Load():
+		return errors.New("jobs: the job is already complete")
+	case a.txEnded.Load():
+		return errTxEnded
+	case a.ctx.Err() != nil:
+		return context.Cause(a.ctx)
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(a.ctx, func() { cancel(context.Cause(a.ctx)) })()
+	return f(ctx)
+}
+
+func (a *Attempt) complete(ctx context.Context, f func(context.Context, any) (any, error)) error {
+	err := a.transact(ctx, func(ctx context.Context, tx any) (jobstore.Move, error) {
+		result, err := f(ctx, tx)
+		return a.completion(result, err)
+	})
+	a.completed.Store(err == nil)
+	a.completing.Store(err == nil)
+	return err
+}
+
+// transact runs f in a transaction whose last statement is the fenced move that f returns.
+func (a *Attempt) transact(
+	ctx context.Context, f func(context.Context, any) (jobstore.Move, error),
+) error {
+	r, began, called := a.k.r, time.Now(), false
+	var m jobstore.Move
+	var handler sync.WaitGroup
+	defer handler.Wait()
+	err := r.handleInTurn(ctx, jobstore.Handler{
+		RunIdle: a.timeout() + time.Second, FinishIdle: r.config.Lease,
+		Run: func(tx any) error {
+			called = true
+			a.waited.Add(int64(time.Since(began)))
+			return a.limit(ctx, &handler, func(ctx context.Context) (err error) {
+				m, err = f(ctx, tx)
+				return err
+			})
+		},
+		Finish: func(s jobstore.Statements) error { return a.fence(ctx, s, m) },
+	})
+	switch {
+	case err == nil:
+		r.store.Doorbell().Ring() // for the events and jobs that f enqueued
+	case errors.Is(err, inbox.ErrTxEnded):
+		a.txEnded.Store(true)
+		return errTxEnded
+	case !called:
+		a.waited.Add(int64(time.Since(began)))
+		if ctx.Err() == nil {
+			return fmt.Errorf("%w: %w", errNoTransaction, err)
+		}
+	}
+	return err
+}
+
+// handleInTurn lets only one handler queue for a single-writer database, so that a renewal waits
+// for at most one transaction.
+func (r *Runner) handleInTurn(ctx context.Context, h jobstore.Handler) error {
+	if r.turn != nil {
+		select {
+		case r.turn <- struct{}{}:
+			defer func() { <-r.turn }()
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return r.db.Handle(ctx, h)
+}
+
+// limit calls f with the transaction's deadline. On a single-writer database it returns at that
+// deadline even if f does not, which frees the write lock. The caller then waits for handler.
+func (a *Attempt) limit(
+	ctx context.Context, handler *sync.WaitGroup, f func(context.Context) error,
+) error {
+	ctx, cancel := context.WithDeadline(ctx, a.startClock())
+	defer cancel()
+	call := func() error { return cmp.Or(protect(func() error { return f(ctx) }), ctx.Err()) }
+	if a.k.r.turn == nil {
+		return call()
+	}
+	ctx, cancel = context.WithTimeoutCause(ctx, a.k.r.config.Lease/3, errTxTooLong)
+	defer cancel()
+	result := make(chan error, 1)
+	handler.Go(func() {
+		err := errGoexit
+		defer func() { result <- err }()
+		err = call()
+	})
+	select {
+	case err := <-result:
+		return cmp.Or(context.Cause(ctx), err)
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// fence applies m, or returns ErrLeaseLost. It waits while a renewal has the row locked.
+func (a *Attempt) fence(ctx context.Context, s jobstore.Statements, m jobstore.Move) error {
+	a.completing.Store(m.To != StateRunning)
+	if m.To == StateDone && a.route.Type.Retention == 0 {
+		if deleted, err := s.Complete(ctx, a.job.Ref); deleted || err != nil {
+			return err
+		}
+	}
+	for pause := minPause; ; pause = min(2*pause, 50*time.Millisecond) {
+		if moved, err := s.Move(ctx, []jobstore.Ref{a.job.Ref}, m); len(moved) > 0 || err != nil {
+			return err
+		}
+		found, err := s.Get(ctx, []outbox.ID{a.job.ID}, false)
+		switch {
+		case err != nil:
+			return err
+		case len(found) == 0 || found[0].Fence != a.job.Fence || found[0].State != StateRunning:
+			return ErrLeaseLost
+		case !sleep(ctx, pause):
+			return context.Cause(ctx)
+		}
+	}
+}

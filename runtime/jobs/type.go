@@ -1,0 +1,105 @@
+// Package jobs runs the background jobs that a catalogue declares.
+//
+// A job exists only if the transaction that enqueued it committed, and it runs at least once.
+// Writes in the transaction that completes it happen exactly once.
+//
+//	ref, err := store.EnqueuePaymentCaptureV1(ctx, tx, args, jobs.After(time.Minute))
+//
+//	runner, err := jobs.NewRunner(store, jobs.Config{}, events.BillingQueue(worker))
+//	err = runner.Run(ctx)
+package jobs
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/payload"
+)
+
+// Store is implemented by the generated store of a catalogue that has jobs.
+type Store interface {
+	storage.Store
+	JobStore() jobstore.DB
+}
+
+// Type is the catalogue's description of one version of a job. Zero values select the defaults.
+type Type struct {
+	Name               string
+	Version            int
+	Queue              string
+	Priority           string // high, normal or low
+	Timeout, Retention time.Duration
+	Retry              outbox.Retry
+	Keyed              bool
+	Unique             string // pending, unfinished, period or ""
+	UniquePeriod       time.Duration
+	Cron, Zone         string
+	SkipMissed         bool
+	// Args is the zero value of the arguments.
+	Args Args
+	// PublicArgs and PublicResult list the members that hold no personal data.
+	PublicArgs, PublicResult []string
+}
+
+// String returns the name and version, such as payment.capture@1.
+func (t *Type) String() string { return storage.TypeName(t.Name, t.Version) }
+
+// Decode reads stored arguments. Its error contains no values.
+func (t *Type) Decode(data []byte) (Args, error) {
+	v := reflect.New(reflect.TypeOf(t.Args))
+	if err := payload.Unmarshal(data, v.Interface()); err != nil {
+		return nil, fmt.Errorf("decode the arguments: %w", err)
+	}
+	return v.Elem().Interface().(Args), nil
+}
+
+// The stored priorities. A job whose lease expired is a suspect: it may have killed its process.
+const (
+	prioritySuspect = iota + 1
+	priorityHigh
+	priorityNormal
+	priorityLow
+)
+
+func (t *Type) priority() int {
+	switch t.Priority {
+	case "high":
+		return priorityHigh
+	case "low":
+		return priorityLow
+	}
+	return priorityNormal
+}
+
+// Args is implemented by the generated argument types.
+type Args interface {
+	OutboxJob() Spec
+}
+
+// Spec describes one job's arguments.
+type Spec struct {
+	Type   *Type
+	Key    string
+	Unique []string // the values of the unique fields
+}
+
+// Queue is a queue with its handlers, as returned by a generated function such as BillingQueue.
+// Workers and Limit may be changed before it is passed to NewRunner.
+type Queue struct {
+	Name    string
+	Workers int // jobs at a time in this runner; defaults to 8
+	Limit   int // jobs at a time in all runners; 0 for no limit
+	Routes  []Route
+}
+
+// Route connects a type of job to its handler. Generated code sets either Run or RunTx.
+type Route struct {
+	Type  *Type
+	Run   func(ctx context.Context, a *Attempt, args Args) error
+	RunTx func(ctx context.Context, tx any, job Info, args Args) (result any, err error)
+}

@@ -1,0 +1,89 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+)
+
+const expiredText = "the lease expired: the process stopped, or the handler ignored its timeout"
+
+func (r *Runner) upkeepLoop(ctx context.Context) {
+	for pause := time.Duration(0); sleep(ctx, pause); {
+		more, err := r.upkeep(ctx)
+		r.logError(ctx, err)
+		if pause = r.config.PollInterval; more && err == nil {
+			pause = 0
+		}
+	}
+}
+
+// upkeep does the work that any runner may do, and reports whether a step filled its batch.
+func (r *Runner) upkeep(ctx context.Context) (more bool, err error) {
+	err = r.call(ctx, r.tick)
+	for _, q := range r.queues {
+		for _, step := range []func(context.Context) (int, error){q.expire, q.finish, q.sweep} {
+			err = errors.Join(err, r.call(ctx, func(ctx context.Context) error {
+				n, err := step(ctx)
+				more = more || n == batchSize
+				return err
+			}))
+		}
+	}
+	return more, err
+}
+
+// expire makes jobs with expired leases ready. The next claim finds out if they have attempts left.
+func (q *queue) expire(ctx context.Context) (int, error) {
+	jobs, err := q.r.db.Due(ctx,
+		jobstore.Scan{Queue: q.Name, State: StateRunning, Limit: batchSize})
+	if err != nil {
+		return 0, err
+	}
+	moved, err := move(ctx, q.r.db, jobs, jobstore.Move{
+		From: StateRunning, To: StateReady, OnlyDue: true, Priority: prioritySuspect,
+		Error: expiredText,
+	})
+	if len(moved) > 0 {
+		q.reportExpired(len(moved))
+		q.rescan.Store(true)
+		signal(q.wake)
+	}
+	return len(moved), err
+}
+
+// finish handles ended jobs that no claim has: their runner stopped, or they were cancelled.
+func (q *queue) finish(ctx context.Context) (int, error) {
+	n, err := finishQueue(ctx, q.r.db, q.Name, q.r.config.Lease/3)
+	if n > 0 {
+		signal(q.wake)
+	}
+	return n, err
+}
+
+func finishQueue(
+	ctx context.Context, db jobstore.DB, queue string, idle time.Duration,
+) (n int, err error) {
+	ended, err := db.Due(ctx,
+		jobstore.Scan{Queue: queue, State: jobstore.Ended, Ahead: anyTime, Limit: 1})
+	if len(ended) == 0 {
+		return 0, err
+	}
+	err = withQueueLock(ctx, db, queue, idle, func(s jobstore.Statements) (err error) {
+		n, err = finishEnded(ctx, s, queue)
+		return err
+	})
+	return n, err
+}
+
+// sweep deletes done jobs whose retention has passed.
+func (q *queue) sweep(ctx context.Context) (int, error) {
+	jobs, err := q.r.db.Due(ctx, jobstore.Scan{Queue: q.Name, State: StateDone, Limit: batchSize})
+	if len(jobs) == 0 {
+		return 0, err
+	}
+	deleted, err := q.r.db.Delete(ctx, jobs, StateDone)
+	return len(deleted), err
+}

@@ -1,0 +1,214 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// jobStore is the generated store of a catalogue with jobs.
+type jobStore interface {
+	jobs.Store
+	JobTypes() []*jobs.Type
+}
+
+// withJobs adapts a command that needs jobs.
+func withJobs(run func(jobCall, context.Context) error) func(context.Context, *call) error {
+	return func(ctx context.Context, c *call) error {
+		store, ok := c.Store.(jobStore)
+		if !ok {
+			return fmt.Errorf("%s: the service has no jobs", c.command.name)
+		}
+		return run(jobCall{c, store}, ctx)
+	}
+}
+
+type jobCall struct {
+	*call
+	store jobStore
+}
+
+// jobType returns the type with the given name and version, or nil.
+func (c jobCall) jobType(name string) *jobs.Type {
+	for _, t := range c.store.JobTypes() {
+		if t.String() == name {
+			return t
+		}
+	}
+	return nil
+}
+
+func (c jobCall) work(ctx context.Context) error {
+	names, err := c.parse()
+	if err != nil {
+		return err
+	}
+	if len(c.Queues) == 0 {
+		return errors.New("work: this program runs no jobs; set operate.Config.Queues")
+	}
+	var all []string
+	var queues []jobs.Queue
+	for _, q := range c.Queues {
+		if all = append(all, q.Name); len(names) == 0 || slices.Contains(names, q.Name) {
+			queues = append(queues, q)
+		}
+	}
+	if err := c.checkNames(names, all); err != nil {
+		return err
+	}
+	runner, err := jobs.NewRunner(c.store, c.Jobs, queues...)
+	if err != nil {
+		return err
+	}
+	return runner.Run(ctx)
+}
+
+func (c jobCall) checkNames(names, known []string) error {
+	for _, name := range names {
+		if !slices.Contains(known, name) {
+			slices.Sort(known)
+			return fmt.Errorf("%s: unknown name %q; choose from [%s]", c.command.name, name,
+				strings.Join(slices.Compact(known), " "))
+		}
+	}
+	return nil
+}
+
+// jobSelection is the jobs that a command's arguments select.
+type jobSelection struct {
+	jobs.Filter
+	text string // for the log; "" if everything is selected
+	now  time.Time
+}
+
+// selectJobs defines the filter flags and parses the arguments.
+func (c jobCall) selectJobs(ctx context.Context) (jobSelection, error) {
+	var s selection
+	var queue, state string
+	c.textFilter(&s.typeName, "type", "select by `type`: payment.capture or payment.capture@1")
+	c.textFilter(&queue, "queue", "select by `queue`")
+	c.textFilter(&state, "state", "select by `state`: ready, running, blocked, done or dead")
+	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
+	c.ageFilter(&s.older, "older", "select jobs that died or were enqueued over this `duration` ago")
+	c.ageFilter(&s.newer, "newer", "select jobs that died or were enqueued within this `duration`")
+	f, now, err := c.selected(ctx, &s)
+	text := f.String()
+	if queue != "" {
+		text += fmt.Sprintf(" queue=%q", queue)
+	}
+	if state != "" && err == nil {
+		text += " state=" + state
+		err = c.checkNames([]string{state}, []string{"ready", "running", "blocked", "done", "dead"})
+	}
+	return jobSelection{text: strings.TrimSpace(text), now: now, Filter: jobs.Filter{
+		IDs: f.IDs, Queue: queue, Type: f.Type, Version: int(f.Version), Key: f.Key,
+		State: jobs.State(state), Error: f.Error, Since: f.Since, Before: f.Before,
+	}}, err
+}
+
+func (c jobCall) cancel(ctx context.Context) error {
+	return c.changeJobs(ctx, "job", "cancelled", jobs.Cancel,
+		func(j jobs.Status, _ bool) bool { return j.State.Unfinished() })
+}
+
+func (c jobCall) replay(ctx context.Context) error {
+	cancelled := c.flags.Bool("cancelled", false,
+		"include cancelled jobs, which are otherwise replayed only by id")
+	return c.changeJobs(ctx, "dead job", "replayed", jobs.Replay,
+		func(j jobs.Status, named bool) bool {
+			return j.State == jobs.StateDead && (!j.Cancelled || named || *cancelled)
+		})
+}
+
+func (c jobCall) discard(ctx context.Context) error {
+	return c.changeJobs(ctx, "dead job", "discarded", jobs.Discard,
+		func(j jobs.Status, _ bool) bool { return j.State == jobs.StateDead })
+}
+
+// changeJobs applies a change to the selected jobs that are eligible for it.
+func (c jobCall) changeJobs(
+	ctx context.Context, noun, done string,
+	apply func(context.Context, jobs.Store, ...outbox.ID) (int, error),
+	eligible func(j jobs.Status, named bool) bool,
+) error {
+	w := c.writingFlags()
+	all := c.flags.Bool("all", false, "select everything if no id or filter is given")
+	s, err := c.selectJobs(ctx)
+	if err != nil {
+		return err
+	}
+	if s.text == "" && !*all {
+		return fmt.Errorf("%s: nothing selected; pass ids, a filter such as --type, or --all",
+			c.command.name)
+	}
+	var ids []outbox.ID
+	for j, err := range jobs.List(ctx, c.store, s.Filter) {
+		if err != nil {
+			return err
+		}
+		if eligible(j, len(s.IDs) > 0) {
+			ids = append(ids, j.ID)
+		}
+	}
+	return c.carryOut(ctx, w, s.text, changeOf(noun, done, ids,
+		func(ctx context.Context, ids []outbox.ID) (int, error) {
+			return apply(ctx, c.store, ids...)
+		}))
+}
+
+// changeOf returns a change of rows that have already been selected.
+func changeOf[T any](
+	noun, done string, rows []T, apply func(context.Context, []T) (int, error),
+) change {
+	return change{
+		one: noun, many: noun + "s", done: done,
+		count: func(context.Context) (int, error) { return len(rows), nil },
+		next:  inBatches(func(context.Context) ([]T, error) { return rows, nil }, apply),
+	}
+}
+
+func (c jobCall) pause(ctx context.Context) error  { return c.setPaused(ctx, true, "paused") }
+func (c jobCall) resume(ctx context.Context) error { return c.setPaused(ctx, false, "resumed") }
+
+func (c jobCall) setPaused(ctx context.Context, paused bool, done string) error {
+	w := c.writingFlags()
+	schedules := c.flags.Bool("schedule", false, "the names are scheduled jobs, not queues")
+	names, err := c.parse()
+	if err != nil {
+		return err
+	}
+	noun, set := "queue", jobs.PauseQueue
+	if *schedules {
+		noun, set = "schedule", jobs.PauseSchedule
+	}
+	if len(names) == 0 {
+		return fmt.Errorf("%s: expected the name of a %s", c.command.name, noun)
+	}
+	var known []string
+	for _, t := range c.store.JobTypes() {
+		if !*schedules {
+			known = append(known, t.Queue)
+		} else if t.Cron != "" {
+			known = append(known, t.Name)
+		}
+	}
+	if err := c.checkNames(names, known); err != nil {
+		return err
+	}
+	return c.carryOut(ctx, w, noun+"="+strings.Join(names, ","), changeOf(noun, done, names,
+		func(ctx context.Context, names []string) (int, error) {
+			for i, name := range names {
+				if err := set(ctx, c.store, name, paused); err != nil {
+					return i, err
+				}
+			}
+			return len(names), nil
+		}))
+}

@@ -1,0 +1,180 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// jobJSON is how --json prints a job. Times are in UTC.
+type jobJSON struct {
+	ID         outbox.ID  `json:"id"`
+	Type       string     `json:"type"`
+	Queue      string     `json:"queue"`
+	State      jobs.State `json:"state"`
+	Key        string     `json:"key,omitempty"`
+	Seq        int64      `json:"seq"`
+	EnqueuedAt time.Time  `json:"enqueued_at"`
+	NextAt     time.Time  `json:"next_at,omitzero"`
+	DiedAt     time.Time  `json:"died_at,omitzero"`
+	Attempts   int        `json:"attempts"`
+	Cancelled  bool       `json:"cancelled,omitempty"`
+	Progress   string     `json:"progress,omitempty"`
+	Error      string     `json:"error,omitempty"`
+	jobData
+}
+
+type jobData struct {
+	Args    json.RawMessage `json:"args,omitempty"`
+	Result  json.RawMessage `json:"result,omitempty"`
+	Failure json.RawMessage `json:"failure,omitempty"`
+}
+
+func jobJSONOf(j jobs.Status, data jobData) jobJSON {
+	v := jobJSON{
+		ID: j.ID, Type: j.Type, Queue: j.Queue, State: j.State, Key: j.Key, Seq: j.Seq,
+		EnqueuedAt: j.CreatedAt.UTC(), Attempts: j.Attempts, Cancelled: j.Cancelled,
+		Progress: j.Cursor, Error: j.Error, jobData: data,
+	}
+	switch j.State {
+	case jobs.StateReady:
+		v.NextAt = j.At.UTC()
+	case jobs.StateDead:
+		v.DiedAt = j.At.UTC()
+	}
+	return v
+}
+
+func jobState(j jobs.Status, now time.Time) string {
+	switch {
+	case j.Cancelled && j.State != jobs.StateDone:
+		return string(j.State) + ", cancelled"
+	case j.State == jobs.StateReady && j.At.After(now):
+		return "ready in " + age(j.At.Sub(now))
+	}
+	return string(j.State)
+}
+
+func (c jobCall) list(ctx context.Context) error {
+	limit := c.flags.Int("limit", 50, "maximum number of `jobs` to list; 0 for all")
+	after := c.flags.Int64("after", 0, "continue from the `number` printed by the previous list")
+	s, err := c.selectJobs(ctx)
+	if err != nil {
+		return err
+	}
+	s.After = *after
+	t, listed := newTable(c.Stdout), 0
+	defer t.flush()
+	for j, err := range jobs.List(ctx, c.store, s.Filter) {
+		if err == nil {
+			err = c.printJob(t, j, s.now, listed == 0)
+		}
+		if err != nil {
+			return err
+		}
+		if listed++; listed == *limit || listed%pageSize == 0 {
+			t.flush()
+		}
+		if listed == *limit {
+			fmt.Fprintf(c.Stderr, "There may be more: --after %d\n", j.Seq)
+			break
+		}
+	}
+	if listed == 0 && !c.json {
+		fmt.Fprintln(c.Stdout, "There are none.")
+	}
+	return nil
+}
+
+func (c jobCall) printJob(t table, j jobs.Status, now time.Time, first bool) error {
+	if c.json {
+		return c.printJSON(jobJSONOf(j, jobData{}))
+	}
+	if first {
+		t.row("ID", "TYPE", "STATE", "KEY", "AGE", "ATTEMPTS", "PROGRESS", "ERROR")
+	}
+	cell := func(text string, n int) string { return cmp.Or(shorten(text, n), "-") }
+	t.row(j.ID, j.Type, jobState(j, now), cell(j.Key, 40), age(now.Sub(j.CreatedAt)), j.Attempts,
+		cell(j.Cursor, 40), cell(j.Error, 100))
+	return nil
+}
+
+func (c jobCall) show(ctx context.Context) error {
+	reveal, r := c.revealFlags()
+	f, now, err := c.selected(ctx, &selection{})
+	if err == nil && len(f.IDs) == 0 {
+		err = errors.New("jobs show: expected one or more job ids")
+	}
+	if err == nil && *reveal {
+		err = r.begin(ctx, c.call, f.String())
+	}
+	if err != nil {
+		return err
+	}
+	for j, err := range jobs.List(ctx, c.store, jobs.Filter{IDs: f.IDs, Payloads: true}) {
+		if err == nil && *reveal {
+			err = r.add(ctx, 1)
+		}
+		if err == nil {
+			err = c.printWholeJob(j, now, *reveal)
+		}
+		if r.found++; err != nil {
+			return err
+		}
+	}
+	if r.found == 0 {
+		return errors.New("job not found; it may be done, discarded or uncommitted")
+	}
+	return nil
+}
+
+func (c jobCall) printWholeJob(j jobs.Status, now time.Time, reveal bool) error {
+	known := cmp.Or(c.jobType(j.Type), &jobs.Type{})
+	data := jobData{
+		Args:    c.masked(j.Args, known.PublicArgs, reveal),
+		Result:  c.masked(j.Result, known.PublicResult, reveal),
+		Failure: c.masked(j.Failure, nil, reveal),
+	}
+	if c.json {
+		return c.printJSON(jobJSONOf(j, data))
+	}
+	t := newTable(c.Stdout)
+	for _, row := range [][2]any{
+		{"id", j.ID}, {"type", j.Type}, {"queue", j.Queue}, {"state", jobState(j, now)},
+		{"key", j.Key}, {"enqueued", j.CreatedAt.UTC().Format(time.RFC3339)},
+		{"attempts", j.Attempts}, {"progress", j.Cursor}, {"error", j.Error},
+	} {
+		if row[1] != "" {
+			t.row(row[:]...)
+		}
+	}
+	t.flush()
+	text, err := json.Marshal(data)
+	if err != nil {
+		return err
+	}
+	return c.printPayload(text)
+}
+
+// masked returns data with only its public members, unless it may be revealed.
+func (c jobCall) masked(data []byte, public []string, reveal bool) json.RawMessage {
+	switch {
+	case data == nil:
+		return nil
+	case reveal:
+		return c.shown(&outbox.Message{Payload: data}, true)
+	}
+	return outbox.PayloadTypeOf[untyped](public...).Redact(data)
+}
+
+// untyped lets outbox.PayloadType redact JSON that is not an event.
+type untyped struct{}
+
+func (untyped) EventType() outbox.EventType { return outbox.EventType{} }
+func (untyped) EventKey() string            { return "" }

@@ -1,0 +1,138 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// jobBacklogJSON is how --json prints the jobs of a queue and type.
+type jobBacklogJSON struct {
+	Queue     string `json:"queue"`
+	Type      string `json:"job"`
+	Ready     int    `json:"ready"`
+	OldestAge int64  `json:"oldest_age_seconds"`
+	Delayed   int    `json:"delayed"`
+	Blocked   int    `json:"blocked"`
+	Running   int    `json:"running"`
+	Dead      int    `json:"dead"`
+	Cancelled int    `json:"cancelled"`
+}
+
+// printJobs prints the job backlog and the paused queues and schedules, if there are any.
+func (c *call) printJobs(ctx context.Context, limit int) error {
+	store, ok := c.Store.(jobStore)
+	if !ok {
+		return nil
+	}
+	backlog, err := jobs.Count(ctx, store, limit)
+	if err != nil {
+		return err
+	}
+	t, cut := newTable(c.Stdout), false
+	if len(backlog) > 0 && !c.json {
+		fmt.Fprintln(c.Stdout)
+		t.row("QUEUE", "JOB", "READY", "OLDEST", "DELAYED", "BLOCKED", "RUNNING", "DEAD",
+			"CANCELLED")
+	}
+	counted := map[string]int{}
+	for _, b := range backlog {
+		counted[b.Queue] += notDone(b)
+		cut = cut || limit > 0 && counted[b.Queue] >= limit
+		if !c.json {
+			t.row(b.Queue, b.Type, b.Ready, age(b.Oldest), b.Delayed, b.Blocked, b.Running, b.Dead,
+				b.Cancelled)
+		} else if err := c.printJSON(jobBacklogJSON{
+			b.Queue, b.Type, b.Ready, int64(b.Oldest / time.Second), b.Delayed, b.Blocked,
+			b.Running, b.Dead, b.Cancelled,
+		}); err != nil {
+			return err
+		}
+	}
+	if t.flush(); cut {
+		fmt.Fprintf(c.Stderr, "At most %d jobs per queue and state were counted; use --all to "+
+			"count everything.\n", limit)
+	}
+	return c.printPaused(ctx, store)
+}
+
+func notDone(b jobs.Backlog) int {
+	return b.Ready + b.Delayed + b.Blocked + b.Running + b.Dead + b.Cancelled
+}
+
+func (c *call) printPaused(ctx context.Context, store jobStore) error {
+	controls, err := store.JobStore().Controls(ctx)
+	for _, control := range controls {
+		if control.Paused && c.json {
+			err = errors.Join(err, c.printJSON(map[string]string{"paused": control.Name}))
+		} else if control.Paused {
+			fmt.Fprintf(c.Stdout, "Paused: %s\n", oneLine(control.Name))
+		}
+	}
+	return err
+}
+
+// storedJobs checks that this release can run every job that is not done.
+func (v *verification) storedJobs(ctx context.Context, sample int) error {
+	store, ok := v.Store.(jobStore)
+	if !ok {
+		return nil
+	}
+	if err := store.JobStore().Check(ctx); errors.Is(err, storage.ErrUnusable) {
+		return v.report("jobs", err.Error())
+	} else if err != nil {
+		return err
+	}
+	backlog, err := jobs.Count(ctx, store, 0)
+	if err != nil {
+		return err
+	}
+	var problems []string
+	for _, b := range backlog {
+		problem, err := jobCall{v.call, store}.problem(ctx, b, sample)
+		if err == nil && v.json {
+			err = v.printJSON(storedJSON{b.Type, storage.StatePending, notDone(b)})
+		}
+		if err != nil {
+			return err
+		}
+		if problem != "" {
+			problems = append(problems,
+				fmt.Sprintf("%s: %d in queue %s; %s", b.Type, notDone(b), b.Queue, problem))
+		}
+	}
+	return v.report("jobs", problems...)
+}
+
+// problem returns the reason why this release cannot run a group of jobs, or "".
+func (c jobCall) problem(ctx context.Context, b jobs.Backlog, sample int) (string, error) {
+	t := c.jobType(b.Type)
+	switch {
+	case t == nil:
+		return "this release does not know the type; keep it until they are gone", nil
+	case t.Queue != b.Queue:
+		return "this release runs the type only in queue " + t.Queue, nil
+	}
+	f := jobs.Filter{Queue: b.Queue, Type: t.Name, Version: t.Version, Payloads: true}
+	for _, f.State = range []jobs.State{
+		jobs.StateReady, jobs.StateBlocked, jobs.StateRunning, jobs.StateDead,
+	} {
+		read := 0
+		for j, err := range jobs.List(ctx, c.store, f) {
+			if err != nil {
+				return "", err
+			}
+			if _, err := t.Decode(j.Args); err != nil {
+				return fmt.Sprintf("this release cannot read job %s: %v", j.ID, err), nil
+			}
+			if read++; read == sample {
+				break
+			}
+		}
+	}
+	return "", nil
+}

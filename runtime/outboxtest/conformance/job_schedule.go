@@ -1,0 +1,68 @@
+package conformance
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+)
+
+type tickArgs struct{}
+
+func (tickArgs) OutboxJob() jobs.Spec {
+	return jobs.Spec{Type: &jobs.Type{
+		Name: "tick", Version: 1, Queue: "q", Args: tickArgs{},
+		Cron: "30 2 * * *", Zone: "Europe/Berlin",
+	}}
+}
+
+// wantTicks starts two new runners at a UTC time in 2099, and checks which ticks they run. Berlin's
+// clocks change on 29 March and 25 October of that year.
+func (w *jobWorld) wantTicks(skipMissed bool, at string, want ...string) {
+	w.t.Helper()
+	now, err := time.Parse("2006 Jan 2 15:04", "2099 "+at)
+	w.must(err)
+	var mu sync.Mutex
+	var got []string
+	route := jobs.Route{Type: tickArgs{}.OutboxJob().Type}
+	route.Type.SkipMissed = skipMissed
+	route.Run = func(_ context.Context, job *jobs.Attempt, _ jobs.Args) error {
+		mu.Lock()
+		defer mu.Unlock()
+		got = append(got, job.Info.Tick.Format("Jan 2 15:04"))
+		return nil
+	}
+	var runners sync.WaitGroup
+	for range 2 {
+		store := faultyJobStore{w.store, &faultyJobDB{DB: w.store.JobStore(), now: now}}
+		q := jobs.Queue{Name: "q", Routes: []jobs.Route{route}}
+		r, err := jobs.NewRunner(store, jobs.Config{}, q)
+		w.must(err)
+		runners.Go(func() {
+			_, err := r.RunOnce(w.ctx)
+			w.want("RunOnce", err, nil)
+		})
+	}
+	runners.Wait()
+	w.want("ticks at "+at, got, want)
+}
+
+var jobSchedules = jobTests{
+	"ScheduleSurvivesRestartsAndDaylightSaving": func(w *jobWorld) {
+		w.wantTicks(false, "Mar 29 00:59", "Mar 28 01:30")
+		w.wantTicks(false, "Mar 29 01:00", "Mar 29 01:00")
+		w.wantTicks(false, "Mar 29 01:31")
+		w.wantTicks(false, "Oct 25 00:31", "Oct 25 00:30")
+		w.wantTicks(false, "Oct 24 00:31") // the clock was set back
+		w.wantTicks(false, "Oct 25 01:31")
+	},
+	"ScheduleSkipsMissedAndPausedTicks": func(w *jobWorld) {
+		w.wantTicks(true, "Jan 1 09:00")
+		w.wantTicks(true, "Jan 2 01:30", "Jan 2 01:30")
+		w.must(jobs.PauseSchedule(w.ctx, w.store, "tick", true))
+		w.wantTicks(false, "Jan 3 01:30")
+		w.must(jobs.PauseSchedule(w.ctx, w.store, "tick", false))
+		w.wantTicks(false, "Jan 4 01:30", "Jan 4 01:30")
+	},
+}
