@@ -1,37 +1,14 @@
-// Package bench has the catalogue that the benchmarks run on, and the code generated from it. The
-// benchmarks themselves are the command ./cmd/bench.
+// Package bench holds the schemas that the benchmarks run on. The generated stores are in
+// internal/fixtures, and the command is ./cmd/bench.
 package bench
 
-import (
-	"embed"
-	"io/fs"
-	"strings"
-)
-
-//go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate outbox.yaml
-//go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate retained/outbox.yaml
-//go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate sqlite/outbox.yaml
-
-//go:embed retained/migrations/*.sql sqlite/migrations/*.sql
-var migrations embed.FS
+import "github.com/outboxgen/outboxgen/internal/fixtures"
 
 var (
-	// Migration creates the tables of both catalogues for PostgreSQL: the one with retention has
-	// all tables of the other.
-	Migration = migration("retained")
-	// SQLiteMigration creates the tables of the catalogue for SQLite.
-	SQLiteMigration = migration("sqlite")
+	// Migration creates the PostgreSQL tables.
+	Migration = fixtures.Schema("postgresql/plain")
+	// RetainedMigration creates those of the store that retains published events.
+	RetainedMigration = fixtures.Schema("postgresql/prefixed")
+	// SQLiteMigration creates the SQLite tables.
+	SQLiteMigration = fixtures.Schema("sqlite/plain")
 )
-
-func migration(catalogue string) string {
-	var all strings.Builder
-	names, _ := fs.Glob(migrations, catalogue+"/migrations/*.sql") // in the order of their numbers
-	for _, name := range names {
-		text, err := migrations.ReadFile(name)
-		if err != nil {
-			panic(err)
-		}
-		all.Write(text)
-	}
-	return all.String()
-}

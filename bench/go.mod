@@ -77,6 +77,7 @@ require (
 	github.com/oklog/ulid v1.3.1 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
+	github.com/outboxgen/outboxgen/internal/fixtures v0.1.0
 	github.com/pierrec/lz4/v4 v4.1.33 // indirect
 	github.com/pkg/errors v0.9.1 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
@@ -121,3 +122,5 @@ replace (
 	github.com/outboxgen/outboxgen/runtime/publish/kafka => ../runtime/publish/kafka
 	github.com/outboxgen/outboxgen/runtime/publish/nats => ../runtime/publish/nats
 )
+
+replace github.com/outboxgen/outboxgen/internal/fixtures => ../internal/fixtures

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-	"github.com/outboxgen/outboxgen/bench/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
-	sqlite "github.com/outboxgen/outboxgen/bench/sqlite/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 )
 
 // Enqueue has n processes enqueue that many events each in the SQLite database at path, as fast as

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/bench/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 )
 
 // Order is the event that every contestant publishes: about 230 bytes of JSON, 300 with its row.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/bench"
-	"github.com/outboxgen/outboxgen/bench/events"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
-	retained "github.com/outboxgen/outboxgen/bench/retained/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	retained "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -22,7 +22,7 @@ import (
 // Relay is the relay as users get it, with the code generated for the catalogue of the benchmarks.
 type Relay struct {
 	Config outbox.Config
-	Retain bool // published events are retained
+	Retain bool // retain published events, in the tables messaging.app_*
 }
 
 // fillBatch is how many events are committed at once.
@@ -32,21 +32,41 @@ const fillBatch = 1000
 func (Relay) Name() string { return "outboxgen" }
 
 // Prepare implements Contestant.
-func (Relay) Prepare(ctx context.Context, db *lab.Database) error {
-	_, err := db.Exec(ctx, bench.Migration)
+func (r Relay) Prepare(ctx context.Context, db *lab.Database) error {
+	schema := bench.Migration
+	if r.Retain {
+		schema += bench.RetainedMigration
+	}
+	_, err := db.Exec(ctx, schema)
 	return err
 }
 
 // Fill implements Contestant.
-func (Relay) Fill(ctx context.Context, db *lab.Database, orders []Order) error {
+func (r Relay) Fill(ctx context.Context, db *lab.Database, orders []Order) error {
+	enqueue := EnqueueAll
+	if r.Retain {
+		enqueue = enqueueRetained
+	}
 	return InBatches(orders, func(batch []Order) error {
-		return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return EnqueueAll(ctx, tx, batch) })
+		return pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error { return enqueue(ctx, tx, batch) })
 	})
 }
 
 // EnqueueAll enqueues orders with one call.
 func EnqueueAll(ctx context.Context, tx pgx.Tx, orders []Order) error {
 	_, err := service.Enqueue(ctx, tx, asEvents(orders)...)
+	return err
+}
+
+func enqueueRetained(ctx context.Context, tx pgx.Tx, orders []Order) error {
+	list := make([]retained.Event, len(orders))
+	for i, o := range orders {
+		list[i] = retained.OrderPlacedV1{
+			OrderID: o.OrderID, CustomerID: o.CustomerID, Total: retained.Money(o.Total),
+			Note: o.Note, PlacedAt: o.PlacedAt,
+		}
+	}
+	_, err := new(retained.Store).Enqueue(ctx, tx, list...)
 	return err
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/bench"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
-	sqlite "github.com/outboxgen/outboxgen/bench/sqlite/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

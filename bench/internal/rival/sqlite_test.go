@@ -6,7 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
-	sqlite "github.com/outboxgen/outboxgen/bench/sqlite/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 )
 
 // newFile returns a SQLite database of the test's own with n pending events.

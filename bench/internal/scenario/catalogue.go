@@ -19,7 +19,7 @@ func typesFor(events int) int { return events * 2 / 5 }
 func catalogue(events, edition int) string {
 	var b strings.Builder
 	b.WriteString(`outboxgen: 1
-service: bench/shop
+service: outboxgen/conformance
 go: {package: events, dir: events}
 database: {engine: postgresql}
 migrations: {dir: migrations, format: plain}

@@ -114,17 +114,17 @@ func (p *project) claims() []report.Claim {
 	}
 }
 
-// create creates the module. What sqlc makes of the SQL is copied from the benchmarks' own module,
-// since it does not depend on the events.
+// create creates the module. It copies sqlc's output, which does not depend on the events, from a
+// fixture.
 func (p *project) create(ctx context.Context) error {
 	own, err := runProgram(ctx, "", "go", "list", "-m", "-f", "{{.Dir}}",
-		"github.com/outboxgen/outboxgen/bench")
+		"github.com/outboxgen/outboxgen/internal/fixtures")
 	if err != nil {
 		return err
 	}
-	bench := os.DirFS(strings.TrimSpace(own.output))
+	fixture := os.DirFS(filepath.Join(strings.TrimSpace(own.output), "postgresql", "plain"))
 	for _, dir := range []string{"events/outboxdb", "migrations"} {
-		files, err := fs.Sub(bench, dir)
+		files, err := fs.Sub(fixture, dir)
 		if err == nil {
 			err = os.CopyFS(filepath.Join(p.dir, dir), files)
 		}
@@ -132,7 +132,7 @@ func (p *project) create(ctx context.Context) error {
 			return fmt.Errorf("bench: copy %s: %w", dir, err)
 		}
 	}
-	lock, err := fs.ReadFile(bench, "outboxgen.lock")
+	lock, err := fs.ReadFile(fixture, "outboxgen.lock")
 	if err != nil {
 		return fmt.Errorf("bench: copy the lock: %w", err)
 	}

@@ -58,12 +58,13 @@ func deadLetters(ctx context.Context, l *lab.Lab) (report.Result, error) {
 type waits struct{ page, published, status, replay float64 }
 
 func operatorWaits(ctx context.Context, l *lab.Lab, dead, kept int) (w waits, err error) {
-	db, err := backlog(ctx, l, relay, rival.Workload{})
+	keeping := rival.Relay{Retain: true}
+	db, err := backlog(ctx, l, keeping, rival.Workload{})
 	if err != nil {
 		return w, err
 	}
 	defer db.Drop()
-	store := rival.Relay{Retain: true}.Store(db).(operate.Store)
+	store := keeping.Store(db).(operate.Store)
 	if _, err := store.Maintain(ctx, storage.MaintainParams{}); err != nil { // makes partitions
 		return w, err
 	}
@@ -71,8 +72,8 @@ func operatorWaits(ctx context.Context, l *lab.Lab, dead, kept int) (w waits, er
 		return w, err
 	}
 	if _, err := db.Exec(ctx, `
-		INSERT INTO outbox_dead (id, shard, seq, type, version, topic, key, payload, content_type,
-			attempts, last_error, created_at, died_at)
+		INSERT INTO messaging.app_outbox_dead (id, shard, seq, type, version, topic, key, payload,
+			content_type, attempts, last_error, created_at, died_at)
 		SELECT gen_random_uuid(), n % 64, n,
 			CASE WHEN n % 1000 = 0 THEN 'order.seldom' ELSE 'order.placed' END, 1, 'orders',
 			'order-' || n / 3, convert_to(repeat('x', 200), 'UTF8'), 'application/json', 12,

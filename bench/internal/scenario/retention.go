@@ -36,7 +36,7 @@ func retention(ctx context.Context, l *lab.Lab) (report.Result, error) {
 		func() (float64, error) {
 			rate, err := fillAndDrain(ctx, dbs[1], keeping, n)
 			if err == nil {
-				_, err = dbs[1].Exec(ctx, "TRUNCATE outbox_sent")
+				_, err = dbs[1].Exec(ctx, "TRUNCATE messaging.app_outbox_sent")
 			}
 			return rate, err
 		},
@@ -63,7 +63,7 @@ func retention(ctx context.Context, l *lab.Lab) (report.Result, error) {
 func fillAndDrain(
 	ctx context.Context, db *lab.Database, r rival.Relay, n int,
 ) (rate float64, err error) {
-	if err := fill(ctx, db, relay, rival.Uniform(n)); err != nil {
+	if err := fill(ctx, db, r, rival.Uniform(n)); err != nil {
 		return 0, err
 	}
 	return drainFrom(ctx, db, r, n)
@@ -73,7 +73,7 @@ func fillAndDrain(
 func keep(ctx context.Context, db *lab.Database, n int) error {
 	order := rival.JSON(rival.Uniform(1).Orders()[0])
 	_, err := db.Exec(ctx, `
-		INSERT INTO outbox_sent (shard, seq, id, type, version, topic, key, payload,
+		INSERT INTO messaging.app_outbox_sent (shard, seq, id, type, version, topic, key, payload,
 			content_type, attempts, created_at, sent_at)
 		SELECT n % 16, -n, gen_random_uuid(), 'order.placed', 1, 'shop.orders',
 		       gen_random_uuid()::text, $2, 'application/json', 0, now(),
@@ -82,7 +82,7 @@ func keep(ctx context.Context, db *lab.Database, n int) error {
 	if err != nil {
 		return fmt.Errorf("bench: keep published events: %w", err)
 	}
-	if _, err := db.Exec(ctx, "VACUUM (ANALYZE) outbox_sent"); err != nil {
+	if _, err := db.Exec(ctx, "VACUUM (ANALYZE) messaging.app_outbox_sent"); err != nil {
 		return fmt.Errorf("bench: keep published events: %w", err)
 	}
 	return db.Checkpoint(ctx)

@@ -14,7 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/measure"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
-	sqlite "github.com/outboxgen/outboxgen/bench/sqlite/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
