@@ -74,7 +74,7 @@ type BeginAttemptParams struct {
 	Below    int64
 }
 
-// No row: an earlier attempt has never ended, and there were as many as the consumer allows.
+// Returns no row if the previous attempt was interrupted and the attempts are exhausted.
 func (q *Queries) BeginAttempt(ctx context.Context, arg BeginAttemptParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, beginAttempt,
 		arg.Consumer,
@@ -101,7 +101,7 @@ type BlockKeyParams struct {
 	ID        []byte
 }
 
-// A dead letter that keeps its place, so that its key waits for it.
+// Marks an event as a dead letter in place, which blocks its key.
 func (q *Queries) BlockKey(ctx context.Context, arg BlockKeyParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, blockKey,
 		arg.Attempts,
@@ -171,7 +171,7 @@ type CheckRelayRow struct {
 	Writes int64
 }
 
-// After an older backup was restored, the relay is not registered, or its lease has ended.
+// Detects a restored backup, in which the relay is unregistered or its lease has expired.
 func (q *Queries) CheckRelay(ctx context.Context, relay []byte) (*CheckRelayRow, error) {
 	row := q.db.QueryRowContext(ctx, checkRelay, relay)
 	var i CheckRelayRow
@@ -199,7 +199,7 @@ type ClaimEventParams struct {
 	Service  string
 }
 
-// The inbox, in the handler's transaction. One row means that the event is new.
+// Claims an event in the handler's transaction. One row means that the event is new.
 func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, claimEvent, arg.Consumer, arg.EventID, arg.Service)
 	if err != nil {
@@ -224,7 +224,7 @@ type ClaimEventsParams struct {
 	Service  string
 }
 
-// The same for many events at once. It returns those that are new.
+// Claims several events and returns the new ones.
 func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([][]byte, error) {
 	rows, err := q.db.QueryContext(ctx, claimEvents, arg.Consumer, arg.Ids, arg.Service)
 	if err != nil {
@@ -263,7 +263,7 @@ type CopyFromDeadParams struct {
 	Seqs string
 }
 
-// The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
+// The policy prefix origin=SEQ preserves the event's order among dead letters if it fails again.
 func (q *Queries) CopyFromDead(ctx context.Context, arg CopyFromDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyFromDead, arg.Ids, arg.Seqs)
 	return err
@@ -300,8 +300,8 @@ type CopyToDeadParams struct {
 	ID        []byte
 }
 
-// A producer that ran twice has enqueued an id twice. An event that was published again for several consumers has another
-// policy for each: the dead letter has all of them.
+// An id can occur twice if its producer ran twice, or if it was republished for several consumers.
+// The dead letter then combines the policies.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
 		arg.Attempts,
@@ -334,8 +334,8 @@ type CountBacklogRow struct {
 	Delayed  int64
 }
 
-// Figures, by topic: how many events wait, how many of those for another attempt, and since when, of the first so many; how many dead letters
-// there are.
+// Counts pending events, retries and dead letters by topic, up to a limit, with the oldest one's
+// age.
 func (q *Queries) CountBacklog(ctx context.Context, most int64) ([]*CountBacklogRow, error) {
 	rows, err := q.db.QueryContext(ctx, countBacklog, most)
 	if err != nil {
@@ -533,8 +533,8 @@ type CountEventsRow struct {
 	Oldest  int64
 }
 
-// All events of a state, or of all states, by shard, topic and type; or of each state only so many. Of those in the outbox it
-// also counts the ones for which later events of their key wait.
+// Counts events by state, shard, topic and type, with an optional limit per state. It also counts
+// the events that block their key.
 func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*CountEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, countEvents,
 		arg.State,
@@ -591,7 +591,8 @@ type CountFailureParams struct {
 	Version  int64
 }
 
-// What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
+// Counts a failed attempt, unless BeginAttempt already has. The count wraps, since replicas also
+// use it as a heartbeat.
 func (q *Queries) CountFailure(ctx context.Context, arg CountFailureParams) (int64, error) {
 	row := q.db.QueryRowContext(ctx, countFailure, arg.Consumer, arg.EventID, arg.Version)
 	var attempts int64
@@ -725,7 +726,7 @@ type DiscardBlockingParams struct {
 	Seqs string
 }
 
-// The relay removes it, and so learns that the key may go on.
+// Marks a blocking dead letter as discarded. The relay deletes it and unblocks the key.
 func (q *Queries) DiscardBlocking(ctx context.Context, arg DiscardBlockingParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, discardBlocking, arg.Ids, arg.Seqs)
 	if err != nil {
@@ -861,7 +862,7 @@ type EditDeadParams struct {
 	Seq     int64
 }
 
-// A dead letter gets another payload.
+// Replaces the payload of a dead letter.
 func (q *Queries) EditDead(ctx context.Context, arg EditDeadParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, editDead, arg.Payload, arg.ID, arg.Seq)
 	if err != nil {
@@ -896,7 +897,7 @@ type EndOfChunkParams struct {
 	Count    int64
 }
 
-// Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
+// Returns the last id of the next chunk, or no row if less than a full chunk remains.
 func (q *Queries) EndOfChunk(ctx context.Context, arg EndOfChunkParams) ([]byte, error) {
 	row := q.db.QueryRowContext(ctx, endOfChunk, arg.Consumer, arg.After, arg.Count)
 	var event_id []byte
@@ -909,8 +910,9 @@ UPDATE "outbox_relay" SET expired = 1
 WHERE NOT expired AND (expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) OR expires_at - 2 * lease > CAST(unixepoch('subsec') * 1000000 AS INTEGER))
 `
 
-// A relay whose lease has ended stays, marked as expired, until others have its shards: its expiry tells them that an
-// event may have ended its process. One that ends much later than it could was renewed before the clock was set back.
+// Marks relays whose lease has expired. Their rows remain until their shards are taken, to warn the
+// new owners that an event may have crashed the process. An expiry too far in the future means that
+// the clock was set back.
 func (q *Queries) ExpireRelays(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, expireRelays)
 	return err
@@ -1060,8 +1062,8 @@ type FindEventsRow struct {
 	Blocking    int64
 }
 
-// For operators: a page of the events that are in one state. SQLite passes over the parts for other states. Dead letters
-// have a part for each index, since a condition that may be absent uses none.
+// Returns a page of events in one state; SQLite skips the other branches. Dead letters have one
+// branch per index, because an optional condition cannot use an index.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, findEvents,
 		arg.Payloads,
@@ -1127,7 +1129,8 @@ WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 864000000
   AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER))
 `
 
-// Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
+// Deletes the stale counts of events that were applied or never redelivered. A blocking message
+// that crashed its process keeps its count.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, forgetAttempts)
 	return err
@@ -1191,7 +1194,7 @@ type FreeShardsRow struct {
 	Suspect bool
 }
 
-// The shards whose owner has left or is gone, and those that the relay owns already.
+// Returns the shards that have no live owner or already belong to the relay.
 func (q *Queries) FreeShards(ctx context.Context, arg FreeShardsParams) ([]*FreeShardsRow, error) {
 	rows, err := q.db.QueryContext(ctx, freeShards, arg.Relay, arg.Held, arg.Count)
 	if err != nil {
@@ -1226,7 +1229,7 @@ type HurryEventsParams struct {
 	Ids  string
 }
 
-// Events that have failed and wait are due at once, as if they were new.
+// Makes events that await a retry due now, and resets their attempts.
 func (q *Queries) HurryEvents(ctx context.Context, arg HurryEventsParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, hurryEvents, arg.Seqs, arg.Ids)
 	if err != nil {
@@ -1257,7 +1260,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// An event that is published later: at a time, or if that is 0, after a delay.
+// Enqueues an event that is due at the given time or, if that is 0, after a delay.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,
 		arg.Shard,
@@ -1296,7 +1299,7 @@ type InsertEventParams struct {
 }
 
 // Code generated by outboxgen. DO NOT EDIT.
-// Enqueueing, in the business transaction.
+// Enqueues an event in the caller's transaction.
 func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error {
 	_, err := q.db.ExecContext(ctx, insertEvent,
 		arg.Shard,
@@ -1335,7 +1338,7 @@ type InsertEventWithPolicyParams struct {
 	DelayUs     int64
 }
 
-// An event with a policy. If it is delayed, its key waits for it: it has its place in the outbox from the beginning.
+// Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.ExecContext(ctx, insertEventWithPolicy,
 		arg.Shard,
@@ -1401,7 +1404,7 @@ SELECT CAST(EXISTS (SELECT 1 FROM "outbox" e WHERE e.shard >= CAST(?1 AS INTEGER
             AS INTEGER) AS moved
 `
 
-// Whether keys whose events wait are in other shards by the catalogue than by the relays at work.
+// Reports whether the catalogue and the running relays assign pending keys to different shards.
 func (q *Queries) KeysMove(ctx context.Context, shards int64) (int64, error) {
 	row := q.db.QueryRowContext(ctx, keysMove, shards)
 	var moved int64
@@ -1552,7 +1555,7 @@ type ListDeadMessagesRow struct {
 	ReplayID    []byte
 }
 
-// For operators. There is a part for each index, as in FindEvents.
+// Lists dead messages for operators, with one branch per index, as in FindEvents.
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	rows, err := q.db.QueryContext(ctx, listDeadMessages,
 		arg.Payloads,
@@ -1637,7 +1640,7 @@ type ListEnqueuedRow struct {
 	Policy      *string
 }
 
-// For tests: the newest events that the transaction sees. SQLite does not know which of them it has written.
+// Lists the newest visible events, for tests. SQLite cannot tell which transaction wrote a row.
 func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueuedRow, error) {
 	rows, err := q.db.QueryContext(ctx, listEnqueued, newest)
 	if err != nil {
@@ -1852,7 +1855,7 @@ type ListWaitingMessagesRow struct {
 	ReplayID    []byte
 }
 
-// For the consumer.
+// Lists the dead messages that await a replay or block their key.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
 	rows, err := q.db.QueryContext(ctx, listWaitingMessages, arg.Consumer, arg.After, arg.Count)
 	if err != nil {
@@ -1910,7 +1913,7 @@ type MarkReplayParams struct {
 	Version   int64
 }
 
-// For the consumer, which begins a replay, or leaves it to another process.
+// Takes a requested replay, or releases it for another process.
 func (q *Queries) MarkReplay(ctx context.Context, arg MarkReplayParams) (int64, error) {
 	result, err := q.db.ExecContext(ctx, markReplay,
 		arg.Replaying,
@@ -1934,7 +1937,7 @@ type OwnedShardsRow struct {
 	Fence int64
 }
 
-// Settling, in one transaction with what follows: the shards that the relay owns.
+// Returns the relay's shards. It shares a transaction with the settling queries below.
 func (q *Queries) OwnedShards(ctx context.Context, relay []byte) ([]*OwnedShardsRow, error) {
 	rows, err := q.db.QueryContext(ctx, ownedShards, relay)
 	if err != nil {
@@ -1962,7 +1965,7 @@ const owningService = `-- name: OwningService :one
 SELECT service FROM "outbox_meta"
 `
 
-// Whose tables these are.
+// Returns the service that owns the tables.
 func (q *Queries) OwningService(ctx context.Context) (string, error) {
 	row := q.db.QueryRowContext(ctx, owningService)
 	var service string
@@ -2174,8 +2177,8 @@ type ReadEventsRow struct {
 	Policy      *string
 }
 
-// Reading. The four queries return the same columns. Shards that were read equally far are read together, by seq. A payload
-// that exceeds its share of the bytes is left out, and read by itself.
+// The four Read queries return the same columns. Shards at the same position are read together, by
+// seq. Payloads over their share of the byte limit are omitted and fetched separately.
 func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*ReadEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, readEvents,
 		arg.MaxBytes,
@@ -2327,7 +2330,7 @@ type RecordActionParams struct {
 	Events    int64
 }
 
-// What operators do is recorded before they do it, and then how far they have come.
+// Records an operator's action before it starts, and updates its progress afterwards.
 func (q *Queries) RecordAction(ctx context.Context, arg RecordActionParams) error {
 	_, err := q.db.ExecContext(ctx, recordAction,
 		arg.ID,
@@ -2445,7 +2448,7 @@ type ReportUnreachableParams struct {
 	Relay  []byte
 }
 
-// Which topics a relay cannot reach.
+// Records the topics that a relay cannot reach.
 func (q *Queries) ReportUnreachable(ctx context.Context, arg ReportUnreachableParams) error {
 	_, err := q.db.ExecContext(ctx, reportUnreachable, arg.Topics, arg.Relay)
 	return err
@@ -2485,7 +2488,7 @@ const schemaVersions = `-- name: SchemaVersions :many
 SELECT feature, version, min_compatible FROM "outbox_schema" ORDER BY feature
 `
 
-// Membership. How far the migrations have come.
+// Returns the schema version of each feature.
 func (q *Queries) SchemaVersions(ctx context.Context) ([]*OutboxSchema, error) {
 	rows, err := q.db.QueryContext(ctx, schemaVersions)
 	if err != nil {
@@ -2513,7 +2516,7 @@ const takeLock = `-- name: TakeLock :exec
 UPDATE "outbox_meta" SET service = service WHERE false
 `
 
-// It changes nothing, and takes the write lock.
+// Takes the write lock without changing anything.
 func (q *Queries) TakeLock(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, takeLock)
 	return err

@@ -3,36 +3,36 @@
 ;
 
 -- name: InsertEvent :exec
--- Enqueueing, in the business transaction.
+-- Enqueues an event in the caller's transaction.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id);
 
 -- name: InsertDelayed :exec
--- An event that is published later: at a time, or if there is none, after a delay.
+-- Enqueues an event that is due at the given time or, without one, after a delay.
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
         COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
--- An event with a policy. If it is delayed, its key waits for it: it has its place in the outbox from the beginning.
+-- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
         COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'));
 
 -- name: CopyEvents :copyfrom
--- The same for many events. COPY costs a round trip more, and half as much for each row.
+-- Enqueues many events. COPY costs an extra round trip, but half as much per row.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id);
 
 -- name: SchemaVersions :many
--- Membership. How far the migrations have come.
+-- Returns the schema version of each feature.
 SELECT v.feature, v.version, v.min_compatible FROM "outbox_schema" v ORDER BY v.feature;
 
 -- name: InspectDatabase :one
--- Whose tables these are, and what the relay takes for granted of their database.
+-- Returns the owning service and the database properties that the relay depends on.
 SELECT COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service,
        current_setting('server_version_num')::integer AS version,
        current_setting('server_encoding')::text AS server_encoding, current_setting('client_encoding')::text AS client_encoding,
@@ -42,7 +42,7 @@ SELECT COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service,
        COALESCE((SELECT c.relpersistence = 'u' FROM pg_catalog.pg_class c
                  WHERE c.oid = '"outbox_relay"'::regclass), false)::boolean AS forgets,
        current_user::text AS role,
-       -- Row-level security without a policy hides every row, and reports nothing.
+       -- Row-level security without a policy silently hides every row.
        COALESCE((SELECT min(t.name) FROM unnest(ARRAY['"outbox"', '"outbox_relay"',
                      '"outbox_shard"', '"outbox_dead"', '"outbox_delayed"']) AS t(name),
                      unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
@@ -69,8 +69,8 @@ UPDATE "outbox_relay" SET expires_at = clock_timestamp() + (@lease_us::bigint) *
 WHERE relay = @relay AND NOT expired AND expires_at > clock_timestamp();
 
 -- name: CheckRelay :one
--- It returns no row if the relay is not registered any more. If the relay has seen a later seq, or other files of the
--- table and its sequence, the database has gone back in time, or a backup was restored.
+-- Returns no row if the relay is no longer registered. A lower seq than before, or different files
+-- for the table or sequence, indicate lost transactions or a restored backup.
 SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass), 0)::bigint AS last_seq,
        (COALESCE(pg_relation_filenode('"outbox"'::regclass)::bigint, 0) << 32
         | COALESCE(pg_relation_filenode('"outbox_seq"'::regclass)::bigint, 0))::bigint AS files,
@@ -79,8 +79,9 @@ SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass), 0)::bigint AS 
 FROM "outbox_relay" r WHERE r.relay = @relay AND NOT r.expired;
 
 -- name: ExpireRelays :exec
--- A relay whose lease has ended stays, marked as expired, until others have its shards: its expiry tells them that an
--- event may have ended its process. An owner without a row was forgotten by the database, for which no event is to blame.
+-- Marks relays whose lease has expired. Their rows remain until their shards are taken, to warn the
+-- new owners that an event may have crashed the process. A missing row means that the database lost
+-- it, so no event is suspected.
 WITH forgotten AS (
     DELETE FROM "outbox_relay" WHERE relay IN (
         SELECT e.relay FROM "outbox_relay" e
@@ -94,9 +95,9 @@ SELECT (SELECT count(*) FROM "outbox_relay" r WHERE r.expires_at > clock_timesta
        (SELECT count(*) FROM "outbox_shard") AS shards;
 
 -- name: TakeShards :many
--- An owner that is expired, or has no row, is gone: the relay that marked it as expired had locked its row, and seen that
--- the lease had ended. A shard that has changed hands since the statement began has another fence and is left alone, since
--- the row of its owner might not be visible yet.
+-- Takes shards whose owner is expired or has no row. Expiry is reliable because it was marked under
+-- a row lock. A shard that changed owner since the statement began has a new fence and is skipped,
+-- since its owner's row may not be visible yet.
 WITH free AS MATERIALIZED (
     SELECT f.shard, f.fence, f.relay,
            EXISTS (SELECT FROM "outbox_relay" r WHERE r.relay = f.relay AND r.expired) AS suspect
@@ -122,29 +123,28 @@ WITH released AS (UPDATE "outbox_shard" SET relay = NULL WHERE relay = @relay::u
 DELETE FROM "outbox_relay" r WHERE r.relay = @relay::uuid;
 
 -- name: PlanRead :exec
--- Planning. One of these is sent with each statement that reads or changes rows and does not run in a transaction of
--- yours, in the same transaction and round trip. The outbox is empty at one moment and holds a million events at the next,
--- and the server's statistics follow minutes later. So the planner is told what to do. A statement that reads does so in
--- the order of an index; its plan suits any number of rows, and is kept. The other settings are those that change how
--- values are written, which pgx reads in its text modes.
+-- A Plan query accompanies each statement outside the caller's transactions, in the same
+-- transaction and round trip. The outbox can grow from empty to millions of rows before the
+-- statistics are updated, so these settings constrain the planner. Reads follow an index, with a
+-- cached plan that suits any table size. The other settings fix the text formats that pgx parses.
 SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('enable_sort', 'off', true),
        set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true);
 
 -- name: PlanWrite :exec
--- A statement that changes events finds them by a list, and is planned when it runs.
+-- Writes select events from a list and are planned on each call.
 SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('jit', 'off', true);
 
 -- name: PlanSettle :exec
--- The same for what may be done again after a crash: it does not wait for the disk.
+-- Like PlanWrite, but commits asynchronously, for work that is safe to repeat after a crash.
 SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('jit', 'off', true), set_config('synchronous_commit', 'off', true);
 
 -- name: ReadShards :many
--- Reading, without a lock or a change. The four queries return the same columns. Comparing shard and seq as a pair leaves
--- the planner a single index to choose: if shard were compared by equality, it would take the index on seq, and read all
--- shards for each of them. A payload that exceeds its share of the bytes is left out; ReadLarge is sent then.
+-- The four Read queries take no locks and return the same columns. Comparing (shard, seq) as a pair
+-- forces the right index; with equality on shard, the planner would scan the index on seq once per
+-- shard. Payloads over their share of the byte limit are omitted, and ReadLarge fetches them.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
        (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim THEN o.payload END)::bytea AS payload,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
@@ -156,7 +156,7 @@ CROSS JOIN LATERAL (
 ) AS o;
 
 -- name: ReadLarge :many
--- The same, cut off by bytes. Adding them up costs more than reading them, so this is for large payloads only.
+-- Like ReadShards, but limited by total bytes. Summing is costly, so only large payloads use it.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@afters::bigint[]) AS after, unnest(@limits::integer[]) AS lim) AS s
@@ -191,10 +191,12 @@ CROSS JOIN LATERAL (
 ) AS o;
 
 -- name: MarkSequence :one
--- It reads the sequence first and takes a transaction id then: every event up to seq has a transaction below that id.
+-- Reads the sequence and then takes a transaction id, so every event up to seq belongs to a
+-- transaction below that id.
 WITH s AS MATERIALIZED (
     SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass),
-                    -- Not used yet, or (from PostgreSQL 18 on, without an error) not for this role to see.
+                    -- The sequence is unused, or hidden from this role (silently, since PostgreSQL
+                    -- 18).
                     CASE WHEN has_sequence_privilege('"outbox_seq"', 'SELECT') THEN 0 END) AS seq
 )
 SELECT s.seq::bigint AS seq, pg_current_xact_id()::text::bigint AS xid FROM s;
@@ -205,9 +207,9 @@ SELECT pg_snapshot_xmin(t.snapshot)::text::bigint AS xmin, pg_snapshot_xmax(t.sn
 FROM (SELECT pg_current_snapshot() AS snapshot) AS t;
 
 -- name: RetryEvents :execrows
--- Settling: one transaction with the next four statements, or some of them. Owner and fence decide, and are locked until
--- it ends; the event's id decides, too, since after a backup was restored another event may have its seq. Rows are found
--- by a list of their seqs and not by a join: the planner may believe what it likes of a table that was empty a minute ago.
+-- This query and the next four settle events in one transaction, which checks and locks the shard's
+-- owner and fence. The event id must match too, since a restored backup may reuse a seq. Rows are
+-- selected by a list of seqs because the plan of a join would depend on stale statistics.
 WITH owned AS MATERIALIZED (
     SELECT s.shard FROM "outbox_shard" s
     WHERE s.relay = @relay::uuid AND EXISTS (SELECT FROM "outbox_relay" r WHERE r.relay = @relay::uuid AND NOT r.expired)
@@ -270,8 +272,8 @@ WITH owned AS MATERIALIZED (
 )
 INSERT INTO "outbox_dead" AS l
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
--- A producer that ran twice has enqueued an id twice. An event that was published again for several consumers has another
--- policy for each: the dead letter has all of them.
+-- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
+-- The dead letter then combines the policies.
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard, d.origin, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
        d.causation_id, r.attempts, r.error, d.created_at, d.replays,
        CASE WHEN min(COALESCE(d.policy, '')) OVER same = max(COALESCE(d.policy, '')) OVER same THEN d.policy
@@ -283,7 +285,7 @@ ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last
         ELSE concat(l.policy, ' | ', excluded.policy) END;
 
 -- name: BlockKeys :execrows
--- Dead letters that keep their place, so that their keys wait for them.
+-- Marks events as dead letters in place, which blocks their keys.
 WITH owned AS MATERIALIZED (
     SELECT s.shard FROM "outbox_shard" s
     WHERE s.relay = @relay::uuid AND EXISTS (SELECT FROM "outbox_relay" r WHERE r.relay = @relay::uuid AND NOT r.expired)
@@ -335,10 +337,9 @@ FROM due ORDER BY due_at, number
 RETURNING id;
 
 -- name: FindEvents :many
--- For operators: a page of the events that are in one state. The statement is planned for its parameters, so that only the
--- parts for that state run, and each reads one index in the order of the page. Dead letters that are named by their ids are
--- looked up first (OFFSET 0), whatever the server believes. A dead letter that keeps its place is in the outbox; one index
--- has those of each shard.
+-- Returns a page of events in one state. It is planned on each call, so only that state's branches
+-- run, each scanning one index in page order. OFFSET 0 forces lookups by id to come first, whatever
+-- the statistics. Blocking dead letters are in the outbox table, indexed by shard.
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
@@ -420,8 +421,8 @@ FROM (
 ORDER BY CASE WHEN @state::text <> 'pending' THEN f.at END, f.seq LIMIT @count::integer;
 
 -- name: CountEvents :many
--- All events of a state, or of all states, by shard, topic and type; or of each state only so many. Of those in the outbox it
--- also counts the ones for which later events of their key wait.
+-- Counts events by state, shard, topic and type, with an optional limit per state. It also counts
+-- the events that block their key.
 SELECT c.state::text AS state, c.shard::integer AS shard, c.topic::text AS topic, c.type::text AS type, c.version::integer AS version,
        count(*) AS events, count(*) FILTER (WHERE c.holds) AS holding, min(c.at)::timestamptz AS oldest
 FROM (
@@ -477,15 +478,16 @@ WHERE seq = ANY (ARRAY(SELECT b.seq FROM "outbox_shard" s CROSS JOIN LATERAL (
     ) AS b WHERE b.id = ANY ((@ids::text[])::uuid[]))) AND (@seqs::bigint[] IS NULL OR seq IN (SELECT unnest(@seqs::bigint[]))) RETURNING id;
 
 -- name: DiscardBlocking :many
--- The relay removes it, and so learns that the key may go on.
+-- Marks a blocking dead letter as discarded. The relay deletes it and unblocks the key.
 UPDATE "outbox" SET policy = concat_ws(' ', policy, 'discarded'), died_at = NULL, available_at = now()
 WHERE seq = ANY (ARRAY(SELECT b.seq FROM "outbox_shard" s CROSS JOIN LATERAL (
         SELECT p.seq, p.id FROM "outbox" p WHERE p.shard = s.shard AND p.available_at = 'infinity'
     ) AS b WHERE b.id = ANY ((@ids::text[])::uuid[]))) AND (@seqs::bigint[] IS NULL OR seq IN (SELECT unnest(@seqs::bigint[]))) RETURNING id;
 
 -- name: ReplayDead :many
--- This one and the next return rows, so that they are planned as reads are: by the key, however many dead letters the
--- server believes there are. The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
+-- This query and the next return rows so that they are planned as reads, which use the key whatever
+-- the statistics. The policy prefix origin=SEQ preserves the event's order among dead letters if it
+-- fails again.
 WITH replayed AS (
     DELETE FROM "outbox_dead" WHERE id = ANY ((@ids::text[])::uuid[]) AND (@seqs::bigint[] IS NULL OR seq IN (SELECT unnest(@seqs::bigint[]))) RETURNING *
 )
@@ -503,7 +505,7 @@ RETURNING id;
 DELETE FROM "outbox_dead" WHERE id = ANY ((@ids::text[])::uuid[]) AND (@seqs::bigint[] IS NULL OR seq IN (SELECT unnest(@seqs::bigint[]))) RETURNING id;
 
 -- name: EditDead :many
--- A dead letter gets another payload, wherever it is.
+-- Replaces the payload of a dead letter, in either table.
 WITH dead AS (
     UPDATE "outbox_dead" d SET payload = @payload::bytea WHERE d.id = (@id::text)::uuid AND d.seq = @seq::bigint RETURNING d.id
 ), blocking AS (
@@ -513,15 +515,15 @@ WITH dead AS (
 SELECT dead.id FROM dead UNION ALL SELECT blocking.id FROM blocking;
 
 -- name: HurryEvents :many
--- Events that have failed and wait are due at once, as if they were new. No index can serve what is inside of IS TRUE:
--- that on available_at has every event that waits.
+-- Makes events that await a retry due now, and resets their attempts. IS TRUE keeps the planner off
+-- the index on available_at, which contains every waiting event.
 UPDATE "outbox" SET attempts = 0, available_at = now()
 WHERE seq = ANY (@seqs::bigint[])
       AND (id = ANY ((@ids::text[])::uuid[]) AND died_at IS NULL AND available_at > now() AND (attempts > 0 OR last_error <> '')) IS TRUE
 RETURNING id;
 
 -- name: RepublishEvents :many
--- Published events are enqueued again, in their order, with a policy that names the one consumer that they are for.
+-- Enqueues published events again, in order, with a policy that addresses them to one consumer.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type, e.headers, e.causation_id, e.created_at, r.policy
 FROM "outbox_sent" e
@@ -532,7 +534,7 @@ ORDER BY e.sent_at, e.seq
 RETURNING id;
 
 -- name: EndOfSent :many
--- The last of the next so many published events that are to be deleted. There is none if fewer are left.
+-- Returns the last event of the next chunk to delete, or no row if less than a full chunk remains.
 SELECT e.sent_at, e.seq FROM "outbox_sent" e
 WHERE e.sent_at < @before::timestamptz ORDER BY e.sent_at, e.seq LIMIT 1 OFFSET @count::integer;
 
@@ -558,7 +560,7 @@ SELECT (SELECT count(*) FROM "outbox_dead" d WHERE d.died_at < @before::timestam
        (SELECT count(*) FROM "outbox_action" a WHERE a.began_at < @before::timestamptz) AS actions;
 
 -- name: RecordAction :exec
--- What operators do is recorded before they do it, and then how far they have come.
+-- Records an operator's action before it starts, and updates its progress afterwards.
 INSERT INTO "outbox_action" (id, actor, reason, command, selection, events)
 VALUES ((@id::text)::uuid, @actor, @reason, @command, @selection, @events)
 ON CONFLICT (id) DO UPDATE SET events = excluded.events;
@@ -573,7 +575,7 @@ SELECT s.shard, s.relay,
 FROM "outbox_shard" s ORDER BY s.shard;
 
 -- name: ReportUnreachable :exec
--- Which topics a relay cannot reach.
+-- Records the topics that a relay cannot reach.
 UPDATE "outbox_relay" SET unreachable = @topics, reported_at = clock_timestamp() WHERE relay = @relay;
 
 -- name: ListUnreachable :many
@@ -663,8 +665,8 @@ WHERE EXISTS (SELECT FROM "outbox_meta" m WHERE m.retention > interval '0')
       AND substring(pg_get_expr(c.relpartbound, c.oid), 'TO [(]''([^'']+)''')::timestamptz > now() + interval '24 hours');
 
 -- name: CountBacklog :many
--- Figures, by topic: how many events wait, how many of those for another attempt, and since when, of the first so many; how many dead letters
--- there are.
+-- Counts pending events, retries and dead letters by topic, up to a limit, with the oldest one's
+-- age.
 SELECT p.topic, count(*) FILTER (WHERE p.available_at IS DISTINCT FROM 'infinity') AS pending,
        count(*) FILTER (WHERE p.available_at < 'infinity') AS retrying,
        COALESCE(EXTRACT(EPOCH FROM clock_timestamp() - min(p.created_at) FILTER (WHERE p.available_at IS DISTINCT FROM 'infinity')) * 1000000, 0)::bigint
@@ -679,7 +681,7 @@ SELECT w.topic, 0, 0, 0, 0, count(*)
 FROM (SELECT e.topic FROM "outbox_delayed" e ORDER BY e.due_at, e.number LIMIT @most::integer) AS w GROUP BY w.topic;
 
 -- name: ListEnqueued :many
--- For tests: what the transaction has enqueued, as far as it is among the newest events.
+-- Lists the transaction's own events among the newest in the outbox, for tests.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM "outbox" o
@@ -694,21 +696,21 @@ WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - @newest::bigin
 ORDER BY d.number;
 
 -- name: Maintain :one
--- Housekeeping.
+-- Applies the retention and manages partitions.
 SELECT m.more::boolean AS more, m.problems::text AS problems
 FROM "outbox_maintain"((@retention_us::bigint) * interval '1 microsecond') AS m;
 
 -- name: BackendPID :one
--- The server's process id. A pooler tells its clients another number.
+-- Returns the server's process id, which differs from the one that a pooler reports.
 SELECT pg_backend_pid()::integer AS pid;
 
 -- name: RingDoorbell :exec
--- Waking up relays of other processes.
+-- Wakes relays in other processes.
 SELECT pg_notify(@channel::text, @message::text), set_config('synchronous_commit', 'off', true);
 
 -- name: ClaimFresh :execrows
--- The inbox, in the handler's transaction. One row means that the event is new; none means nothing, and ClaimEvent is sent
--- then.
+-- Claims an event in the handler's transaction. One row means that the event is new. No row is
+-- inconclusive, and the store falls back to ClaimEvent.
 INSERT INTO "inbox" (consumer, event_id)
 SELECT @consumer::text, @event_id::uuid
 WHERE EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
@@ -716,8 +718,7 @@ WHERE EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
 ON CONFLICT DO NOTHING;
 
 -- name: ClaimEvent :one
--- The lock is tried, and never waited for: another delivery that is being handled holds it. The row then is new, or was
--- there.
+-- Claims an event without waiting. The lock is unavailable while another delivery is being handled.
 WITH lock AS MATERIALIZED (
     SELECT pg_try_advisory_xact_lock(hashtextextended((@event_id::uuid)::text || (@consumer::text), 1400582460939333212)) AS locked
 ), claimed AS (
@@ -731,7 +732,7 @@ SELECT lock.locked::boolean AS locked, EXISTS (SELECT FROM claimed) AS fresh,
 FROM lock;
 
 -- name: ClaimEvents :many
--- The same for many events at once. It returns those that are new; nothing is said of the others.
+-- Claims several events and returns the new ones. The state of the others is unknown.
 WITH locked AS MATERIALIZED (
     SELECT e.id FROM (SELECT DISTINCT unnest((@event_ids::text[])::uuid[]) AS id) AS e
     WHERE pg_try_advisory_xact_lock(hashtextextended(e.id::text || (@consumer::text), 1400582460939333212))
@@ -745,9 +746,9 @@ RETURNING event_id;
 SELECT EXISTS (SELECT FROM "inbox" i WHERE i.consumer = @consumer::text AND i.event_id = @event_id::uuid);
 
 -- name: RedispatchCaused :execrows
--- It runs in a transaction of the caller's, with the caller's planner settings. A single index has the rows in this order:
--- whatever the statistics say, reading it up to the limit looks cheaper than sorting the table. No index can serve what is
--- inside of IS TRUE.
+-- Makes the events that an event caused due now. It runs with the caller's planner settings. Only
+-- one index has this order, so scanning it up to the limit looks cheaper than a sort, whatever the
+-- statistics. IS TRUE keeps the planner from using an index for the enclosed condition.
 UPDATE "outbox" SET available_at = now()
 WHERE seq = ANY (ARRAY(
     SELECT c.seq FROM "outbox" c
@@ -756,14 +757,15 @@ WHERE seq = ANY (ARRAY(
     ORDER BY c.causation_id, c.seq LIMIT 1000)) AND (available_at > now()) IS TRUE;
 
 -- name: CountFailure :one
--- What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
+-- Counts a failed attempt, unless BeginAttempt already has. The count wraps, since replicas also
+-- use it as a heartbeat.
 INSERT INTO "inbox_attempt" AS a (consumer, event_id, version) VALUES (@consumer, @event_id, @version)
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts % 2147483647 + (NOT a.begun)::integer, begun = false,
     failed_at = now()
 RETURNING a.attempts;
 
 -- name: BeginAttempt :execrows
--- No row: an earlier attempt has never ended, and there were as many as the consumer allows.
+-- Returns no row if the previous attempt was interrupted and the attempts are exhausted.
 INSERT INTO "inbox_attempt" AS a (consumer, event_id, version, begun) VALUES (@consumer, @event_id, @version, true)
 ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = a.attempts + 1, begun = true, failed_at = now()
 WHERE NOT a.begun OR a.attempts < @below::integer;
@@ -777,7 +779,7 @@ UPDATE "inbox_attempt" SET attempts = attempts - 1, begun = false
 WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND begun;
 
 -- name: EndOfChunk :many
--- Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
+-- Returns the last id of the next chunk, or no row if less than a full chunk remains.
 SELECT i.event_id FROM "inbox" i
 WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid
 ORDER BY i.consumer, i.event_id LIMIT 1 OFFSET @count::integer;
@@ -795,7 +797,8 @@ WHERE i.consumer = @consumer::text AND i.event_id > @after::uuid AND i.event_id 
   AND (SELECT pg_advisory_xact_lock(hashtextextended(@consumer::text, 1692120368402489961)) IS NOT NULL);
 
 -- name: ForgetAttempts :exec
--- Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
+-- Deletes the stale counts of events that were applied or never redelivered. A blocking message
+-- that crashed its process keeps its count.
 DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
     WHERE o.failed_at < now() - interval '7 days'
@@ -813,8 +816,8 @@ ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = greatest(d.at
     blocking = excluded.blocking, replay_id = excluded.replay_id;
 
 -- name: ListDeadMessages :many
--- For operators. The statement is planned for its parameters, so that filters that are not set keep no other from using an
--- index.
+-- Lists dead messages for operators. It is planned on each call, so unset filters do not prevent
+-- the use of an index.
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
        (CASE WHEN @payloads::boolean THEN d.payload ELSE '' END)::bytea AS payload, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
@@ -837,7 +840,7 @@ FROM (SELECT d.consumer, d.type, d.version, d.blocking, d.died_at FROM "inbox_de
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version;
 
 -- name: ListWaitingMessages :many
--- For the consumer.
+-- Lists the dead messages that await a replay or block their key.
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
@@ -859,12 +862,12 @@ WHERE number = ANY (ARRAY(
 RETURNING event_id;
 
 -- name: MarkReplay :execrows
--- For the consumer, which begins a replay, or leaves it to another process.
+-- Takes a requested replay, or releases it for another process.
 UPDATE "inbox_dead" SET replaying = @replaying, last_error = @last_error
 WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND replaying <> @replaying;
 
 -- name: DiscardDeadMessages :many
--- The events count as handled from then on.
+-- Deletes dead messages and records their events as handled.
 WITH discarded AS (
     DELETE FROM "inbox_dead" WHERE number = ANY (ARRAY(
     SELECT n.number FROM "inbox_dead" n WHERE n.consumer = @consumer::text AND n.event_id = ANY ((@ids::text[])::uuid[])

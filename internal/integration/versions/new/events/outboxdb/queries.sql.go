@@ -65,7 +65,7 @@ const BackendPID = `-- name: BackendPID :one
 SELECT pg_backend_pid()::integer AS pid
 `
 
-// The server's process id. A pooler tells its clients another number.
+// Returns the server's process id, which differs from the one that a pooler reports.
 func (q *Queries) BackendPID(ctx context.Context) (int32, error) {
 	row := q.db.QueryRow(ctx, BackendPID)
 	var pid int32
@@ -86,7 +86,7 @@ type BeginAttemptParams struct {
 	Below    int32
 }
 
-// No row: an earlier attempt has never ended, and there were as many as the consumer allows.
+// Returns no row if the previous attempt was interrupted and the attempts are exhausted.
 func (q *Queries) BeginAttempt(ctx context.Context, arg BeginAttemptParams) (int64, error) {
 	result, err := q.db.Exec(ctx, BeginAttempt,
 		arg.Consumer,
@@ -126,7 +126,7 @@ type BlockKeysParams struct {
 	Errors      []string
 }
 
-// Dead letters that keep their place, so that their keys wait for them.
+// Marks events as dead letters in place, which blocks their keys.
 func (q *Queries) BlockKeys(ctx context.Context, arg BlockKeysParams) (int64, error) {
 	result, err := q.db.Exec(ctx, BlockKeys,
 		arg.Seqs,
@@ -198,8 +198,8 @@ type CheckRelayRow struct {
 	Free    int64
 }
 
-// It returns no row if the relay is not registered any more. If the relay has seen a later seq, or other files of the
-// table and its sequence, the database has gone back in time, or a backup was restored.
+// Returns no row if the relay is no longer registered. A lower seq than before, or different files
+// for the table or sequence, indicate lost transactions or a restored backup.
 func (q *Queries) CheckRelay(ctx context.Context, relay pgtype.UUID) (*CheckRelayRow, error) {
 	row := q.db.QueryRow(ctx, CheckRelay, relay)
 	var i CheckRelayRow
@@ -238,8 +238,7 @@ type ClaimEventRow struct {
 	Service string
 }
 
-// The lock is tried, and never waited for: another delivery that is being handled holds it. The row then is new, or was
-// there.
+// Claims an event without waiting. The lock is unavailable while another delivery is being handled.
 func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (*ClaimEventRow, error) {
 	row := q.db.QueryRow(ctx, ClaimEvent, arg.EventID, arg.Consumer, arg.Service)
 	var i ClaimEventRow
@@ -264,7 +263,7 @@ type ClaimEventsParams struct {
 	EventIds []string
 }
 
-// The same for many events at once. It returns those that are new; nothing is said of the others.
+// Claims several events and returns the new ones. The state of the others is unknown.
 func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, ClaimEvents, arg.Consumer, arg.Service, arg.EventIds)
 	if err != nil {
@@ -299,8 +298,8 @@ type ClaimFreshParams struct {
 	Service  string
 }
 
-// The inbox, in the handler's transaction. One row means that the event is new; none means nothing, and ClaimEvent is sent
-// then.
+// Claims an event in the handler's transaction. One row means that the event is new. No row is
+// inconclusive, and the store falls back to ClaimEvent.
 func (q *Queries) ClaimFresh(ctx context.Context, arg ClaimFreshParams) (int64, error) {
 	result, err := q.db.Exec(ctx, ClaimFresh, arg.Consumer, arg.EventID, arg.Service)
 	if err != nil {
@@ -346,8 +345,8 @@ type CountBacklogRow struct {
 	Delayed  int64
 }
 
-// Figures, by topic: how many events wait, how many of those for another attempt, and since when, of the first so many; how many dead letters
-// there are.
+// Counts pending events, retries and dead letters by topic, up to a limit, with the oldest one's
+// age.
 func (q *Queries) CountBacklog(ctx context.Context, most int32) ([]*CountBacklogRow, error) {
 	rows, err := q.db.Query(ctx, CountBacklog, most)
 	if err != nil {
@@ -512,8 +511,8 @@ type CountEventsRow struct {
 	Oldest  time.Time
 }
 
-// All events of a state, or of all states, by shard, topic and type; or of each state only so many. Of those in the outbox it
-// also counts the ones for which later events of their key wait.
+// Counts events by state, shard, topic and type, with an optional limit per state. It also counts
+// the events that block their key.
 func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*CountEventsRow, error) {
 	rows, err := q.db.Query(ctx, CountEvents,
 		arg.State,
@@ -567,7 +566,8 @@ type CountFailureParams struct {
 	Version  int32
 }
 
-// What consumers fail on. An attempt that has begun is counted. The count wraps, since replicas also use it as a heartbeat.
+// Counts a failed attempt, unless BeginAttempt already has. The count wraps, since replicas also
+// use it as a heartbeat.
 func (q *Queries) CountFailure(ctx context.Context, arg CountFailureParams) (int32, error) {
 	row := q.db.QueryRow(ctx, CountFailure, arg.Consumer, arg.EventID, arg.Version)
 	var attempts int32
@@ -762,7 +762,7 @@ type DiscardBlockingParams struct {
 	Seqs []int64
 }
 
-// The relay removes it, and so learns that the key may go on.
+// Marks a blocking dead letter as discarded. The relay deletes it and unblocks the key.
 func (q *Queries) DiscardBlocking(ctx context.Context, arg DiscardBlockingParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, DiscardBlocking, arg.Ids, arg.Seqs)
 	if err != nil {
@@ -831,7 +831,7 @@ type DiscardDeadMessagesParams struct {
 	Numbers  []int64
 }
 
-// The events count as handled from then on.
+// Deletes dead messages and records their events as handled.
 func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessagesParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, DiscardDeadMessages, arg.Consumer, arg.Ids, arg.Numbers)
 	if err != nil {
@@ -868,7 +868,7 @@ type EditDeadParams struct {
 	Seq     int64
 }
 
-// A dead letter gets another payload, wherever it is.
+// Replaces the payload of a dead letter, in either table.
 func (q *Queries) EditDead(ctx context.Context, arg EditDeadParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, EditDead, arg.Payload, arg.ID, arg.Seq)
 	if err != nil {
@@ -917,7 +917,7 @@ type EndOfChunkParams struct {
 	Count    int32
 }
 
-// Housekeeping: the last event of the next so many, in the order of their ids. There is none if fewer are left.
+// Returns the last id of the next chunk, or no row if less than a full chunk remains.
 func (q *Queries) EndOfChunk(ctx context.Context, arg EndOfChunkParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, EndOfChunk, arg.Consumer, arg.After, arg.Count)
 	if err != nil {
@@ -982,8 +982,9 @@ UPDATE "outbox_relay" SET expired = true WHERE relay IN (
     SELECT e.relay FROM "outbox_relay" e WHERE e.expires_at <= clock_timestamp() AND NOT e.expired FOR UPDATE SKIP LOCKED)
 `
 
-// A relay whose lease has ended stays, marked as expired, until others have its shards: its expiry tells them that an
-// event may have ended its process. An owner without a row was forgotten by the database, for which no event is to blame.
+// Marks relays whose lease has expired. Their rows remain until their shards are taken, to warn the
+// new owners that an event may have crashed the process. A missing row means that the database lost
+// it, so no event is suspected.
 func (q *Queries) ExpireRelays(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, ExpireRelays)
 	return err
@@ -1098,10 +1099,9 @@ type FindEventsRow struct {
 	Blocking    bool
 }
 
-// For operators: a page of the events that are in one state. The statement is planned for its parameters, so that only the
-// parts for that state run, and each reads one index in the order of the page. Dead letters that are named by their ids are
-// looked up first (OFFSET 0), whatever the server believes. A dead letter that keeps its place is in the outbox; one index
-// has those of each shard.
+// Returns a page of events in one state. It is planned on each call, so only that state's branches
+// run, each scanning one index in page order. OFFSET 0 forces lookups by id to come first, whatever
+// the statistics. Blocking dead letters are in the outbox table, indexed by shard.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.Query(ctx, FindEvents,
 		arg.Payloads,
@@ -1165,7 +1165,8 @@ DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED)
 `
 
-// Nobody fails on these any more: they were applied, or never came again. A blocking message that crashed its process keeps its count.
+// Deletes the stale counts of events that were applied or never redelivered. A blocking message
+// that crashed its process keeps its count.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, ForgetAttempts)
 	return err
@@ -1214,8 +1215,8 @@ type HurryEventsParams struct {
 	Ids  []string
 }
 
-// Events that have failed and wait are due at once, as if they were new. No index can serve what is inside of IS TRUE:
-// that on available_at has every event that waits.
+// Makes events that await a retry due now, and resets their attempts. IS TRUE keeps the planner off
+// the index on available_at, which contains every waiting event.
 func (q *Queries) HurryEvents(ctx context.Context, arg HurryEventsParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, HurryEvents, arg.Seqs, arg.Ids)
 	if err != nil {
@@ -1259,7 +1260,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// An event that is published later: at a time, or if there is none, after a delay.
+// Enqueues an event that is due at the given time or, without one, after a delay.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.Exec(ctx, InsertDelayed,
 		arg.Shard,
@@ -1298,7 +1299,7 @@ type InsertEventParams struct {
 	CausationID pgtype.UUID
 }
 
-// Enqueueing, in the business transaction.
+// Enqueues an event in the caller's transaction.
 func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error {
 	_, err := q.db.Exec(ctx, InsertEvent,
 		arg.Shard,
@@ -1338,7 +1339,7 @@ type InsertEventWithPolicyParams struct {
 	DelayUs     int64
 }
 
-// An event with a policy. If it is delayed, its key waits for it: it has its place in the outbox from the beginning.
+// Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.Exec(ctx, InsertEventWithPolicy,
 		arg.Shard,
@@ -1392,7 +1393,7 @@ SELECT COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service,
        COALESCE((SELECT c.relpersistence = 'u' FROM pg_catalog.pg_class c
                  WHERE c.oid = '"outbox_relay"'::regclass), false)::boolean AS forgets,
        current_user::text AS role,
-       -- Row-level security without a policy hides every row, and reports nothing.
+       -- Row-level security without a policy silently hides every row.
        COALESCE((SELECT min(t.name) FROM unnest(ARRAY['"outbox"', '"outbox_relay"',
                      '"outbox_shard"', '"outbox_dead"', '"outbox_delayed"']) AS t(name),
                      unnest(ARRAY['r', 'w', 'd']) AS c(cmd)
@@ -1415,7 +1416,7 @@ type InspectDatabaseRow struct {
 	Hidden         string
 }
 
-// Whose tables these are, and what the relay takes for granted of their database.
+// Returns the owning service and the database properties that the relay depends on.
 func (q *Queries) InspectDatabase(ctx context.Context) (*InspectDatabaseRow, error) {
 	row := q.db.QueryRow(ctx, InspectDatabase)
 	var i InspectDatabaseRow
@@ -1554,8 +1555,8 @@ type ListDeadMessagesRow struct {
 	ReplayID    pgtype.UUID
 }
 
-// For operators. The statement is planned for its parameters, so that filters that are not set keep no other from using an
-// index.
+// Lists dead messages for operators. It is planned on each call, so unset filters do not prevent
+// the use of an index.
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	rows, err := q.db.Query(ctx, ListDeadMessages,
 		arg.Payloads,
@@ -1637,7 +1638,7 @@ type ListEnqueuedRow struct {
 	Policy      pgtype.Text
 }
 
-// For tests: what the transaction has enqueued, as far as it is among the newest events.
+// Lists the transaction's own events among the newest in the outbox, for tests.
 func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueuedRow, error) {
 	rows, err := q.db.Query(ctx, ListEnqueued, newest)
 	if err != nil {
@@ -1840,7 +1841,7 @@ type ListWaitingMessagesRow struct {
 	ReplayID    pgtype.UUID
 }
 
-// For the consumer.
+// Lists the dead messages that await a replay or block their key.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
 	rows, err := q.db.Query(ctx, ListWaitingMessages, arg.Consumer, arg.After, arg.Count)
 	if err != nil {
@@ -1895,7 +1896,7 @@ type MarkReplayParams struct {
 	Version   int32
 }
 
-// For the consumer, which begins a replay, or leaves it to another process.
+// Takes a requested replay, or releases it for another process.
 func (q *Queries) MarkReplay(ctx context.Context, arg MarkReplayParams) (int64, error) {
 	result, err := q.db.Exec(ctx, MarkReplay,
 		arg.Replaying,
@@ -1913,7 +1914,8 @@ func (q *Queries) MarkReplay(ctx context.Context, arg MarkReplayParams) (int64, 
 const MarkSequence = `-- name: MarkSequence :one
 WITH s AS MATERIALIZED (
     SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass),
-                    -- Not used yet, or (from PostgreSQL 18 on, without an error) not for this role to see.
+                    -- The sequence is unused, or hidden from this role (silently, since PostgreSQL
+                    -- 18).
                     CASE WHEN has_sequence_privilege('"outbox_seq"', 'SELECT') THEN 0 END) AS seq
 )
 SELECT s.seq::bigint AS seq, pg_current_xact_id()::text::bigint AS xid FROM s
@@ -1924,7 +1926,8 @@ type MarkSequenceRow struct {
 	Xid int64
 }
 
-// It reads the sequence first and takes a transaction id then: every event up to seq has a transaction below that id.
+// Reads the sequence and then takes a transaction id, so every event up to seq belongs to a
+// transaction below that id.
 func (q *Queries) MarkSequence(ctx context.Context) (*MarkSequenceRow, error) {
 	row := q.db.QueryRow(ctx, MarkSequence)
 	var i MarkSequenceRow
@@ -2026,8 +2029,8 @@ type MoveEventsToDeadParams struct {
 	Ids         []pgtype.UUID
 }
 
-// A producer that ran twice has enqueued an id twice. An event that was published again for several consumers has another
-// policy for each: the dead letter has all of them.
+// An id can occur twice if its producer ran twice, or if it was republished for several consumers.
+// The dead letter then combines the policies.
 func (q *Queries) MoveEventsToDead(ctx context.Context, arg MoveEventsToDeadParams) (int64, error) {
 	result, err := q.db.Exec(ctx, MoveEventsToDead,
 		arg.Relay,
@@ -2050,11 +2053,10 @@ SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('by
        set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)
 `
 
-// Planning. One of these is sent with each statement that reads or changes rows and does not run in a transaction of
-// yours, in the same transaction and round trip. The outbox is empty at one moment and holds a million events at the next,
-// and the server's statistics follow minutes later. So the planner is told what to do. A statement that reads does so in
-// the order of an index; its plan suits any number of rows, and is kept. The other settings are those that change how
-// values are written, which pgx reads in its text modes.
+// A Plan query accompanies each statement outside the caller's transactions, in the same
+// transaction and round trip. The outbox can grow from empty to millions of rows before the
+// statistics are updated, so these settings constrain the planner. Reads follow an index, with a
+// cached plan that suits any table size. The other settings fix the text formats that pgx parses.
 func (q *Queries) PlanRead(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, PlanRead)
 	return err
@@ -2065,7 +2067,7 @@ SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('byt
        set_config('jit', 'off', true), set_config('synchronous_commit', 'off', true)
 `
 
-// The same for what may be done again after a crash: it does not wait for the disk.
+// Like PlanWrite, but commits asynchronously, for work that is safe to repeat after a crash.
 func (q *Queries) PlanSettle(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, PlanSettle)
 	return err
@@ -2076,7 +2078,7 @@ SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('byt
        set_config('jit', 'off', true)
 `
 
-// A statement that changes events finds them by a list, and is planned when it runs.
+// Writes select events from a list and are planned on each call.
 func (q *Queries) PlanWrite(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, PlanWrite)
 	return err
@@ -2369,7 +2371,7 @@ type ReadLargeRow struct {
 	Policy      pgtype.Text
 }
 
-// The same, cut off by bytes. Adding them up costs more than reading them, so this is for large payloads only.
+// Like ReadShards, but limited by total bytes. Summing is costly, so only large payloads use it.
 func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLargeRow, error) {
 	rows, err := q.db.Query(ctx, ReadLarge,
 		arg.Shards,
@@ -2452,9 +2454,9 @@ type ReadShardsRow struct {
 	Policy      pgtype.Text
 }
 
-// Reading, without a lock or a change. The four queries return the same columns. Comparing shard and seq as a pair leaves
-// the planner a single index to choose: if shard were compared by equality, it would take the index on seq, and read all
-// shards for each of them. A payload that exceeds its share of the bytes is left out; ReadLarge is sent then.
+// The four Read queries take no locks and return the same columns. Comparing (shard, seq) as a pair
+// forces the right index; with equality on shard, the planner would scan the index on seq once per
+// shard. Payloads over their share of the byte limit are omitted, and ReadLarge fetches them.
 func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*ReadShardsRow, error) {
 	rows, err := q.db.Query(ctx, ReadShards,
 		arg.MaxBytes,
@@ -2513,7 +2515,7 @@ type RecordActionParams struct {
 	Events    int64
 }
 
-// What operators do is recorded before they do it, and then how far they have come.
+// Records an operator's action before it starts, and updates its progress afterwards.
 func (q *Queries) RecordAction(ctx context.Context, arg RecordActionParams) error {
 	_, err := q.db.Exec(ctx, RecordAction,
 		arg.ID,
@@ -2535,9 +2537,9 @@ WHERE seq = ANY (ARRAY(
     ORDER BY c.causation_id, c.seq LIMIT 1000)) AND (available_at > now()) IS TRUE
 `
 
-// It runs in a transaction of the caller's, with the caller's planner settings. A single index has the rows in this order:
-// whatever the statistics say, reading it up to the limit looks cheaper than sorting the table. No index can serve what is
-// inside of IS TRUE.
+// Makes the events that an event caused due now. It runs with the caller's planner settings. Only
+// one index has this order, so scanning it up to the limit looks cheaper than a sort, whatever the
+// statistics. IS TRUE keeps the planner from using an index for the enclosed condition.
 func (q *Queries) RedispatchCaused(ctx context.Context, causationID pgtype.UUID) (int64, error) {
 	result, err := q.db.Exec(ctx, RedispatchCaused, causationID)
 	if err != nil {
@@ -2633,8 +2635,9 @@ type ReplayDeadParams struct {
 	Seqs []int64
 }
 
-// This one and the next return rows, so that they are planned as reads are: by the key, however many dead letters the
-// server believes there are. The policy's first word, origin=SEQ, keeps the event's place among dead letters if it dies again.
+// This query and the next return rows so that they are planned as reads, which use the key whatever
+// the statistics. The policy prefix origin=SEQ preserves the event's order among dead letters if it
+// fails again.
 func (q *Queries) ReplayDead(ctx context.Context, arg ReplayDeadParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, ReplayDead, arg.Ids, arg.Seqs)
 	if err != nil {
@@ -2698,7 +2701,7 @@ type ReportUnreachableParams struct {
 	Relay  pgtype.UUID
 }
 
-// Which topics a relay cannot reach.
+// Records the topics that a relay cannot reach.
 func (q *Queries) ReportUnreachable(ctx context.Context, arg ReportUnreachableParams) error {
 	_, err := q.db.Exec(ctx, ReportUnreachable, arg.Topics, arg.Relay)
 	return err
@@ -2734,9 +2737,9 @@ type RetryEventsParams struct {
 	Errors      []string
 }
 
-// Settling: one transaction with the next four statements, or some of them. Owner and fence decide, and are locked until
-// it ends; the event's id decides, too, since after a backup was restored another event may have its seq. Rows are found
-// by a list of their seqs and not by a join: the planner may believe what it likes of a table that was empty a minute ago.
+// This query and the next four settle events in one transaction, which checks and locks the shard's
+// owner and fence. The event id must match too, since a restored backup may reuse a seq. Rows are
+// selected by a list of seqs because the plan of a join would depend on stale statistics.
 func (q *Queries) RetryEvents(ctx context.Context, arg RetryEventsParams) (int64, error) {
 	result, err := q.db.Exec(ctx, RetryEvents,
 		arg.Seqs,
@@ -2764,7 +2767,7 @@ type RingDoorbellParams struct {
 	Message string
 }
 
-// Waking up relays of other processes.
+// Wakes relays in other processes.
 func (q *Queries) RingDoorbell(ctx context.Context, arg RingDoorbellParams) error {
 	_, err := q.db.Exec(ctx, RingDoorbell, arg.Channel, arg.Message)
 	return err
@@ -2774,7 +2777,7 @@ const SchemaVersions = `-- name: SchemaVersions :many
 SELECT v.feature, v.version, v.min_compatible FROM "outbox_schema" v ORDER BY v.feature
 `
 
-// Membership. How far the migrations have come.
+// Returns the schema version of each feature.
 func (q *Queries) SchemaVersions(ctx context.Context) ([]*OutboxSchema, error) {
 	rows, err := q.db.Query(ctx, SchemaVersions)
 	if err != nil {
@@ -2838,9 +2841,9 @@ type TakeShardsRow struct {
 	Suspect bool
 }
 
-// An owner that is expired, or has no row, is gone: the relay that marked it as expired had locked its row, and seen that
-// the lease had ended. A shard that has changed hands since the statement began has another fence and is left alone, since
-// the row of its owner might not be visible yet.
+// Takes shards whose owner is expired or has no row. Expiry is reliable because it was marked under
+// a row lock. A shard that changed owner since the statement began has a new fence and is skipped,
+// since its owner's row may not be visible yet.
 func (q *Queries) TakeShards(ctx context.Context, arg TakeShardsParams) ([]*TakeShardsRow, error) {
 	rows, err := q.db.Query(ctx, TakeShards, arg.Relay, arg.Held, arg.Count)
 	if err != nil {

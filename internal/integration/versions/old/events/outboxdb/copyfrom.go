@@ -44,7 +44,7 @@ func (r iteratorForCopyEvents) Err() error {
 	return nil
 }
 
-// The same for many events. COPY costs a round trip more, and half as much for each row.
+// Enqueues many events. COPY costs an extra round trip, but half as much per row.
 func (q *Queries) CopyEvents(ctx context.Context, arg []CopyEventsParams) (int64, error) {
 	return q.db.CopyFrom(ctx, []string{"outbox"}, []string{"shard", "id", "type", "version", "topic", "key", "payload", "content_type", "headers", "causation_id"}, &iteratorForCopyEvents{rows: arg})
 }
