@@ -47,6 +47,10 @@ func (c *Cluster) startProcesses(ctx context.Context, cfg Config) error {
 		n := &node{java: java, path: dir.Join(fmt.Sprint("broker-", id))}
 		c.nodes = append(c.nodes, n)
 		properties := settings(id, address, addresses[brokers:])
+		if cfg.Processes > 0 { // notice a killed broker quickly
+			properties["broker.heartbeat.interval.ms"] = "500"
+			properties["broker.session.timeout.ms"] = "4000"
+		}
 		for _, line := range cfg.Properties {
 			name, value, _ := strings.Cut(line, "=")
 			properties[name] = value

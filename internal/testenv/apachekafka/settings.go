@@ -35,8 +35,8 @@ func settings(id int, address string, controllers []string) map[string]string {
 		"transaction.state.log.num.partitions":     "1",
 		"log.cleaner.dedupe.buffer.size":           "2097152",
 
-		"broker.heartbeat.interval.ms":             "500",
-		"broker.session.timeout.ms":                "4000",
+		"broker.heartbeat.interval.ms":             "2000",
+		"broker.session.timeout.ms":                "120000", // a busy broker must not be fenced
 		"initial.broker.registration.timeout.ms":   "300000",
 		"group.initial.rebalance.delay.ms":         "0",
 		"group.min.session.timeout.ms":             "1000",
