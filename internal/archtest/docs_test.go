@@ -25,15 +25,9 @@ var (
 	declaredTest = regexp.MustCompile(`^func (\w+)`)
 )
 
-// uncheckedPages are the pages whose links are not checked yet.
-var uncheckedPages = []string{"README.md"}
-
 func TestMarkdownLinksResolve(t *testing.T) {
 	checked := 0
 	for _, page := range run(t, "git", "ls-files", "*.md", ":!*/testdata/*") {
-		if slices.Contains(uncheckedPages, page) {
-			continue
-		}
 		text := codeSpan.ReplaceAllString(readProse(t, page), "")
 		for _, link := range captures(linkTarget, text) {
 			if !strings.Contains(link, ":") {
