@@ -1,7 +1,6 @@
 // Command bench measures outboxgen against its alternatives. It writes a table to standard output,
 // and its progress to standard error. The exit code is 0 whatever the figures are, 1 if something
-// could not be measured, and 2 if the flags are wrong. Only a whole run can be written to a
-// directory: -out excludes -quick and -only.
+// could not be measured, and 2 if the flags are wrong.
 //
 //	go run ./cmd/bench -quick
 //	go run ./cmd/bench -only drain,wal

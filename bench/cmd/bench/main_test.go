@@ -93,7 +93,7 @@ func read(t *testing.T, path string) string {
 
 func TestReportIsPrintedAndWritten(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "new", "folder")
-	code, stdout, stderr := call(t, some[:1], "-out", out)
+	code, stdout, stderr := call(t, some, "-only", "small", "-quick", "-out", out)
 	if code != 0 {
 		t.Fatalf("exit code %d, want 0: %s", code, stderr)
 	}
@@ -107,6 +107,7 @@ func TestReportIsPrintedAndWritten(t *testing.T) {
 	page := read(t, filepath.Join(out, pageFile))
 	for _, want := range []string{
 		strings.TrimSpace(stdout), "](" + plotFile + ")", "## How it was measured",
+		"`go run ./cmd/bench -quick -only small`",
 		"| Go ", "| PostgreSQL ", "| github.com/jackc/pgx/v5 ", "| a commit takes ",
 		"| fsync              | on |", "| full_page_writes   | on |",
 		"| synchronous_commit | on |", "| shared_buffers     | 1GB |",
@@ -207,11 +208,8 @@ func TestWrongFlagsAreExplained(t *testing.T) {
 			`there is no scenario "nonsense"; there are small, broken, slow`,
 		},
 		{[]string{"-only", "small,"}, 2, `there is no scenario ""`},
-		{[]string{"small"}, 2, `"small" is no flag: scenarios are named with -only`},
+		{[]string{"small"}, 2, `"small" is not a flag: scenarios are named with -only`},
 		{[]string{"-fast"}, 2, "flag provided but not defined: -fast"},
-		{[]string{"-only", "small", "-out", "results"}, 2, "writes nothing: drop -out"},
-		{[]string{"-quick", "-out", "results"}, 2, "writes nothing: drop -out"},
-		{[]string{"-help"}, 0, "not with -quick or -only"},
 		{[]string{"-help"}, 0, "-cpuprofile file"},
 	} {
 		var stdout, stderr bytes.Buffer

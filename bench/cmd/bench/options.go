@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ type options struct {
 	out                 string // the folder for the report; "" for none
 	cpuProfile          string // files; "" for none
 	memoryProfile       string
+	command             string // repeats the measurements
 }
 
 // parse reads the flags, and writes to stderr what is wrong with them.
@@ -30,8 +30,7 @@ func parse(known []scenario.Scenario, args []string, stderr io.Writer) (o option
 		"run these `scenarios`, separated by commas; -list has their names")
 	flags.BoolVar(&o.list, "list", false, "list the scenarios instead of running them")
 	flags.StringVar(&o.out, "out", "",
-		"also write the report, "+pageFile+" and "+plotFile+", to this `folder`; not with -quick "+
-			"or -only")
+		"also write the report, "+pageFile+" and "+plotFile+", to this `folder`")
 	flags.BoolVar(&o.strict, "strict", false, "fail where a bound is missed, too")
 	flags.StringVar(&o.cpuProfile, "cpuprofile", "",
 		"write a CPU profile of this process, which is that of the relay and its peers, to this "+
@@ -41,17 +40,20 @@ func parse(known []scenario.Scenario, args []string, stderr io.Writer) (o option
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	switch {
-	case flags.NArg() > 0:
-		err = fmt.Errorf("bench: %q is no flag: scenarios are named with -only", flags.Arg(0))
-	case o.out != "" && (o.quick || only != ""):
-		err = errors.New("bench: -out: a run with -quick or -only is not the whole, and writes " +
-			"nothing: drop -out")
-	default:
+	if flags.NArg() > 0 {
+		err = fmt.Errorf("bench: %q is not a flag: scenarios are named with -only", flags.Arg(0))
+	} else {
 		o.scenarios, err = choose(known, only)
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, err)
+	}
+	o.command = "go run ./cmd/bench"
+	if o.quick {
+		o.command += " -quick"
+	}
+	if only != "" {
+		o.command += " -only " + strings.Join(namesOf(o.scenarios), ",")
 	}
 	return o, err
 }

@@ -65,7 +65,7 @@ func measureAll(ctx context.Context, l *lab.Lab, o options) (*report.Report, err
 	if err != nil {
 		return nil, err
 	}
-	r := &report.Report{Began: time.Now(), Environment: environment}
+	r := &report.Report{Command: o.command, Began: time.Now(), Environment: environment}
 	for i, s := range o.scenarios {
 		if ctx.Err() != nil {
 			break
@@ -94,6 +94,8 @@ func write(r *report.Report, folder string) error {
 		if err := writeFile(folder, plot, report.Plot(lines)); err != nil {
 			return err
 		}
+	} else if err := os.Remove(filepath.Join(folder, plotFile)); err != nil && !os.IsNotExist(err) {
+		return fmt.Errorf("bench: remove the previous plot: %w", err)
 	}
 	return writeFile(folder, pageFile, r.Markdown(plot))
 }

@@ -12,6 +12,7 @@ import (
 
 // Report is a run of the benchmarks.
 type Report struct {
+	Command     string // run in bench/
 	Began       time.Time
 	Took        time.Duration
 	Environment Environment
@@ -145,6 +146,9 @@ func (r *Report) Markdown(plot string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# What the benchmarks measured\n\nOn %s, in %v.\n\n",
 		r.Began.UTC().Format("2 January 2006"), r.Took.Round(time.Second))
+	if r.Command != "" {
+		fmt.Fprintf(&b, "Command, in `bench/`: `%s`\n\n", r.Command)
+	}
 	b.WriteString("Figures are medians over the rounds. Absolute ones belong to the machine " +
 		"below; the ratios are what counts.\n\n")
 	fmt.Fprintf(&b, "%s\n%s\n\n", r.Table(), r.Tally())

@@ -19,6 +19,7 @@ type Scenario struct {
 
 // All are the scenarios in the order of the table.
 var All = []Scenario{
+	{"end-to-end", endToEnd},
 	{"drain", drain},
 	{"million", million},
 	{"snapshot", snapshot},
