@@ -19,11 +19,10 @@ TESTFLAGS ?= $(if $(CI),-count=1)
 TIMEOUT ?= 20m
 FUZZTIME ?= 10s
 
-GOTEST = -p $(JOBS) -timeout $(TIMEOUT) $(TESTFLAGS)
+# Many tests wait for a server, so four run at a time even on fewer cores.
+PARALLEL ?= 4
 
-# These integration suites run without the race detector. It makes SQLite, which is C in the form of Go, ten times as
-# slow, and whole installations as well (GOFLAGS=-race turns it on all the same).
-SLOW := ./sqlite ./faults
+TEST = RACE='$(RACE)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh
 
 TOOL := go tool -modfile=$(CURDIR)/tools/go.mod
 
@@ -44,21 +43,22 @@ help: ## list the targets
 .NOTPARALLEL:
 
 .PHONY: test
-test: lint testdeps test-modules ## lint, then run every test of every module on real servers
+test: gofmt vet staticcheck testdeps test-modules ## lint, then test every module on real servers
+
+.PHONY: test-short
+test-short: RACE =
+test-short: testdeps ## test the compiler, the runtime and the PostgreSQL store, without the race detector
+	@$(TEST) short $(MODULES)
 
 .PHONY: test-modules
 test-modules:
 	@[ -n "$(RACE)" ] || echo "The tests run without the race detector: RACE is empty, or there is no C compiler."
-	$(call each-module,go test,go test $(RACE) $(GOTEST) $$(echo "$$packages" | grep -vE '/integration/(sqlite|faults)$$'))
-	@echo "./internal/integration, $(SLOW): go test" && cd internal/integration && go test $(GOTEST) $(SLOW)
+	@$(TEST) default $(MODULES)
 
-# These tests have the build tag "servers". One package runs at a time, since each starts heavy servers.
 .PHONY: test-servers
-test-servers: testdeps ## fetch Apache Kafka (needs Java 17 and Maven, or Docker), and run the heavy and long tests
+test-servers: sqlc testdeps ## run the long tests, and those on Apache Kafka (needs Java 17 and Maven)
 	@scripts/testdeps.sh kafka
-	@failed=; for dir in $$($(FIND) -name '*_test.go' -print | xargs grep -l '^func TestServers' | xargs -n 1 dirname | sort -u); do \
-		(cd $$dir && go test -tags servers -run '^TestServers' -timeout $(TIMEOUT) $(TESTFLAGS) .) || failed="$$failed $$dir"; \
-	done; [ -z "$$failed" ] || { echo "failed:$$failed" >&2; exit 1; }
+	@$(TEST) servers $(MODULES)
 
 # A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
@@ -67,7 +67,7 @@ test-faults: testdeps ## break whole installations at random, with a million eve
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
 .PHONY: versions
-versions: ## run every test on each PostgreSQL from 14 to 18, from conda-forge
+versions: ## run the default tests on each PostgreSQL from 14 to 18, from conda-forge
 	@scripts/testdeps.sh all
 	@for version in 14 15 16 17 18; do \
 		echo "PostgreSQL $$version"; \
@@ -76,7 +76,7 @@ versions: ## run every test on each PostgreSQL from 14 to 18, from conda-forge
 	done
 
 .PHONY: stress
-stress: testdeps ## run every test five times beside busy loops on every processor (ROUNDS=20 for more)
+stress: testdeps ## run the default tests five times beside busy loops on every processor (ROUNDS=20 for more)
 	@scripts/stress.sh $(or $(ROUNDS),5)
 
 # The default demo is a module of its own, which needs nothing but Go and compiles quickly: without optimisations
@@ -94,14 +94,17 @@ demo: ## show what is lost without an outbox, and is not lost with one (DATABASE
 
 # go run records the revision only if told to, and then fails if git has none.
 BUILDVCS = $$(git rev-parse --quiet --verify HEAD >/dev/null 2>&1 && echo true || echo false)
+BENCHDEPS = scripts/testdeps.sh kafka || echo "The scenario apache-kafka cannot run."
 BENCH = cd bench && go run -buildvcs=$(BUILDVCS) ./cmd/bench
 
 .PHONY: bench
 bench: testdeps ## measure outboxgen and its alternatives, and write bench/results (or print: BENCHFLAGS="-only drain")
+	@$(BENCHDEPS)
 	@$(BENCH) $(or $(BENCHFLAGS),-out results)
 
 .PHONY: bench-quick
 bench-quick: testdeps ## the same with fewer events, and only print it (BENCHFLAGS="-only drain")
+	@$(BENCHDEPS)
 	@$(BENCH) -quick $(BENCHFLAGS)
 
 .PHONY: generate
@@ -122,11 +125,11 @@ vet:
 
 .PHONY: staticcheck
 staticcheck:
-	$(call each-module,staticcheck,$(TOOL) staticcheck -tags servers ./...)
+	$(call each-module,staticcheck,GOGC=200 $(TOOL) staticcheck -tags servers ./...)
 
 .PHONY: sqlc
 sqlc:
-	@if [ -f sqlc.yaml ]; then echo "sqlc diff"; $(TOOL) sqlc diff; fi
+	@if [ -f sqlc.yaml ]; then echo "sqlc diff"; GOGC=400 $(TOOL) sqlc diff; fi
 
 .PHONY: testdeps
 testdeps: ## fetch a PostgreSQL for the tests, if the machine has none

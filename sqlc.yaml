@@ -149,3 +149,26 @@ sql:
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
+  - engine: postgresql
+    schema: internal/fixtures/postgresql/payments/events/outboxdb/schema.sql
+    queries: internal/fixtures/postgresql/payments/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: internal/fixtures/postgresql/payments/events/outboxdb
+        sql_package: pgx/v5
+        omit_sqlc_version: true
+        emit_exported_queries: true
+        emit_result_struct_pointers: true
+        overrides:
+          - {db_type: timestamptz, go_type: time.Time}
+  - engine: sqlite
+    schema: internal/fixtures/sqlite/payments/events/outboxdb/schema.sql
+    queries: internal/fixtures/sqlite/payments/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: internal/fixtures/sqlite/payments/events/outboxdb
+        omit_sqlc_version: true
+        emit_result_struct_pointers: true
+        emit_pointers_for_null_types: true

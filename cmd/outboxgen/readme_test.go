@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/builddir"
 )
 
 func TestTheReadmesQuickStartWorks(t *testing.T) {
@@ -20,7 +22,7 @@ func TestTheReadmesQuickStartWorks(t *testing.T) {
 	if !found {
 		t.Fatalf("the quick start does not run the program:\n%s", steps)
 	}
-	dir := t.TempDir()
+	dir := builddir.New(t)
 	runSteps(t, dir, `cd "$clone"`, strings.ReplaceAll(steps, "../orders", "'"+dir+"/orders'"))
 	runUntil(t, quickStart(t, dir+"/orders", "exec go run ."), "reserved stock for order ")
 }
@@ -36,7 +38,7 @@ func TestGettingStartedCommandsWork(t *testing.T) {
 		}
 		steps = append(steps, block)
 	}
-	runSteps(t, t.TempDir(), steps...)
+	runSteps(t, builddir.New(t), steps...)
 }
 
 // shellBlocks returns the sh code blocks of a page.

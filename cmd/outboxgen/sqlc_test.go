@@ -13,14 +13,14 @@ import (
 const rememberingSQLC = `#!/bin/sh
 set -e
 case $1 in
-version) exec cat '%[2]s/version' ;;
+version) exec basename '%[2]s' ;;
 generate) ;;
 *) exec '%[1]s' "$@" ;;
 esac
 dir=$(dirname "$3")
 kept='%[2]s'/$(cat "$dir"/*.sql "$dir"/sqlc.yaml | cksum | tr ' ' -)
 if [ ! -d "$kept" ]; then
-	'%[1]s' "$@"
+	GOGC=800 '%[1]s' "$@"
 	cp -R "$dir" "$kept.$$"
 	mv "$kept.$$" "$kept"
 fi
@@ -39,11 +39,14 @@ func installSQLC(dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s version: %w", real, err)
 	}
-	results := filepath.Join(dir, "results")
-	if err := os.Mkdir(results, 0o700); err != nil {
-		return "", err
+	// Like the build cache, the results outlive the run.
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = dir
 	}
-	if err := os.WriteFile(filepath.Join(results, "version"), version, 0o600); err != nil {
+	name := strings.TrimSpace(string(version))
+	results := filepath.Join(cache, "outboxgen", "test-sqlc", name)
+	if err := os.MkdirAll(results, 0o700); err != nil {
 		return "", err
 	}
 	program := filepath.Join(dir, "sqlc")

@@ -54,7 +54,8 @@ func (k *checker) keys() {
 			continue
 		}
 		if e.keyWord.isSet() {
-			e.Key = k.path(e.fieldDrafts, e.TypeName(), reference{e.keyWord, "key", "a key", "an id"})
+			e.Key = k.path(e.fieldDrafts, e.TypeName(),
+				reference{e.keyWord, "key", "a key", "an id"})
 		}
 		for _, w := range e.idWords {
 			r := reference{w, "id", "an id", "another field"}

@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/golang"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/builddir"
 )
 
 var (
@@ -220,7 +221,7 @@ func runModule(t *testing.T, module fstest.MapFS) string {
 	}
 	module["go.mod"] = &fstest.MapFile{Data: []byte("module x.test\ngo 1.25.0\n")}
 	module["go.work"] = &fstest.MapFile{Data: fmt.Appendf(nil, "go 1.25.0\nuse .\nuse %q\n", root)}
-	dir := t.TempDir()
+	dir := builddir.New(t)
 	err = errors.Join(os.CopyFS(dir, module), os.CopyFS(dir, os.DirFS("testdata/crossread")))
 	if err != nil {
 		t.Fatal(err)

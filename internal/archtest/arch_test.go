@@ -42,6 +42,7 @@ var imports = []struct {
 		root + "/runtime/outbox/storage"}},
 	{"runtime/outbox", []string{"github.com/google/uuid", root + "/runtime/payload",
 		root + "/runtime/backoff", root + "/runtime/metrics", root + "/runtime/outbox/"}},
+	{"runtime/inbox/pgsession", []string{root + "/runtime/inbox", root + "/runtime/outbox/storage"}},
 	{"runtime/inbox", []string{"github.com/google/uuid", root + "/runtime/payload",
 		root + "/runtime/metrics", root + "/runtime/outbox"}},
 	{"runtime/cloudevents", []string{"github.com/google/uuid", root + "/runtime/outbox"}},
@@ -58,7 +59,8 @@ var imports = []struct {
 	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/", root + "/templates",
 		root + "/internal/escape"}},
-	{"gen", []string{root + "/internal/cron", root + "/gen/", root + "/templates", root + "/internal/escape"}},
+	{"gen", []string{root + "/internal/cron", root + "/gen/", root + "/templates",
+		root + "/internal/escape"}},
 	{"cmd", []string{root + "/gen", root + "/internal/escape"}},
 	{"internal/escape", nil},
 	{"internal/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests

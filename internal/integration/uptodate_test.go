@@ -29,10 +29,25 @@ func TestGeneratedCodeIsUpToDate(t *testing.T) {
 	if err != nil || len(catalogues) < 3 {
 		t.Fatalf("got catalogues %v and error %v, want three at least", catalogues, err)
 	}
+	// check runs sqlc only on SQL that this machine has not compiled before.
+	outboxgen, sqlc := tool(t, ".", "outboxgen"), tool(t, "../../tools", "sqlc")
 	for _, catalogue := range catalogues {
-		cmd := exec.CommandContext(t.Context(), "go", "tool", "outboxgen", "check", catalogue)
+		cmd := exec.CommandContext(t.Context(), outboxgen, "check", "--sqlc", sqlc, catalogue)
+		cmd.Env = append(cmd.Environ(), "GOGC=800")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", catalogue, err, out)
 		}
 	}
+}
+
+// tool builds a tool of the module in dir and returns its path.
+func tool(t *testing.T, dir, name string) string {
+	t.Helper()
+	cmd := exec.CommandContext(t.Context(), "go", "tool", "-n", name)
+	cmd.Dir, cmd.Stderr = dir, t.Output()
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go tool %s: %v", name, err)
+	}
+	return strings.TrimSpace(string(out))
 }

@@ -60,8 +60,8 @@ func (s *SQLite) Warnings(ctx context.Context) (warnings []string, err error) {
 		return nil, err
 	}
 	if journal == "delete" || journal == "truncate" || journal == "persist" {
-		warnings = append(warnings, "journal_mode is "+journal+", so that readers and writers wait "+
-			"for each other: open the database with _pragma=journal_mode(wal)")
+		warnings = append(warnings, "journal_mode is "+journal+", so that readers and writers "+
+			"wait for each other: open the database with _pragma=journal_mode(wal)")
 	}
 	deferred, err := s.beginsDeferred(ctx)
 	if deferred {

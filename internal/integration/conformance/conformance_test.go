@@ -19,6 +19,7 @@ import (
 )
 
 func TestPlainStore(t *testing.T) {
+	t.Parallel()
 	conformance.TestStore(t, plainStore)
 	conformance.TestStorePolicies(t, plainStore)
 	conformance.TestOperator(t, plainStore)
@@ -32,6 +33,7 @@ func plainStore(t *testing.T) conformance.Harness {
 }
 
 func TestPrefixedStore(t *testing.T) {
+	t.Parallel()
 	conformance.TestStore(t, prefixedStore)
 	conformance.TestRetention(t, prefixedStore)
 	conformance.TestStoreOverlap(t, prefixedStore)

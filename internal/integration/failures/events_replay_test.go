@@ -42,7 +42,8 @@ func TestEventsReplayAppliesEachEventOncePerReason(t *testing.T) {
 	reason := "repair"
 	replay := func(ctx context.Context) string {
 		var out strings.Builder
-		operate.Run(ctx, operate.Config{Store: store, Types: prefixed.PayloadTypes()}, operate.Process{
+		config := operate.Config{Store: store, Types: prefixed.PayloadTypes()}
+		operate.Run(ctx, config, operate.Process{
 			Args: strings.Fields(
 				"events replay --consumer books --all --again --rate 8 --write --reason " + reason),
 			Stdout: &out, Stderr: &out, User: "operator",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/golang"
+	"github.com/outboxgen/outboxgen/internal/builddir"
 )
 
 const (
@@ -82,7 +83,7 @@ func TestTwoCataloguesDoNotMix(t *testing.T) {
 // compilable returns a module with the golden files of the cases that match patterns.
 func compilable(t *testing.T, cases ...string) string {
 	t.Helper()
-	dir := t.TempDir()
+	dir := builddir.New(t)
 	copyModuleFiles(t, dir)
 	for _, name := range cases {
 		for _, events := range glob(t, filepath.Join(goldens, name, "events")) {

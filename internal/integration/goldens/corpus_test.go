@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/golang"
+	"github.com/outboxgen/outboxgen/internal/builddir"
 	"github.com/outboxgen/outboxgen/internal/corpus"
 )
 
@@ -86,7 +87,7 @@ func main() {
 // hands payloads to their events.
 func TestTheCorpusWorks(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
+	dir := builddir.New(t)
 	copyModuleFiles(t, dir)
 	files, err := corpus.Read(filepath.Join(goldens, "corpus"))
 	if err != nil {

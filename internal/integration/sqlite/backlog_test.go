@@ -53,6 +53,7 @@ func (s *counting) ReadKeys(
 
 // TestABacklogIsReadOnce holds that the end of a backlog costs what its beginning does.
 func TestABacklogIsReadOnce(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		const pending = 10_000
@@ -71,6 +72,7 @@ func TestABacklogIsReadOnce(t *testing.T) {
 // TestLargePayloadsAreReadInBoundedPieces has events that exceed the limit of a read each, among
 // small ones.
 func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		const pending, large = 200, 1 << 20
@@ -100,6 +102,7 @@ func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
 // counts what the relay reads: each event a few times, and hardly any key by itself, since that
 // passes over all that is pending.
 func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		const keys, each = 2000, 5
@@ -132,6 +135,7 @@ func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
 // TestOtherRelaysEventsArePassedOnce holds that a relay without events does not go through those of
 // other shards each time it reads.
 func TestOtherRelaysEventsArePassedOnce(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.insert(1000, 1) // one key, of shard 0
@@ -148,6 +152,7 @@ func TestOtherRelaysEventsArePassedOnce(t *testing.T) {
 // TestKeysAreReadUpToTheirOwnLimits has one key hide another one behind more events than both
 // limits allow.
 func TestKeysAreReadUpToTheirOwnLimits(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		for n := range 50 {
@@ -172,6 +177,7 @@ func TestKeysAreReadUpToTheirOwnLimits(t *testing.T) {
 
 // TestTheBacklogIsCounted checks the figures of pending events and dead letters.
 func TestTheBacklogIsCounted(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.equal("nothing", w.countBacklog(10), storage.CountBacklogResult{})

@@ -12,6 +12,7 @@ import (
 // TestAConsumerTakesEffectOnce runs the suite for users' consumers on files, and on a database in
 // memory, whose pool has a single connection.
 func TestAConsumerTakesEffectOnce(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		t.Run("file", func(t *testing.T) {
 			outboxtest.TestConsumer(t, func(t *testing.T) outboxtest.Consumer[*sql.Tx] {

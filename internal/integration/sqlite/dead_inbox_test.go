@@ -10,6 +10,7 @@ import (
 
 // TestDeadMessagesAreNotMigratedAway: the broker does not have them any more.
 func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := &world{T: t, pool: open(t, driver, "prefixed")}
 		provider, err := goose.NewProvider(goose.DialectSQLite3, w.pool,

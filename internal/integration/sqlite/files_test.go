@@ -20,6 +20,7 @@ import (
 
 // TestAFullDiskLosesNothing limits the size of the file instead of the disk's.
 func TestAFullDiskLosesNothing(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver).again(settings + "&_pragma=max_page_count(50)")
 		recording := &outboxtest.RecordingPublisher{}
@@ -44,6 +45,7 @@ func TestAFullDiskLosesNothing(t *testing.T) {
 }
 
 func TestAFileThatMayNotBeWrittenIsNamedAsTheReason(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver).again("?mode=ro&_pragma=busy_timeout(10000)")
 		const why = "needs the right to write"
@@ -59,6 +61,7 @@ func TestAFileThatMayNotBeWrittenIsNamedAsTheReason(t *testing.T) {
 // TestAFileThatIsReplacedEndsItsUse moves a backup over the file, or removes it. What is written
 // afterwards would be lost, so that producers and relays refuse to go on.
 func TestAFileThatIsReplacedEndsItsUse(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		for _, replace := range []func(w *world, backup string) error{
 			func(w *world, backup string) error { return os.Rename(backup, w.path) },

@@ -36,6 +36,7 @@ func (w *world) message() *outbox.Message {
 // TestAHandlerBesideItsTransaction holds that a handler may read by its pool, and is told what is
 // wrong when it writes by it, since it would wait for itself.
 func TestAHandlerBesideItsTransaction(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		m := w.message()
@@ -64,6 +65,7 @@ func TestAHandlerBesideItsTransaction(t *testing.T) {
 
 // TestAHandlerThatCallsTransact waits for itself, and is told so when its context ends.
 func TestAHandlerThatCallsTransact(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		witness := events.NewWitness(w.store,
@@ -82,6 +84,7 @@ func TestAHandlerThatCallsTransact(t *testing.T) {
 // TestAHandlerThatBeginsAnotherTransaction commits nothing after it has ended the inbox's own, so
 // that the event is not handled twice without notice.
 func TestAHandlerThatBeginsAnotherTransaction(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		m := w.message()
@@ -106,6 +109,7 @@ func TestAHandlerThatBeginsAnotherTransaction(t *testing.T) {
 
 // TestALongHandlerDelaysOthersAndFailsNobody has a producer and the relay wait for the write lock.
 func TestALongHandlerDelaysOthersAndFailsNobody(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		m := w.message()

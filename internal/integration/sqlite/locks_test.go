@@ -78,6 +78,7 @@ func readAndEnqueue(ctx context.Context, store *events.Store, e events.Event) er
 // TestNobodyMeetsALockedDatabase has several processes enqueue beside two relays, by Transact and
 // with the settings that docs/databases.md recommends.
 func TestNobodyMeetsALockedDatabase(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		recording := &outboxtest.RecordingPublisher{}
@@ -120,6 +121,7 @@ func (w *world) inOrder(messages []outbox.Message, n int) {
 // writes only after another one has committed. SQLite then refuses each of its writes, and accepts
 // its COMMIT.
 func TestATransactionThatReadTooEarlySaysWhatToDo(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.exec(`CREATE TABLE orders (number INTEGER)`)
@@ -145,6 +147,7 @@ func TestATransactionThatReadTooEarlySaysWhatToDo(t *testing.T) {
 // TestATransactionThatSQLiteRolledBackEnqueuesNothing ignores the error of the statement for which
 // SQLite has done so, as it also does when the disk is full.
 func TestATransactionThatSQLiteRolledBackEnqueuesNothing(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.exec(`CREATE TABLE orders (number INTEGER PRIMARY KEY)`)
@@ -164,6 +167,7 @@ func TestATransactionThatSQLiteRolledBackEnqueuesNothing(t *testing.T) {
 
 // TestARelayWarnsOfDeferredTransactions also holds that it warns of nothing else.
 func TestARelayWarnsOfDeferredTransactions(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		for lock, warns := range map[string]bool{"deferred": true, "immediate": false} {
 			w := newWorld(t, driver).again(strings.Replace(settings, "immediate", lock, 1))
@@ -179,6 +183,7 @@ func TestARelayWarnsOfDeferredTransactions(t *testing.T) {
 // TestARelayJoinsWhileOthersWrite has another process hold the write lock nearly all the time, and
 // a relay join on connections that do not wait for it.
 func TestARelayJoinsWhileOthersWrite(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		ctx, stop := context.WithCancel(t.Context())
@@ -207,6 +212,7 @@ func TestARelayJoinsWhileOthersWrite(t *testing.T) {
 
 // TestPoolsOfAnySizeSuffice has a relay, producers and a consumer share a pool.
 func TestPoolsOfAnySizeSuffice(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		for _, size := range []int{1, 2, 3} {
 			w := newWorld(t, driver)
@@ -218,6 +224,7 @@ func TestPoolsOfAnySizeSuffice(t *testing.T) {
 
 // TestADatabaseInMemoryNeedsAPoolOfOne shows that it works then, and says so otherwise.
 func TestADatabaseInMemoryNeedsAPoolOfOne(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := &world{T: t, pool: openFile(t, driver, ":memory:", "?_txlock=immediate")}
 		w.store = events.NewStore(w.pool)
@@ -266,6 +273,7 @@ func (w *world) shareOnePool() {
 // TestTransactWaitsForItsTurn has two stores, as of two processes, write at the same time on
 // connections that do not wait for locks, and whose transactions begin without one.
 func TestTransactWaitsForItsTurn(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.exec(`CREATE TABLE orders (number INTEGER PRIMARY KEY)`)

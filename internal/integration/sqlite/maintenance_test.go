@@ -16,6 +16,7 @@ import (
 // TestTheLongestRetentionOfADayCounts has relays of two releases maintain one file. The catalogue
 // prefixed keeps published events for a day.
 func TestTheLongestRetentionOfADayCounts(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := &world{T: t, pool: open(t, driver, "prefixed")}
 		store := prefixed.NewStore(w.pool)
@@ -48,6 +49,7 @@ func (w *world) between(what string, got, least, most int) {
 // TestTheWriteAheadLogIsEmptied maintains the database beside a busy producer, and once more when
 // that has ended.
 func TestTheWriteAheadLogIsEmptied(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		maintain := func() {
@@ -82,6 +84,7 @@ func TestTheWriteAheadLogIsEmptied(t *testing.T) {
 // TestAClockThatIsSetBack leaves the lease of a relay that has died an hour in the future, as on a
 // small device whose clock is wrong after a power failure. Its shards go to the next relay at once.
 func TestAClockThatIsSetBack(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		dead := outbox.ID{1}

@@ -33,6 +33,7 @@ func byHand(column, value string) string {
 
 // TestTheTableRefusesARowThatCouldNotBeRead also holds that the error does not show the payload.
 func TestTheTableRefusesARowThatCouldNotBeRead(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		for _, bad := range [][2]string{
@@ -67,6 +68,7 @@ func (w *world) drain() *outboxtest.RecordingPublisher {
 
 // TestHeadersThatAreNoStringsMakeADeadLetter writes what no rule of the table can refuse.
 func TestHeadersThatAreNoStringsMakeADeadLetter(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		w.exec(byHand("headers", `'{"a": 1}'`))
@@ -78,6 +80,7 @@ func TestHeadersThatAreNoStringsMakeADeadLetter(t *testing.T) {
 // TestKeysThatLookAlikeAreDifferent has the broker refuse every event once, so that each key is
 // held and goes on by itself.
 func TestKeysThatLookAlikeAreDifferent(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
 		keys := []string{"key", "Key", "key ", " key", "k\u00e9y", "ke\u0301y", "ключ", "КЛЮЧ", "1",

@@ -55,6 +55,7 @@ func openFile(t *testing.T, driver, path, settings string) *sql.DB {
 }
 
 func TestPlainStore(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		open := func(t *testing.T) conformance.Harness {
 			pool := open(t, driver, "plain")
@@ -193,6 +194,7 @@ func (tx prefixedTx) Enqueue(
 }
 
 func TestInbox(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		open := func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
 			return inboxHarness(events.NewStore(open(t, driver, "plain")))
@@ -204,6 +206,7 @@ func TestInbox(t *testing.T) {
 
 // TestWhatIsEnqueuedIsListed is for users' tests.
 func TestWhatIsEnqueuedIsListed(t *testing.T) {
+	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		conformance.TestEnqueued(t, func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
 			return inboxHarness(events.NewStore(open(t, driver, "plain")))

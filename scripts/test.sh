@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# Runs one tier of tests in the given modules. The Makefile calls it; see docs/testing.md.
+#
+#   RACE=-race GOTEST=-count=1 scripts/test.sh short|default|servers MODULE...
+set -uo pipefail
+cd "$(dirname "$0")/.." || exit
+tier=$1
+shift
+
+# The patterns match import paths.
+short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conformance))'
+# These packages run only in the servers tier.
+long='/(integration/(faults|install)|skew/generated1)$'
+# These are single-threaded, or spend their time in other processes.
+unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/api'
+unraced+='|integration(/(faults|goldens|install|migrations))?)$'
+
+# SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
+race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false
+	-gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false}
+export GORACE=${GORACE:-atexit_sleep_ms=0}
+
+# run tests the packages listed on standard input, with the given flags. make lint runs vet.
+run() {
+	local packages selected status=0
+	packages=$(cat)
+	[ -n "$packages" ] || return 0
+	if selected=$(grep -vE "$unraced" <<<"$packages"); then
+		go test -vet=off $race ${GOTEST:-} $selected "$@" || status=1
+	fi
+	if selected=$(grep -E "$unraced" <<<"$packages"); then
+		go test -vet=off ${GOTEST:-} $selected "$@" || status=1
+	fi
+	return $status
+}
+
+# pick filters $packages with grep.
+pick() { grep -E "$@" <<<"$packages" || true; }
+
+list() { go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "$@" ./...; }
+
+tier_short() {
+	packages=$(list) && pick "$short" | run -short
+}
+
+tier_default() {
+	packages=$(list) && pick -v "$long" | run -skip /ncruces
+}
+
+# One package runs at a time, because each starts heavy servers.
+tier_servers() {
+	local status=0 package dir
+	packages=$(list -tags servers) || return
+	pick "$long" | run -p 1 -tags servers || status=1
+	pick '/integration/sqlite$' | run -run /ncruces || status=1
+	go list -tags servers -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
+		if ! [[ $package =~ $long ]] && grep -qs '^//go:build.*servers' "$dir"/*_test.go; then
+			echo "$package"
+		fi
+	done | run -p 1 -tags servers -run '^TestServers' || status=1
+	return $status
+}
+
+# modules tests each module in turn, and continues after a failure.
+modules() {
+	local dir failed=
+	for dir; do
+		(cd "$dir" && "tier_$tier") || failed+=" $dir"
+	done
+	[ -z "$failed" ] || echo "failed:$failed" >&2
+	[ -z "$failed" ]
+}
+
+# The integration tests often wait, so the other modules run beside them. Unlike background jobs,
+# both sides of a pipeline stop on Ctrl-C.
+integration= others=
+for dir; do
+	if [ "$dir" = ./internal/integration ]; then integration=$dir; else others+=" $dir"; fi
+done
+{ modules $integration >&3 | modules $others; } 3>&1
