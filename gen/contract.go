@@ -42,9 +42,13 @@ func contractBlocks(c *catalogue.Catalogue, m lock.Model) string {
 		b.WriteString(strings.Join(append([]string{heading}, compat.Contract(part)...), "\n"))
 		b.WriteString("\n\n")
 	}
-	inline := map[*catalogue.Event][]string{}
+	inline, owned := map[*catalogue.Event][]string{}, map[string][]string{}
 	for _, t := range c.Types {
-		inline[t.Event] = append(inline[t.Event], t.Name)
+		if t.Owner == "" {
+			inline[t.Event] = append(inline[t.Event], t.Name)
+		} else if t.Role == "" {
+			owned[t.Owner] = append(owned[t.Owner], t.Name)
+		}
 	}
 	block("# Events", lock.Model{})
 	for _, e := range c.Events {
@@ -59,6 +63,23 @@ func contractBlocks(c *catalogue.Catalogue, m lock.Model) string {
 	block("# Consumers", lock.Model{})
 	for _, consumer := range c.Consumers {
 		block("## "+consumer.Name, lock.Model{Consumers: pick(m.Consumers, consumer.Name)})
+	}
+	for i, j := range c.Jobs {
+		if i == 0 {
+			block("# Jobs", lock.Model{})
+		}
+		name := j.TypeName()
+		block("## "+name, lock.Model{
+			Jobs: pick(m.Jobs, name), Types: pick(m.Types, owned[name]...),
+		})
+	}
+	for i, e := range c.Endpoints {
+		if i == 0 {
+			block("# Endpoints", lock.Model{})
+		}
+		block("## "+e.Name, lock.Model{
+			Endpoints: pick(m.Endpoints, e.Name), Types: pick(m.Types, owned[e.Name]...),
+		})
 	}
 	return b.String()
 }

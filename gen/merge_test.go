@@ -7,9 +7,11 @@ import (
 	"testing"
 )
 
+type branchEdit struct{ name, old, new string }
+
 // branchEdits each change or add one declaration of mergeBase. Many are neighbours in the catalogue
 // or by name.
-var branchEdits = []struct{ name, old, new string }{
+var branchEdits = []branchEdit{
 	{"field-of-first-event", "reason: string\n", "reason: string\n      zone: string?\n"},
 	{"second-event-deprecated", "was accepted.\n", "was accepted.\n    deprecated: Gone.\n"},
 	{"event-at-start", "events:\n", "events:\n  order.paid@1: {payload: {}}\n"},
@@ -47,17 +49,43 @@ func (r repository) merge(ours, theirs string) {
 
 func TestChangesToDifferentDeclarationsMergeWithoutUnionDriver(t *testing.T) {
 	t.Parallel()
+	mergeAllPairs(t, mergeBase, branchEdits)
+}
+
+func TestJobsAndEndpointsMergeWithoutUnionDriver(t *testing.T) {
+	t.Parallel()
+	mergeAllPairs(t, reviewed+`
+jobs:
+  mail.send@1: {args: {mail_id: uuid}}
+
+  ledger.close@1: {}
+
+endpoints:
+  order.create: {scope: caller, route: POST /orders, request: {total: int64}}
+
+  order.pay: {scope: none, route: POST /payments}
+`, []branchEdit{
+		{"job-changed", "mail_id: uuid}", "mail_id: uuid, n: int64}, timeout: 5s"},
+		{"job-in-middle", "  ledger.", "  mail.count@1: {}\n\n  ledger."},
+		{"job-at-end", "\nendpoints:", "  mail.delete_expired@1: {}\n\nendpoints:"},
+		{"endpoint-changed", "{total: int64}", "{total: int64, n: int64}, ttl: 48h"},
+		{"endpoint-in-middle", "  order.pay", "  a: {scope: none, route: PUT /a}\n\n  order.pay"},
+		{"endpoint-at-end", "/payments}\n", "/payments}\n  b: {scope: none, route: PUT /b}\n"},
+	})
+}
+
+func mergeAllPairs(t *testing.T, base string, edits []branchEdit) {
 	r := newRepository(t)
-	r.commit(mergeBase)
+	r.commit(base)
 	attributes := filepath.Join(r.dir, ".git", "info", "attributes")
 	if err := os.WriteFile(attributes, []byte("* merge=text\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, e := range branchEdits {
-		r.branch(e.name, strings.Replace(mergeBase, e.old, e.new, 1))
+	for _, e := range edits {
+		r.branch(e.name, strings.Replace(base, e.old, e.new, 1))
 	}
-	for i, ours := range branchEdits {
-		for _, theirs := range branchEdits[:i] {
+	for i, ours := range edits {
+		for _, theirs := range edits[:i] {
 			t.Run(ours.name+"+"+theirs.name, func(t *testing.T) {
 				repository{t, r.dir}.merge(ours.name, theirs.name)
 			})

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
@@ -14,8 +16,8 @@ import (
 )
 
 const listHelp = `
-Lists the events, types and consumers of the catalogue FILE (by default outbox.yaml), with the events
-of other services that consumers handle. With --format json, it prints all that others rely on.
+Lists the events, types, consumers, queues, jobs and endpoints of the catalogue FILE (by default
+outbox.yaml), and the imported events that it handles. With --format json, it prints the contract.
 `
 
 func runList(ctx context.Context, args []string, env Env) (int, error) {
@@ -74,22 +76,62 @@ func writeList(w io.Writer, c *catalogue.Catalogue) error {
 	}
 	table(len(events), "EVENT", "TOPIC", "KEY", "")
 	for _, e := range events {
-		var key []string
-		for _, f := range e.Key {
-			key = append(key, f.Name)
-		}
-		row(e.Reference(), e.Topic, strings.Join(key, "."), firstLine(e.Doc))
+		row(e.Reference(), e.Topic, dotted(e.Key), firstLine(e.Doc))
 	}
-	table(len(c.Types), "TYPE", "IS", "")
-	for _, t := range c.Types {
+	types := slices.DeleteFunc(slices.Clone(c.Types),
+		func(t *catalogue.Type) bool { return t.Role != "" })
+	table(len(types), "TYPE", "IS", "")
+	for _, t := range types {
 		row(t.Name, whatIs(t), firstLine(t.Doc))
 	}
 	table(len(c.Consumers), "CONSUMER", "HANDLES", "EMITS", "")
 	for _, consumer := range c.Consumers {
-		row(consumer.Name, references(consumer.Handles), references(consumer.Emits),
-			firstLine(consumer.Doc))
+		row(consumer.Name, references(consumer.Handles),
+			references(consumer.Emits, consumer.Enqueues...), firstLine(consumer.Doc))
 	}
+	listWork(c, table, row)
 	return out.Flush()
+}
+
+// listWork prints the tables of queues, jobs, endpoints and reconciled events.
+func listWork(c *catalogue.Catalogue, table func(int, ...string), row func(...string)) {
+	number := func(n int, zero string) string {
+		if n == 0 {
+			return zero
+		}
+		return strconv.Itoa(n)
+	}
+	table(len(c.Queues), "QUEUE", "WORKERS", "LIMIT")
+	for _, q := range c.Queues {
+		row(q.Name, number(q.Workers, "default"), number(q.Limit, "none"), firstLine(q.Doc))
+	}
+	table(len(c.Jobs), "JOB", "QUEUE", "KEY", "SCHEDULE")
+	for _, j := range c.Jobs {
+		schedule := "-"
+		if j.Schedule != nil {
+			schedule = j.Schedule.Cron + " " + j.Schedule.Zone
+		}
+		row(j.TypeName(), j.Queue.Name, dotted(j.Key), schedule, firstLine(j.Doc))
+	}
+	table(len(c.Endpoints), "ENDPOINT", "ROUTE", "SCOPE", "TTL")
+	for _, e := range c.Endpoints {
+		row(e.Name, e.Method+" "+e.Path, e.Scope, e.TTL.String(), firstLine(e.Doc))
+	}
+	reconciled := slices.DeleteFunc(slices.Clone(c.Events),
+		func(e *catalogue.Event) bool { return e.Reconcile == nil })
+	table(len(reconciled), "RECONCILED", "TABLE", "WITHIN")
+	for _, e := range reconciled {
+		r := e.Reconcile
+		row(e.TypeName(), strings.TrimPrefix(r.Schema+"."+r.Table, "."), r.Within.String())
+	}
+}
+
+func dotted(path []*catalogue.Field) string {
+	var names []string
+	for _, f := range path {
+		names = append(names, f.Name)
+	}
+	return strings.Join(names, ".")
 }
 
 func firstLine(doc string) string {
@@ -110,10 +152,13 @@ func whatIs(t *catalogue.Type) string {
 	}
 }
 
-func references(events []*catalogue.Event) string {
+func references(events []*catalogue.Event, jobs ...*catalogue.Job) string {
 	names := make([]string, len(events))
 	for i, e := range events {
 		names[i] = e.Reference()
+	}
+	for _, j := range jobs {
+		names = append(names, j.TypeName())
 	}
 	return strings.Join(names, " ")
 }

@@ -82,12 +82,17 @@ func (c Change) Breaking() bool {
 func Compare(old, next lock.Model) []Change {
 	c := &comparer{old: old, next: next, before: versions(old), after: versions(next)}
 	c.pairs = newTypePairs()
+	c.oldBodies, c.nextBodies = bodies(old), bodies(next)
 	c.indexEvents()
 	c.consumerNames = c.renamedConsumers()
 	c.settings()
 	c.types()
 	c.events()
 	c.consumers()
+	c.queues()
+	c.jobs()
+	c.endpoints()
+	c.bodies()
 	c.methods()
 	Since(old, c.changes)
 	for i := range c.changes {
@@ -128,8 +133,10 @@ type comparer struct {
 	old, next lock.Model
 	changes   []Change
 
+	oldBodies, nextBodies map[string]body
+
 	before, after map[string][]int    // the versions of each event in the old and in the new model
-	reached       map[string][]string // the events that have a type in the old model
+	reached       map[string][]string // the events and bodies that use a type in the old model
 	renamed       map[string]string   // types that have another name, and nothing else: new by old
 	consumerNames map[string]string   // consumers that have another name: new by old
 	eventNames    map[string]string   // events of the new model, by their previous names

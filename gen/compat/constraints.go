@@ -101,6 +101,11 @@ func (c *comparer) isFelt(name, limit string) bool {
 			return true
 		}
 	}
+	for name, b := range c.oldBodies {
+		if feltBy(b.fields, c.nextBodies[name].fields, nil) {
+			return true
+		}
+	}
 	for other, t := range c.old.Types {
 		other = cmp.Or(c.renamed[other], other)
 		if feltBy(t.Fields, c.next.Types[other].Fields, c.next.Types[other].Reserved) ||

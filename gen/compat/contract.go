@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// Contract returns what others rely on, for reviewers: a line for each event, type, consumer and
-// field. Every line says what it is about, so that git can merge the lines of two branches.
+// Contract returns what others rely on, for reviewers: a line for each declaration and field.
+// Every line says what it is about, so that git can merge the lines of two branches.
 func Contract(m lock.Model) []string {
 	var lines []string
 	for _, name := range keys(m.Events, nil) {
@@ -28,8 +28,12 @@ func Contract(m lock.Model) []string {
 			about = append(about, "deprecated")
 		}
 		lines = append(lines, name+": "+list(about))
+		if e.Reconcile != "" {
+			lines = append(lines, name+": reconciled with "+e.Reconcile)
+		}
 		lines = append(lines, fieldLines(name, e.Fields)...)
 	}
+	lines = append(lines, workLines(m)...)
 	for _, name := range keys(m.Types, nil) {
 		lines = append(lines, typeLines(name, m.Types[name])...)
 	}
@@ -38,6 +42,43 @@ func Contract(m lock.Model) []string {
 	}
 	for i, line := range lines {
 		lines[i] = escape.Line(line)
+	}
+	return lines
+}
+
+// workLines returns the lines of jobs and endpoints.
+func workLines(m lock.Model) (lines []string) {
+	add := func(name, key, value string) {
+		if value != "" {
+			lines = append(lines, name+": "+key+" "+value)
+		}
+	}
+	for _, name := range keys(m.Jobs, nil) {
+		j := m.Jobs[name]
+		add(name, "queue", j.Queue)
+		add(name, "key", j.Key)
+		add(name, "unique", uniqueness(j))
+		add(name, "schedule", j.Schedule)
+		add(name, "deprecated:", j.Deprecated)
+	}
+	for _, name := range keys(m.Endpoints, nil) {
+		e := m.Endpoints[name]
+		if e.Route != "" {
+			add(name, e.Route+", status", number(e.Status))
+		}
+		add(name, "key", fmt.Sprintf("%s, scope %s, ttl %s", e.Key, e.Scope, plain(e.TTL)))
+		add(name, "max_request_bytes", number(e.MaxRequestBytes))
+		add(name, "ignore", list(e.Ignore))
+		add(name, "headers", list(e.Headers))
+		add(name, "finish", e.Finish)
+		add(name, "deprecated:", e.Deprecated)
+		for _, x := range keys(e.Errors, nil) {
+			add(name, "error "+x, errorText(e.Errors[x]))
+		}
+	}
+	all := bodies(m)
+	for _, name := range keys(all, nil) {
+		lines = append(lines, fieldLines(name, all[name].fields)...)
 	}
 	return lines
 }

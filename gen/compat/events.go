@@ -259,10 +259,11 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 	if old.Deprecated != next.Deprecated {
 		c.fine(at, name, deprecation(name, next.Deprecated))
 	}
-	if retry(old) != retry(next) {
+	if retry(old.Retry) != retry(next.Retry) {
 		c.fine(below(at, "retry"), name, fmt.Sprintf("retry of %s is %s", name,
-			was(retry(old), retry(next))))
+			was(retry(old.Retry), retry(next.Retry))))
 	}
+	declaration{c, "events", name}.safe("reconcile", old.Reconcile, next.Reconcile)
 	c.identity(name, at, old, next)
 	start := len(c.changes)
 	c.reserved(o, at, old.Reserved, next.Reserved)
@@ -357,12 +358,12 @@ func orKey(ordering string) string {
 	return ordering
 }
 
-func retry(e lock.Event) string {
-	if e.Retry == nil {
+func retry(r *lock.Retry) string {
+	if r == nil {
 		return ""
 	}
-	text := plain(e.Retry.Backoff)
-	if n := e.Retry.MaxAttempts; n > 0 {
+	text := plain(r.Backoff)
+	if n := r.MaxAttempts; n > 0 {
 		text = strings.TrimSpace(fmt.Sprintf("%d attempts %s", n, text))
 	}
 	return text

@@ -20,9 +20,7 @@ func (c *comparer) methods() {
 	}
 	check := func(section, name, goName string, had, has bool) {
 		if had && !has && !reported[[2]string{section, name}] {
-			c.breaks(diag.GoNameNoDelete, Source, []string{section, name}, name,
-				goName+" is no longer generated",
-				"remove its uses and add an exception (breaking.allow)")
+			c.lostName([]string{section, name}, name, goName)
 		}
 	}
 	for name, old := range c.old.Events {

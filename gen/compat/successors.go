@@ -34,16 +34,26 @@ func (c *comparer) returnedEvents() {
 // readAs compares the payload of a removed event with that of the event that now reads its
 // messages. It reports the differences that break the given readers or expose personal data.
 func (c *comparer) readAs(writers lock.Model, name, by string, whom Breaks, help string) {
-	inner := &comparer{old: writers, next: c.next, pairs: newTypePairs(), structural: true}
-	inner.fields(owner{
-		name: by, at: []string{"events", by, "payload"}, help: help,
-		reserved: c.next.Events[by].Reserved,
-	}, writers.Events[name].Fields, c.next.Events[by].Fields)
+	c.readRemoved(lock.Payload{Fields: writers.Events[name].Fields, Types: writers.Types}, name,
+		owner{
+			name: by, at: []string{"events", by, "payload"}, help: help,
+			reserved: c.next.Events[by].Reserved,
+		}, c.next.Events[by].Fields, whom, []string{"events", name})
+}
+
+// readRemoved compares a removed payload with the fields that now read it. was is its old place.
+func (c *comparer) readRemoved(
+	p lock.Payload, name string, o owner, fields map[string]lock.Field, whom Breaks, was []string,
+) {
+	inner := &comparer{
+		old: lock.Model{Types: p.Types}, next: c.next, pairs: newTypePairs(), structural: true,
+	}
+	inner.fields(o, p.Fields, fields)
 	for _, change := range inner.changes {
 		change.Breaks &= whom
 		if change.Breaks != 0 || change.Rule == diag.FieldPIIRemoved {
 			change.Text += " (compared with the removed " + name + ")"
-			change.was = []string{"events", name}
+			change.was = was
 			c.changes = append(c.changes, change)
 		}
 	}

@@ -82,6 +82,9 @@ func (c *comparer) usedTypes() map[string]bool {
 	for _, e := range c.old.Events {
 		note(e.Fields)
 	}
+	for _, b := range c.oldBodies {
+		note(b.fields)
+	}
 	return used
 }
 
@@ -145,6 +148,12 @@ func (c *comparer) byNewName(events []string) []string {
 func (c *comparer) migrations() {
 	if len(c.old.Consumers) == 0 && len(c.next.Consumers) > 0 {
 		c.fine([]string{"consumers"}, "migrations", "needs a migration: the tables of the inbox")
+	}
+	if len(c.old.Jobs) == 0 && len(c.next.Jobs) > 0 {
+		c.fine([]string{"jobs"}, "migrations", "needs a migration: the job tables")
+	}
+	if len(c.old.Endpoints) == 0 && len(c.next.Endpoints) > 0 {
+		c.fine([]string{"endpoints"}, "migrations", "needs a migration: the idempotency key table")
 	}
 	if plain(c.old.Relay.Retention) == "" && plain(c.next.Relay.Retention) != "" {
 		c.fine([]string{"relay", "retention"}, "migrations",
@@ -336,6 +345,7 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 		}
 	}
 	c.emits(name, old, next)
+	declaration{c, "consumers", name}.emits(old.Enqueues, next.Enqueues)
 }
 
 // leftovers reports that an event is gone of which a consumer takes another version: it takes what

@@ -51,7 +51,7 @@ func (c *comparer) types() {
 		c.tellReach(c.changes[start:], slices.DeleteFunc(slices.Clone(c.reached[name]),
 			func(event string) bool {
 				if _, ok := c.next.Events[event]; !ok {
-					event = c.renamedEvent(event)
+					event = cmp.Or(c.renamedEvent(event), event)
 				}
 				_, found := slices.BinarySearch(still[cmp.Or(c.renamed[name], name)], event)
 				return !found
@@ -80,6 +80,11 @@ func (c *comparer) withoutDeprecated() lock.Model {
 			m.Events[name] = e
 		}
 	}
+	for name, b := range c.oldBodies { // Only their fields matter here.
+		if c.old.Jobs[b.owner].Deprecated+c.old.Endpoints[b.owner].Deprecated == "" {
+			m.Events[name] = lock.Event{Fields: keep(b.fields, nil)}
+		}
+	}
 	return m
 }
 
@@ -90,6 +95,10 @@ func (c *comparer) tellReach(changes []Change, events []string) {
 	stable := slices.DeleteFunc(slices.Clone(events), isExperimental)
 	switch {
 	case len(stable) > 0:
+		isStored := func(name string) bool { return c.oldBodies[name].role != "request" }
+		if !slices.ContainsFunc(stable, isStored) {
+			serversFirst(changes)
+		}
 		for i := range changes {
 			if changes[i].Breaks&wire != 0 {
 				changes[i].Reaches = c.readersOf(stable)
@@ -124,6 +133,10 @@ const maxReached = 10
 func (c *comparer) readersOf(events []string) string {
 	var parts []string
 	for _, name := range events[:min(len(events), maxReached)] {
+		if _, ok := c.oldBodies[name]; ok {
+			parts = append(parts, name)
+			continue
+		}
 		part := name + " on " + c.old.Events[name].Topic
 		var readers []string
 		for _, consumer := range slices.Sorted(maps.Keys(c.old.Consumers)) {
@@ -145,13 +158,21 @@ func (c *comparer) readersOf(events []string) string {
 	return strings.Join(parts, "; ")
 }
 
-// reach returns, for each type, the events that have it in their payload at any depth, sorted.
+// reach returns, for each type, the events and bodies that use it at any depth, sorted.
 func reach(m lock.Model) map[string][]string {
 	events := map[string][]string{}
-	for _, name := range slices.Sorted(maps.Keys(m.Events)) {
+	for name := range m.Events {
 		for used := range m.TypesOf(name) {
 			events[used] = append(events[used], name)
 		}
+	}
+	for name, b := range bodies(m) {
+		for used := range m.TypesIn(b.fields) {
+			events[used] = append(events[used], name)
+		}
+	}
+	for _, names := range events {
+		slices.Sort(names)
 	}
 	return events
 }
@@ -184,6 +205,8 @@ func (c *comparer) typeIn(name string, old, next lock.Type) {
 	frozen := ""
 	if event := c.declaredIn(name); event != "" {
 		help, frozen = c.newVersion(event), c.frozen(event)
+	} else if users := c.reached[name]; len(users) == 1 && c.oldBodies[users[0]].role != "" {
+		help = c.oldBodies[users[0]].help()
 	}
 	if form(old) != form(next) {
 		c.breaks(diag.FieldSameType, wire|Source, at, name,
@@ -258,7 +281,8 @@ func (c *comparer) members(o owner, old, next lock.Type) {
 // after the event.
 func (c *comparer) declaredIn(name string) string {
 	for _, event := range c.reached[name] {
-		if inside, ok := strings.CutPrefix(name, c.old.Events[event].GoName); ok && inside != "" {
+		e, isEvent := c.old.Events[event]
+		if inside, ok := strings.CutPrefix(name, e.GoName); isEvent && ok && inside != "" {
 			return event
 		}
 	}

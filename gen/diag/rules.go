@@ -170,6 +170,8 @@ const (
 	UnionVariantNoDelete    = "UNION_VARIANT_NO_DELETE"
 	ReservedNoDelete        = "RESERVED_NO_DELETE"
 	EventStaysStable        = "EVENT_STAYS_STABLE"
+	JobNoDelete             = "JOB_NO_DELETE"
+	EndpointSameResponse    = "ENDPOINT_SAME_RESPONSE"
 
 	FieldSameGoName     = "FIELD_SAME_GO_NAME"
 	FieldSameGoType     = "FIELD_SAME_GO_TYPE"
@@ -178,6 +180,7 @@ const (
 	TypeNoDelete        = "TYPE_NO_DELETE"
 	TypeRenamed         = "TYPE_RENAMED"
 	PackageSamePath     = "PACKAGE_SAME_PATH"
+	JobSameHandler      = "JOB_SAME_HANDLER"
 
 	ServiceSame                  = "SERVICE_SAME"
 	TopicSame                    = "TOPIC_SAME"
@@ -192,9 +195,19 @@ const (
 	ConsumerSubscriptionNoDelete = "CONSUMER_SUBSCRIPTION_NO_DELETE"
 	ConsumerRetentionNoShrink    = "CONSUMER_RETENTION_NO_SHRINK"
 	LiftSame                     = "LIFT_SAME"
+	JobSameQueue                 = "JOB_SAME_QUEUE"
+	JobSameKey                   = "JOB_SAME_KEY"
+	JobSameUnique                = "JOB_SAME_UNIQUE"
+	EndpointNoDelete             = "ENDPOINT_NO_DELETE"
+	EndpointSameRoute            = "ENDPOINT_SAME_ROUTE"
 
-	MigrationImmutable = "MIGRATION_IMMUTABLE"
-	TableSameName      = "TABLE_SAME_NAME"
+	MigrationImmutable  = "MIGRATION_IMMUTABLE"
+	TableSameName       = "TABLE_SAME_NAME"
+	EndpointSameScope   = "ENDPOINT_SAME_SCOPE"
+	EndpointSameKey     = "ENDPOINT_SAME_KEY"
+	EndpointSameIgnore  = "ENDPOINT_SAME_IGNORE"
+	EndpointTTLNoShrink = "ENDPOINT_TTL_NO_SHRINK"
+	EndpointSameFinish  = "ENDPOINT_SAME_FINISH"
 
 	ExceptionExpired = "EXCEPTION_EXPIRED"
 	ExceptionUnused  = "EXCEPTION_UNUSED"
@@ -273,8 +286,8 @@ var rules = []Rule{
 		"a key must not be personal data, because it appears in headers and logs"},
 	{EventOrdering, CategoryModel, Error, "an ordered event must have a key"},
 	{ConsumerEvent, CategoryModel, Error,
-		"a consumer may handle only declared events, and emit only this service's"},
-	{ConsumerDuplicate, CategoryModel, Error, "a consumer must not list an event twice"},
+		"handles must name declared events, and emits this service's events or jobs"},
+	{ConsumerDuplicate, CategoryModel, Error, "an event or job must not be listed twice"},
 	{ConsumerLift, CategoryModel, Error,
 		"a lifted version must lead to a version that the consumer handles"},
 	{ImportUnknown, CategoryModel, Error,
@@ -373,6 +386,9 @@ var rules = []Rule{
 		"a variant must not be removed, unless it is reserved in an open union"},
 	{ReservedNoDelete, CategoryJSON, Error, "a reserved name must stay reserved"},
 	{EventStaysStable, CategoryJSON, Error, "a stable event must not become experimental"},
+	{JobNoDelete, CategoryJSON, Error, "a job version must be deprecated before it is removed"},
+	{EndpointSameResponse, CategoryJSON, Error,
+		"an endpoint's status, errors and stored headers must not change"},
 
 	{FieldSameGoName, CategorySource, Error,
 		"the Go name of a field, enum value or event must not change"},
@@ -385,6 +401,8 @@ var rules = []Rule{
 		"a renamed type must list its old name under previous_names"},
 	{PackageSamePath, CategorySource, Error,
 		"the generated package's name and path must not change"},
+	{JobSameHandler, CategorySource, Error,
+		"a job must keep its transaction setting, and not gain or lose its result"},
 
 	{ServiceSame, CategoryTopology, Error, "the service name must not change"},
 	{TopicSame, CategoryTopology, Error, "an event's topic must not change, even between versions"},
@@ -403,11 +421,24 @@ var rules = []Rule{
 	{ConsumerSubscriptionNoDelete, CategoryTopology, Error,
 		"a consumer must keep accepting the same events and sources"},
 	{LiftSame, CategoryTopology, Warning, "the conversion of an older version should not change"},
+	{JobSameQueue, CategoryTopology, Error, "a job version must stay in its queue"},
+	{JobSameKey, CategoryTopology, Error, "a job's key must not change"},
+	{JobSameUnique, CategoryTopology, Error, "a unique job must keep its fields and period"},
+	{EndpointNoDelete, CategoryTopology, Error,
+		"an endpoint must not be renamed, and must be deprecated before it is removed"},
+	{EndpointSameRoute, CategoryTopology, Error, "an endpoint's route must not change"},
 	{ConsumerRetentionNoShrink, CategoryTopology, Error,
 		"a consumer's retention must not be shortened"},
 
 	{MigrationImmutable, CategoryStorage, Error, "a generated migration must not be edited"},
 	{TableSameName, CategoryStorage, Error, "the engine, schema and table prefix must not change"},
+	{EndpointSameScope, CategoryStorage, Error, "an endpoint's scope must not change"},
+	{EndpointSameKey, CategoryStorage, Error, "the form of an endpoint's keys must not change"},
+	{EndpointSameIgnore, CategoryStorage, Error,
+		"the fields outside the fingerprint must not change"},
+	{EndpointTTLNoShrink, CategoryStorage, Error, "an endpoint's ttl must not be shortened"},
+	{EndpointSameFinish, CategoryStorage, Error,
+		"the job that finishes an endpoint must not change"},
 
 	{ExceptionExpired, CategoryException, Error,
 		"an expired exception must be removed or extended"},

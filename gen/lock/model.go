@@ -26,7 +26,7 @@ type Model struct {
 	// Exceptions are the entries of breaking.allow, as catalogue.Exception.String returns them.
 	Exceptions []string `json:"-"`
 	// Removed has the last payload of each event that has left the catalogue, by name and version.
-	// Only a model that comes from a lock has it.
+	// A job has the suffix .args. Only a model that comes from a lock has it.
 	Removed map[string]Payload `json:"-"`
 }
 

@@ -12,7 +12,7 @@ type Payload struct {
 	Types  map[string]Type  `json:"types,omitempty"`
 }
 
-// Remember sets m.Removed to the events that old has or remembers and m lacks. Their messages may
+// Remember sets m.Removed to the events and jobs that old has or remembers and m lacks. They may
 // still be stored when the name is used again. Experimental events promise nothing and are omitted.
 func (m *Model) Remember(old Model) {
 	known := map[string]bool{}
@@ -21,10 +21,18 @@ func (m *Model) Remember(old Model) {
 			known[name] = true
 		}
 	}
+	for name := range m.Jobs {
+		known[name+".args"] = true
+	}
 	m.Removed = map[string]Payload{}
 	for name, p := range old.Removed {
 		if !known[name] {
 			m.Removed[name] = p
+		}
+	}
+	for name, j := range old.Jobs {
+		if name += ".args"; !known[name] {
+			m.Removed[name] = Payload{Fields: j.Args, Types: old.TypesIn(j.Args)}
 		}
 	}
 	for event, e := range old.Events {
@@ -37,9 +45,12 @@ func (m *Model) Remember(old Model) {
 }
 
 // TypesOf returns the named types in an event's payload, at any depth.
-func (m Model) TypesOf(event string) map[string]Type {
+func (m Model) TypesOf(event string) map[string]Type { return m.TypesIn(m.Events[event].Fields) }
+
+// TypesIn returns the named types that fields use, at any depth.
+func (m Model) TypesIn(fields map[string]Field) map[string]Type {
 	found := map[string]Type{}
-	pending := Type{Fields: m.Events[event].Fields}.Uses()
+	pending := Type{Fields: fields}.Uses()
 	for ; len(pending) > 0; pending = pending[1:] {
 		t, isNamed := m.Types[pending[0]]
 		if _, seen := found[pending[0]]; isNamed && !seen {

@@ -1,0 +1,106 @@
+package compat
+
+import (
+	"strconv"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
+)
+
+const newEndpoint = "keep it, and add a new endpoint beside this one"
+
+func (c *comparer) endpoints() {
+	for _, name := range keys(c.old.Endpoints, c.next.Endpoints) {
+		old, before := c.old.Endpoints[name]
+		next, now := c.next.Endpoints[name]
+		d := declaration{c, "endpoints", name}
+		switch {
+		case !before:
+			c.fine([]string{"endpoints", name}, name, "adds endpoint "+name)
+		case !now:
+			if c.hasRoute(old.Route) { // A rename is unsafe even after a deprecation.
+				old.Deprecated = ""
+			}
+			d.removed(old.Deprecated, harm{diag.EndpointNoDelete, Topology | Source,
+				"its keys belong to this name, so a retry under another name runs again",
+				"keep the name until the endpoint is deprecated and no client calls it"})
+		default:
+			d.idempotency(old, next)
+			d.http(old, next)
+			d.errors(old.Errors, next.Errors)
+			d.emits(old.Emits, next.Emits)
+			d.safe("wait", plain(old.Wait), plain(next.Wait))
+			d.safe("timeout", plain(old.Timeout), plain(next.Timeout))
+			d.safe("finish.wait", plain(old.FinishWait), plain(next.FinishWait))
+			d.safe("deprecated", old.Deprecated, next.Deprecated)
+		}
+	}
+}
+
+// hasRoute reports whether an endpoint of the new model serves a route.
+func (c *comparer) hasRoute(route string) bool {
+	for _, e := range c.next.Endpoints {
+		if route != "" && e.Route == route {
+			return true
+		}
+	}
+	return false
+}
+
+// idempotency compares the settings that decide whether a retry finds its stored response.
+func (d declaration) idempotency(old, next lock.Endpoint) {
+	d.check("scope", old.Scope, next.Scope, true, harm{diag.EndpointSameScope, Storage,
+		"stored keys are not found, so retries run again", newEndpoint})
+	d.check("key", old.Key, next.Key, true, harm{diag.EndpointSameKey, Storage,
+		"retries may be rejected or run again", newEndpoint})
+	d.check("ignore", list(old.Ignore), list(next.Ignore), true, harm{diag.EndpointSameIgnore,
+		Storage, "fingerprints change, so retries get status 422", newEndpoint})
+	d.check("ttl", plain(old.TTL), plain(next.TTL), duration(next.TTL) < duration(old.TTL),
+		harm{diag.EndpointTTLNoShrink, Storage, "late retries run again",
+			"keep it longer than any client retries"})
+	d.check("finish", old.Finish, next.Finish, true, harm{diag.EndpointSameFinish, Storage | Source,
+		"stored keys refer to another kind of result", newEndpoint})
+}
+
+// http compares the settings that clients see.
+func (d declaration) http(old, next lock.Endpoint) {
+	d.check("route", old.Route, next.Route, old.Route != "", harm{diag.EndpointSameRoute, Topology,
+		"existing clients call the old route", newEndpoint})
+	d.check("status", number(old.Status), number(next.Status), old.Route != "",
+		harm{diag.EndpointSameResponse, wire, "clients and stored responses have the old status",
+			newEndpoint})
+	d.check("headers", list(old.Headers), list(next.Headers),
+		len(without(old.Headers, next.Headers)) > 0,
+		harm{diag.EndpointSameResponse, OldReaders, "replays lose a header", "keep storing it"})
+	limit := func(key string, old, next int) {
+		d.check(key, number(old), number(next), next < old, harm{diag.ConstraintTightened,
+			NewReaders, "requests that used to succeed may fail", "keep the limit"})
+	}
+	limit("max_request_bytes", old.MaxRequestBytes, next.MaxRequestBytes)
+	limit("max_response_bytes", old.MaxResponseBytes, next.MaxResponseBytes)
+	for _, role := range []string{"request", "response"} {
+		name := d.name + "." + role
+		if old.Route == "" && d.c.oldBodies[name].role != "" && d.c.nextBodies[name].role == "" {
+			d.c.lostName(d.at(role), name, "the struct for "+name)
+		}
+	}
+}
+
+func (d declaration) errors(old, next map[string]lock.EndpointError) {
+	for _, name := range keys(old, next) {
+		a, b, key := old[name], next[name], "errors."+name
+		if b.Status == 0 {
+			d.c.lostName(d.at(key), d.name+"."+key, "error "+name+" of "+d.name)
+			continue
+		}
+		d.check(key, errorText(a), errorText(b), a.Status != 0, harm{diag.EndpointSameResponse,
+			wire, "clients and their retries get another answer", "declare a new error instead"})
+	}
+}
+
+func errorText(e lock.EndpointError) string {
+	if e.Store {
+		return strconv.Itoa(e.Status) + " (stored)"
+	}
+	return number(e.Status)
+}
