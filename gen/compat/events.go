@@ -263,7 +263,10 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 		c.fine(below(at, "retry"), name, fmt.Sprintf("retry of %s is %s", name,
 			was(retry(old.Retry), retry(next.Retry))))
 	}
-	declaration{c, "events", name}.safe("reconcile", old.Reconcile, next.Reconcile)
+	declaration{c, "events", name}.check("reconcile", old.Reconcile, next.Reconcile,
+		next.Reconcile == "", harm{diag.GoNameNoDelete, Source,
+			"its rule and Repair method are no longer generated",
+			"remove their uses and add an exception (breaking.allow)"})
 	c.identity(name, at, old, next)
 	start := len(c.changes)
 	c.reserved(o, at, old.Reserved, next.Reserved)

@@ -55,6 +55,10 @@ func (g *generator) eventSource(e *catalogue.Event) source {
 	if e.Import == nil {
 		s.declarations = append(s.declarations, g.addPayloadType(e))
 	}
+	if e.Import == nil && isReconciled(e) {
+		rule, err := g.reconciliation(e)
+		s.declarations, s.err = append(s.declarations, rule...), err
+	}
 	return s
 }
 

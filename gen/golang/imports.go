@@ -57,6 +57,8 @@ var (
 		inboxPath:   "inbox",
 		jobsPath:    "jobs",
 		payloadPath: "payload",
+
+		reconcilePath: "reconcile",
 	}
 )
 
@@ -113,6 +115,7 @@ func (g *generator) newFile(s source) *jen.File {
 	f.ImportNames(others)
 	f.ImportName(g.driver.Tx.Path, g.driver.Tx.Package)
 	f.ImportName(g.databasePath(), sql.Package)
+	f.ImportName(path.Join(g.importPath, adapterDir), path.Base(adapterDir))
 	for _, t := range g.catalogue.Go.Types {
 		name := packageName(t.Path)
 		if name == path.Base(t.Path) {

@@ -110,6 +110,7 @@ var storeImports = []string{
 	jobsPath, jobsPath + "/jobstore",
 	inboxPath, inboxPath + "/pgsession",
 	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
+	reconcilePath,
 }
 
 // holes is the data of the store's templates.
@@ -128,6 +129,8 @@ type holes struct {
 	Jobs      bool
 	Handlers  bool // users' handlers run in the store's transactions
 	Retains   bool // the tables of published events exist
+
+	Reconciles bool
 }
 
 // needs reports whether the catalogue uses the feature that a template is named after.
@@ -141,6 +144,8 @@ func (h holes) needs(name string) bool {
 		return h.Handlers
 	case "retention":
 		return h.Retains
+	case "reconcile":
+		return h.Reconciles
 	}
 	return true
 }
@@ -163,6 +168,7 @@ func (g *generator) holes() (h holes, err error) {
 		Jobs:          len(c.Jobs) > 0,
 		Handlers:      len(c.Consumers)+len(c.Jobs) > 0,
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
+		Reconciles:    slices.ContainsFunc(c.Events, isReconciled),
 	}
 	if c.Relay.Retention == 0 {
 		h.Settle = "DeleteEvents"

@@ -120,7 +120,7 @@ func All() []*Metric {
 		Published, Retried, Dead, Purged, FencedOff, LeasesLost, PublishTime, InFlight, HeldKeys,
 		Shards, Listening, Unreachable,
 		Pending, Retrying, Oldest, DeadLetters, Delayed, Handled, Replayed,
-		HandleTime, Enqueued, DeadMessages, BlockingMessages,
+		HandleTime, Enqueued, DeadMessages, BlockingMessages, MissingEvents, ReconcileErrors,
 		JobAttempts, JobsExpired, JobTime, JobWait, Jobs, OldestJob,
 	}
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
 // Store is the interface that generated stores implement.
@@ -44,6 +45,8 @@ type Config struct {
 	// broker. Verify checks topics if the publisher is a TopicChecker, and message sizes if it is
 	// an outbox.SizeLimiter. The outboxnats and outboxkafka publishers are both.
 	Publisher func(context.Context) (outbox.Publisher, error)
+	// Repairs rebuild missing events for reconcile --repair. Use the store's Repair methods.
+	Repairs []reconcile.Repair
 	// Relay configures the relay command.
 	Relay outbox.Config
 	// Consumers maps each consumer's name to a function that connects it to the broker. The consume
@@ -76,7 +79,7 @@ type Process struct {
 // Exit codes returned by Run.
 const (
 	ExitOK       = 0
-	ExitProblems = 1 // verify found problems
+	ExitProblems = 1 // verify or reconcile found problems
 	ExitFailed   = 2 // the command failed, or its arguments were invalid
 )
 
@@ -137,6 +140,7 @@ var commands = []command{
 	{"jobs resume", "NAME…", "resume queues or schedules", withJobs(jobCall.resume)},
 	{"purge", "", "delete old events, dead letters, inbox records or log entries", runPurge},
 	{"log", "", "list operator actions, newest first", runLog},
+	{"reconcile", "", "find or repair business rows that have no event", runReconcile},
 	{"verify", "", "check the database and the broker against this release", runVerify},
 	{"relay", "", "publish events until interrupted", runRelay},
 	{"consume", "[NAME…]", "run the named consumers, or all, until interrupted", runConsume},
@@ -155,7 +159,7 @@ type call struct {
 // errHelp ends a command that was only asked for its help.
 var errHelp = errors.New("help")
 
-// errProblems ends the command verify if it has found problems, which it has printed.
+// errProblems ends a command that has found and printed problems.
 var errProblems = errors.New("there are problems")
 
 // Run runs the command given by p.Args and returns an exit code for the process. Errors are

@@ -28,5 +28,6 @@ func runRelay(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
+	defer c.monitorRows(ctx)()
 	return relay.Run(ctx)
 }

@@ -108,6 +108,7 @@ func runVerify(ctx context.Context, c *call) error {
 		func(context.Context) error { return v.report("tables", state.Problems...) },
 		func(context.Context) error { return v.clock(state.Now) },
 		v.notifications,
+		v.reconciliations,
 		v.topics,
 		v.subscribers,
 		func(ctx context.Context) error { return v.storedJobs(ctx, *sample) },

@@ -4,10 +4,13 @@ package events
 
 import (
 	"context"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/integration/goldens/work/events/internal/outboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 
 // ChargeCreatedV1 is the payload of charge.created@1.
@@ -54,4 +57,29 @@ func init() {
 	payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[ChargeCreatedV1](
 		"id",
 	))
+}
+
+func init() {
+	const query = `
+SELECT t."id"::text, t."created_at"::timestamptz FROM "billing"."Charges" t
+WHERE t."created_at" BETWEEN $2::timestamptz AND $3::timestamptz AND t."id" IS NOT NULL
+ AND ($1::text IS NULL OR t."created_at" > $2::timestamptz OR t."id"::text > $1::text)
+ORDER BY t."created_at", t."id"::text LIMIT $4::integer`
+	reconcileRules = append(reconcileRules, reconcile.Rule{
+		Type:      "charge.created@1",
+		Names:     []string{"charge.created"},
+		Query:     query,
+		UUID:      true,
+		Within:    15 * time.Minute,
+		Retention: Retention,
+	})
+}
+
+// RepairChargeCreatedV1 returns an entry for operate.Config.Repairs. rebuild reads the row with the given key
+// and returns its event, which is then enqueued in tx.
+func (s *Store) RepairChargeCreatedV1(
+	rebuild func(ctx context.Context, tx pgx.Tx, key string) (ChargeCreatedV1, error),
+) reconcile.Repair {
+	transact := outboxstore.Transactor(&s.storeAdapter)
+	return reconcile.NewRepair(transact, rebuild, s.EnqueueChargeCreatedV1)
 }

@@ -1,0 +1,133 @@
+package reconcile_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+var errRejected = outbox.Permanent(errors.New("rejected"))
+
+func TestFindReportsOnlyDueRowsWithoutEvents(t *testing.T) {
+	onEachEngine(t, func(w *world) {
+		for _, answer := range []error{nil, errRejected} {
+			w.must(w.enqueue(w.charge(time.Hour)))
+			w.relay(answer)
+		}
+		w.must(w.enqueue(w.charge(time.Hour)))
+		w.must(w.enqueue(w.charge(time.Hour), outbox.After(time.Hour)))
+		w.charge(time.Minute)
+		w.charge(73 * time.Hour)
+		w.exec(`INSERT INTO charges VALUES ($1, NULL)`, uuid.NewString())
+		w.wantMissing(w.store, w.charge(71*time.Hour).String(), w.charge(16*time.Minute).String())
+	})
+}
+
+// interrupted calls a function before one of the searches for events.
+type interrupted struct {
+	store
+	searches int
+	call     func()
+	elapsed  time.Duration // added to the database's clock
+}
+
+func (s *interrupted) FindEvents(
+	ctx context.Context, p storage.FindEventsParams,
+) (storage.FindEventsResult, error) {
+	if s.searches--; s.searches == -1 {
+		s.call()
+	}
+	return s.store.FindEvents(ctx, p)
+}
+
+func (s *interrupted) Inspect(
+	ctx context.Context, p storage.InspectParams,
+) (storage.InspectResult, error) {
+	r, err := s.store.Inspect(ctx, p)
+	r.Now = r.Now.Add(s.elapsed)
+	return r, err
+}
+
+func TestFindFollowsEventsBetweenTables(t *testing.T) {
+	onEachEngine(t, func(w *world) {
+		missing := w.charge(time.Hour).String() // so that every search runs
+		for searches := range 4 {
+			w.must(w.enqueue(w.charge(time.Hour)))
+			for _, move := range []func(){
+				func() { w.relay(errRejected) },
+				func() { w.run("dead replay --all --write --reason test", 0, "1 dead letter was") },
+				func() { w.relay(nil) },
+			} {
+				w.wantMissing(&interrupted{store: w.store, searches: searches, call: move}, missing)
+			}
+		}
+	})
+}
+
+func TestFindIgnoresRowsWhoseEventsExpireMeanwhile(t *testing.T) {
+	onEachEngine(t, func(w *world) {
+		w.must(w.enqueue(w.charge(71 * time.Hour)))
+		w.relay(nil)
+		s := &interrupted{store: w.store}
+		s.call = func() { w.exec(`DELETE FROM outbox_sent`); s.elapsed = 2 * time.Hour }
+		w.wantMissing(s, w.charge(time.Hour).String())
+	})
+}
+
+func TestFindPagesThroughEqualTimesAndFormerNames(t *testing.T) {
+	onEachEngine(t, func(w *world) {
+		w.exec(`WITH RECURSIVE n(i) AS (SELECT -1 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)
+			INSERT INTO "order" SELECT i, NULL FROM n`)
+		w.exec(`UPDATE "order" SET "when" = $1`, time.Now().Add(-time.Hour))
+		w.must(w.enqueue(uuid.New()))
+		w.exec(`INSERT INTO outbox (shard, id, type, version, topic, key, payload, content_type)
+			SELECT shard, id, 'order.created', 1, topic, CAST("Order Number" AS text), payload,
+				content_type
+			FROM outbox, "order" WHERE "Order Number" NOT IN (-1, 999, 5100)`)
+		w.wantMissing(w.store, "-1", "5100", "999")
+	})
+}
+
+func TestFindReadsCommonColumnTypes(t *testing.T) {
+	// Each has a key's type and value, and a time's type and value for an age in minutes.
+	type columns struct{ keyType, key, timeType, time string }
+	const ago, modifier = `now() - interval '%d minutes'`, `'now', '-%d minutes'`
+	types := map[bool][]columns{false: {
+		{"text", `upper('%x')`, "timestamp", ago},
+		{"char(40)", `'%x'`, "timestamptz(0)", ago},
+		{"bytea", `'\x%x'`, "date", `current_date + 1 - %d / 20`},
+	}, true: {
+		{"BLOB", `x'%x'`, "DATETIME", `datetime(` + modifier + `)`},
+		{"TEXT", `'%X'`, "TEXT", `strftime('%%FT%%H:%%M:%%f+09:00', ` + modifier + `, '9 hours')`},
+		{"TEXT", `'%x'`, "TEXT", `datetime(` + modifier + `, '9 hours') || '.5 +0900 JST m=+1.5'`},
+		{"TEXT", `'%x'`, "REAL", `julianday(` + modifier + `)`},
+		{"TEXT", `'%x'`, "TEXT", `unixepoch(` + modifier + `)`},
+		{"TEXT", `'%x'`, "INTEGER", `unixepoch(` + modifier + `)`},
+		{"TEXT", `'%x'`, "TIMESTAMP", `unixepoch(` + modifier + `) * 1000`},
+		{"TEXT", `'%x'`, "INTEGER", `unixepoch(` + modifier + `) * 1000000`},
+		{"TEXT", `'%x'`, "INTEGER", `unixepoch(` + modifier + `) * 1000000000`},
+	}}
+	onEachEngine(t, func(w *world) {
+		for _, c := range types[w.isSQLite] {
+			w.Log(c)
+			w.exec(`DROP TABLE charges`)
+			w.exec(`CREATE TABLE charges (id ` + c.keyType + `, created_at ` + c.timeType + `)`)
+			insert := func(minutes int) uuid.UUID {
+				id := uuid.New()
+				w.exec(fmt.Sprintf(`INSERT INTO charges VALUES (`+c.key+`, `+c.time+`)`,
+					id[:], minutes))
+				return id
+			}
+			insert(1)
+			insert(73 * 60)
+			w.must(w.enqueue(insert(40)))
+			w.wantMissing(w.store, insert(40).String())
+		}
+	})
+}

@@ -1,0 +1,173 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/reconcile"
+)
+
+// missingJSON is how --json prints a row without an event.
+type missingJSON struct {
+	Type  string    `json:"type"`
+	Key   string    `json:"key"`
+	Since time.Time `json:"since"`
+}
+
+func runReconcile(ctx context.Context, c *call) error {
+	var name string
+	var newer time.Duration
+	c.textFilter(&name, "type", "check only this `event`, with or without its version")
+	c.ageFilter(&newer, "newer", "check only rows younger than this `age`")
+	repair := c.flags.Bool("repair", false, "enqueue the missing events; counts without --write")
+	w := c.writingFlags()
+	if err := c.parseAlone(); err != nil {
+		return err
+	}
+	store, ok := c.Store.(reconcile.Store)
+	if !ok {
+		return errors.New("reconcile: no event in the catalogue declares reconcile")
+	}
+	rules, err := selectRules(store, name, newer)
+	switch {
+	case err != nil:
+		return err
+	case *repair:
+		return c.repair(ctx, store, rules, w)
+	case w.write:
+		return errors.New("reconcile: --write needs --repair")
+	}
+	return c.listMissing(ctx, store, rules)
+}
+
+func selectRules(s reconcile.Store, name string, newer time.Duration) ([]reconcile.Rule, error) {
+	var rules []reconcile.Rule
+	for _, r := range s.ReconcileRules() {
+		if name != "" && name != r.Type && !slices.Contains(r.Names, name) {
+			continue
+		}
+		if r.MaxAge = newer; newer > 0 && newer <= r.Within {
+			return nil, fmt.Errorf("reconcile: --newer must exceed %s, the grace period of %s",
+				r.Within, r.Type)
+		}
+		rules = append(rules, r)
+	}
+	if len(rules) == 0 {
+		return nil, fmt.Errorf("reconcile: %q is not an event that declares reconcile", name)
+	}
+	return rules, nil
+}
+
+func (c *call) listMissing(ctx context.Context, s reconcile.Store, rules []reconcile.Rule) error {
+	t, missing := newTable(c.Stdout), 0
+	defer t.flush()
+	for _, r := range rules {
+		err := r.Find(ctx, s, func(f reconcile.Finding) error {
+			if missing++; c.json {
+				return c.printJSON(missingJSON{r.Type, f.Key, f.Since})
+			}
+			if missing == 1 {
+				t.row("MISSING", "SINCE", "KEY")
+			}
+			if t.row(r.Type, f.Since.Format(time.DateTime), f.Key); missing%changeSize == 0 {
+				t.flush()
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if missing > 0 {
+		return errProblems
+	}
+	if !c.json {
+		fmt.Fprintln(c.Stdout, "No events are missing.")
+	}
+	return nil
+}
+
+func (c *call) repair(
+	ctx context.Context, s reconcile.Store, rules []reconcile.Rule, w *writing,
+) error {
+	var changes []change
+	var types []string
+	failures := 0
+	for _, r := range rules {
+		i := slices.IndexFunc(c.Repairs, func(x reconcile.Repair) bool { return x.Type == r.Type })
+		if i < 0 {
+			return fmt.Errorf("reconcile: cannot repair %s; it needs a derived id in the "+
+				"catalogue and an entry in operate.Config.Repairs", r.Type)
+		}
+		changes = append(changes, c.repairChange(s, r, c.Repairs[i], &failures))
+		types = append(types, r.Type)
+	}
+	selection := "type=" + strings.Join(types, ",")
+	if newer := rules[0].MaxAge; newer > 0 {
+		selection += " newer=" + newer.String()
+	}
+	if err := c.carryOut(ctx, w, selection, changes...); err != nil || failures == 0 {
+		return err
+	}
+	return fmt.Errorf("reconcile: %d of the rows could not be repaired", failures)
+}
+
+// repairChange enqueues a rule's missing events. A row that fails does not stop the others.
+func (c *call) repairChange(
+	s reconcile.Store, r reconcile.Rule, repair reconcile.Repair, failures *int,
+) change {
+	var keys []string
+	count := func(ctx context.Context) (int, error) {
+		err := r.Find(ctx, s, func(f reconcile.Finding) error {
+			keys = append(keys, f.Key)
+			return nil
+		})
+		return len(keys), err
+	}
+	next := func(ctx context.Context, limit int) (n int, more bool, _ error) {
+		for ; limit > 0 && len(keys) > 0 && ctx.Err() == nil; limit, keys = limit-1, keys[1:] {
+			if err := repair.Run(ctx, keys[0]); err != nil {
+				*failures++
+				fmt.Fprintf(c.Stderr, "%s, key %q: %s\n", r.Type, keys[0], oneLine(err.Error()))
+				continue
+			}
+			n++
+		}
+		return n, len(keys) > 0, ctx.Err()
+	}
+	return change{
+		what: r.Type, one: r.Type + " event", many: r.Type + " events", done: "enqueued",
+		count: count, next: next,
+	}
+}
+
+// reconciliations checks that the reconciled tables can be read.
+func (v *verification) reconciliations(ctx context.Context) error {
+	s, ok := v.Store.(reconcile.Store)
+	if !ok {
+		return nil
+	}
+	var problems []string
+	for _, r := range s.ReconcileRules() {
+		if err := r.Verify(ctx, s); err != nil {
+			problems = append(problems, err.Error())
+		}
+	}
+	return v.report("reconcile", problems...)
+}
+
+// monitorRows runs reconcile.Monitor, if the relay has an observer, until stop is called.
+func (c *call) monitorRows(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	if s, ok := c.Store.(reconcile.Store); ok && c.Relay.Observer != nil {
+		config := reconcile.Config{Observer: c.Relay.Observer, Logger: c.Relay.Logger}
+		running.Go(func() { reconcile.Monitor(ctx, s, config) })
+	}
+	return func() { cancel(); running.Wait() }
+}

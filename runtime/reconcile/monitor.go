@@ -1,0 +1,59 @@
+package reconcile
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+)
+
+// Config configures Monitor.
+type Config struct {
+	// Interval is the pause between checks. Defaults to 15 minutes.
+	Interval time.Duration
+	// Timeout limits the check of one rule. Defaults to 15 minutes.
+	Timeout time.Duration
+	// Observer receives metrics.MissingEvents and metrics.ReconcileErrors. Defaults to none.
+	Observer metrics.Observer
+	// Logger receives the number of findings, and errors. Defaults to slog.Default().
+	Logger *slog.Logger
+}
+
+// Monitor checks all rules immediately and then periodically, until ctx ends. It repairs nothing.
+func Monitor(ctx context.Context, s Store, c Config) {
+	c.Interval = cmp.Or(max(c.Interval, 0), 15*time.Minute)
+	c.Timeout = cmp.Or(max(c.Timeout, 0), 15*time.Minute)
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	for {
+		for _, r := range s.ReconcileRules() {
+			c.check(ctx, s, r)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(c.Interval):
+		}
+	}
+}
+
+func (c Config) check(ctx context.Context, s Store, r Rule) {
+	limited, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	missing := 0
+	err := r.Find(limited, s, func(Finding) error { missing++; return nil })
+	m := metrics.MissingEvents.With(float64(missing), r.Type)
+	switch {
+	case ctx.Err() != nil:
+		return
+	case err != nil:
+		c.Logger.ErrorContext(ctx, "reconcile: check failed", "type", r.Type, "error", err)
+		m = metrics.ReconcileErrors.With(1, r.Type)
+	case missing > 0:
+		c.Logger.WarnContext(ctx, "reconcile: rows have no event", "type", r.Type, "rows", missing)
+	}
+	if c.Observer != nil {
+		c.Observer.Observe(m)
+	}
+}

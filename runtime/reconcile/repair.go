@@ -1,0 +1,38 @@
+package reconcile
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// Repair enqueues missing events of one type. Get one from a Repair method of the generated store.
+type Repair struct {
+	Type string // such as charge.created@1
+	// Run rebuilds and enqueues the event of a finding, in one transaction.
+	Run func(ctx context.Context, key string) error
+}
+
+// NewRepair is called by generated code, for events with a derived id.
+func NewRepair[Tx any, E outbox.Event](
+	transact func(context.Context, func(Tx) error) error,
+	rebuild func(context.Context, Tx, string) (E, error),
+	enqueue func(context.Context, Tx, E, ...outbox.EnqueueOption) (outbox.ID, error),
+) Repair {
+	t := (*new(E)).EventType()
+	run := func(ctx context.Context, key string) error {
+		return transact(ctx, func(tx Tx) error {
+			e, err := rebuild(ctx, tx, key)
+			if err != nil {
+				return err
+			}
+			if e.EventKey() != key {
+				return fmt.Errorf("the rebuilt event has the key %q, not the row's", e.EventKey())
+			}
+			_, err = enqueue(ctx, tx, e)
+			return err
+		})
+	}
+	return Repair{Type: fmt.Sprintf("%s@%d", t.Name, t.Version), Run: run}
+}
