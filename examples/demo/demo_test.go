@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/examples/demo/play/playtest"
+	"github.com/outboxgen/outboxgen/internal/playtest"
 )
 
 func TestMain(m *testing.M) { playtest.Main(m, main) }

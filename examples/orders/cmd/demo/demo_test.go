@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/examples/demo/play/playtest"
+	"github.com/outboxgen/outboxgen/internal/playtest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 

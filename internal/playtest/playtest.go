@@ -1,4 +1,4 @@
-// Package playtest tests demos that package play plays.
+// Package playtest runs the demos in examples/ and checks their output.
 package playtest
 
 import (
