@@ -11,6 +11,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
+// firstFeatures are those that the single migration of a format 1 lock created.
+var firstFeatures = []catalogue.Feature{"outbox", "inbox", "retention"}
+
 const text = `outboxgen: 1
 service: shop/orders
 go: {package: events, dir: internal/events}
@@ -49,7 +52,7 @@ func TestALockIsReadAsItWasWritten(t *testing.T) {
 	t.Parallel()
 	l := lock.New("outbox.yaml", parse(t, text))
 	l.SQL, l.Files = "hash", map[string]string{"a.go": "1"}
-	for _, f := range catalogue.Features() { // An old migration made the tables of all of them.
+	for _, f := range firstFeatures {
 		l.Migrations = append(l.Migrations, lock.Migration{
 			Feature: f, Version: 1, File: "db/a 1.sql", Format: "goose", Hash: "h", Statements: "s",
 		})
@@ -126,7 +129,7 @@ func TestTheModelLeavesOutNothingByMistake(t *testing.T) {
 			[]string{"SchemaPos", "PrefixPos", "Features"}},
 		{reflect.TypeFor[catalogue.Relay](), reflect.TypeFor[lock.Relay](), nil},
 		{reflect.TypeFor[catalogue.Type](), reflect.TypeFor[lock.Type](),
-			[]string{"Name", "Enum", "Scalar", "Go", "Event", "Personal"}},
+			[]string{"Name", "Enum", "Scalar", "Go", "Event", "Personal", "Owner", "Role"}},
 		{reflect.TypeFor[catalogue.Union](), reflect.TypeFor[lock.Union](),
 			[]string{"Members", "Open"}}, // of, and open of the type
 		{reflect.TypeFor[catalogue.Enum](), reflect.TypeFor[lock.Type](), []string{"Integer"}},
@@ -136,6 +139,12 @@ func TestTheModelLeavesOutNothingByMistake(t *testing.T) {
 			[]string{"Name", "Example"}},
 		{reflect.TypeFor[catalogue.Consumer](), reflect.TypeFor[lock.Consumer](),
 			[]string{"Name", "FileName"}},
+		{reflect.TypeFor[catalogue.Queue](), reflect.TypeFor[lock.Queue](),
+			[]string{"Name", "GoName", "Jobs"}},
+		{reflect.TypeFor[catalogue.Job](), reflect.TypeFor[lock.Job](),
+			[]string{"Name", "Version", "Stem", "FileName", "Unique", "Enqueues"}},
+		{reflect.TypeFor[catalogue.Endpoint](), reflect.TypeFor[lock.Endpoint](),
+			[]string{"Name", "FileName", "Enqueues", "Method", "Path", "Params"}},
 	} {
 		for _, f := range reflect.VisibleFields(c.of) {
 			_, found := c.in.FieldByName(f.Name)
@@ -220,7 +229,7 @@ func TestTheMigrationOfAnOldLockIsTheFirstOfEveryFeature(t *testing.T) {
 		t.Fatal(err)
 	}
 	var want []lock.Migration
-	for _, f := range catalogue.Features() {
+	for _, f := range firstFeatures {
 		want = append(want, lock.Migration{
 			Feature: f, Version: 1, File: "db/1.sql", Format: "goose", Hash: "h", Statements: "s",
 		})
