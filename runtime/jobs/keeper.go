@@ -26,6 +26,7 @@ type keeper struct {
 	mu      sync.Mutex
 	held    map[*Attempt]time.Time // when each lease was last requested
 	pending []settlement
+	suspect *Attempt // the attempt for which Runner.suspect is set
 }
 
 // settlement is an outcome that has not been stored yet.
@@ -59,6 +60,9 @@ func (k *keeper) start(q *queue, claimed []jobstore.Claimed, sent time.Time, sus
 		}
 		k.mu.Lock()
 		k.held[a] = sent
+		if suspect {
+			k.suspect = a
+		}
 		k.mu.Unlock()
 		select {
 		case k.work <- a:
@@ -91,10 +95,7 @@ func (k *keeper) release(a *Attempt, o outcome) {
 		delete(k.held, a)
 		k.r.count(o)
 		a.q.busy.Add(-1)
-		if a.suspect {
-			k.r.suspect.Store(false)
-			a.q.rescan.Store(true)
-		}
+		k.admitNextSuspect(a)
 	}
 	if len(k.held) == 0 {
 		signal(k.empty)
@@ -110,6 +111,15 @@ func (k *keeper) release(a *Attempt, o outcome) {
 	a.measureOutcome(o)
 }
 
+// admitNextSuspect ends a's turn as the one running suspect. The caller holds k.mu.
+func (k *keeper) admitNextSuspect(a *Attempt) {
+	if k.suspect == a {
+		k.suspect = nil
+		k.r.suspect.Store(false)
+		a.q.rescan.Store(true)
+	}
+}
+
 // expiring reports whether a lease requested at the given time is about to end.
 func (k *keeper) expiring(requested time.Time) bool {
 	return time.Since(requested) > k.r.config.Lease/10*9
@@ -122,6 +132,7 @@ func (k *keeper) watch(ctx context.Context) {
 		for a, requested := range k.held {
 			if k.expiring(requested) && !a.completed.Load() {
 				a.cancel(ErrLeaseLost)
+				k.admitNextSuspect(a) // the handler may never return
 			}
 		}
 		k.mu.Unlock()

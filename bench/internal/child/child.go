@@ -38,6 +38,7 @@ type job struct {
 	Record string // the file for the ids of the events that it publishes
 	Config outbox.Config
 	Events int    // that it enqueues instead of relaying; 0 for a relay
+	Jobs   int    // that it runs instead of relaying
 	NATS   string // the server to consume from instead of relaying
 }
 
@@ -57,10 +58,11 @@ type Progress struct {
 
 // Report is what a child reports at its end.
 type Report struct {
-	Peak      int64       // bytes of resident memory at most; 0 if the system does not say
-	Heap      int64       // bytes that Go's heap had from the system
-	Allocated int64       // bytes allocated in total
-	IDs       []uuid.UUID `json:"-"` // of what it published, each as often as it published it
+	Peak      int64           // bytes of resident memory at most; 0 if the system does not say
+	Heap      int64           // bytes that Go's heap had from the system
+	Tenths    []time.Duration // of a job runner: see rival.Chores.Run
+	Allocated int64           // bytes allocated in total
+	IDs       []uuid.UUID     `json:"-"` // of what it published, each as often as it published it
 }
 
 // Main runs a child if this process is one, and does not return then. It must be called before
@@ -89,6 +91,9 @@ func run(text string) error {
 	}()
 	if j.NATS != "" {
 		return j.consume(ctx)
+	}
+	if j.Jobs > 0 {
+		return j.work(ctx, json.NewEncoder(os.Stdout))
 	}
 	if j.Events > 0 {
 		return j.enqueue(ctx, json.NewEncoder(os.Stdout))

@@ -171,13 +171,21 @@ func (River) drain(
 	if err != nil {
 		return 0, err
 	}
+	return timeRiver(ctx, db, client, &warning, n)
+}
+
+// timeRiver starts client and returns how long it takes to complete n jobs.
+func timeRiver(
+	ctx context.Context, db *lab.Database, client *river.Client[pgx.Tx], warning *firstWarning,
+	n int,
+) (time.Duration, error) {
 	results, cancel := subscribe(client, n)
 	defer cancel()
 	began := time.Now()
 	if err := client.Start(ctx); err != nil {
 		return 0, err
 	}
-	err = awaitCompleted(ctx, results, n)
+	err := awaitCompleted(ctx, results, n)
 	took := time.Since(began)
 	warned := warning.err() // before it stops, when River may warn that a connection is closed
 	stopping, release := context.WithTimeout(context.WithoutCancel(ctx), stopLimit)

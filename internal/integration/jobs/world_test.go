@@ -4,6 +4,7 @@ package jobs_test
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -77,9 +78,7 @@ func newWorld(t *testing.T, engine string) *world {
 		url, fixture = postgresenv.New(t).URL, "postgresql"
 	}
 	w := open(t, url)
-	migrations := os.DirFS("../../fixtures/" + fixture + "/payments/migrations")
-	w.must(migrate.Files(t.Context(), w.db, migrations))
-	w.exec("CREATE TABLE effect (n bigint)")
+	w.migrate(fixture)
 	if engine != "sqlite" {
 		w.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation =
 			serializable', current_database()); END $$`)
@@ -90,32 +89,47 @@ func newWorld(t *testing.T, engine string) *world {
 	return open(t, url)
 }
 
+func (w *world) migrate(fixture string) {
+	migrations := os.DirFS("../../fixtures/" + fixture + "/payments/migrations")
+	w.must(migrate.Files(w.t.Context(), w.db, migrations))
+	w.exec("CREATE TABLE effect (n bigint)")
+}
+
 func open(t *testing.T, url string) *world {
-	w := &world{t: t, url: url}
+	w, disconnect, err := connect(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(disconnect)
+	w.t = t
+	return w
+}
+
+func connect(url string) (w *world, disconnect func(), err error) {
+	w = &world{url: url}
 	if strings.HasPrefix(url, "file:") {
 		db, err := sql.Open("sqlite", url)
-		w.must(err)
-		t.Cleanup(func() { _ = db.Close() })
+		if err != nil {
+			return nil, nil, err
+		}
 		db.SetMaxOpenConns(poolSize)
 		store := lite.NewStore(db)
 		w.db, w.store = db, store
 		w.transact = func(ctx context.Context, f func(any) error) error {
 			return store.Transact(ctx, func(tx *sql.Tx) error { return f(tx) })
 		}
-		return w
+		return w, func() { _ = db.Close() }, nil
 	}
-	config, err := pgxpool.ParseConfig(url)
-	w.must(err)
-	config.MaxConns = poolSize
-	pool, err := pgxpool.NewWithConfig(t.Context(), config)
-	w.must(err)
-	t.Cleanup(pool.Close)
+	pool, err := pgxpool.New(context.Background(), fmt.Sprint(url, "&pool_max_conns=", poolSize))
+	if err != nil {
+		return nil, nil, err
+	}
 	w.db, w.store = stdlib.OpenDBFromPool(pool), events.NewStore(pool)
 	w.transact = func(ctx context.Context, f func(any) error) error {
 		return pgx.BeginTxFunc(ctx, pool, pgx.TxOptions{IsoLevel: pgx.ReadCommitted},
 			func(tx pgx.Tx) error { return f(tx) })
 	}
-	return w
+	return w, pool.Close, nil
 }
 
 func execIn(ctx context.Context, tx any, statement string) (err error) {

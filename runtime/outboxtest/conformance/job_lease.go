@@ -117,15 +117,15 @@ var jobLeases = jobTests{
 		w.want("cause", <-causes, jobs.ErrLeaseLost)
 	},
 	"HandlerThatIgnoresItsTimeoutLosesTheJob": func(w *jobWorld) {
-		ref, g := w.enqueue(jobArgs{Kind: "brief"}), w.gate()
+		ref, g := w.enqueue(jobArgs{Kind: "stuck"}), w.gate()
 		r, _ := w.start(w.store, jobs.Config{Lease: time.Second},
 			txJobs(func(_ context.Context, tx any, a jobArgs) error {
 				defer g.pass()
 				return w.write(w.ctx, tx, a)
-			}, "brief"))
+			}, "stuck"))
 		w.awaitState(ref, jobs.StateDead)
 		g.open()
-		w.await("the refusal", func() bool { return r.Stats().Lost == 1 })
+		w.await("the refusal", func() bool { return r.Stats().Lost >= 2 })
 		w.wantEffects()
 	},
 	"TimeoutIsChargedButWaitingIsNot": func(w *jobWorld) {

@@ -43,6 +43,7 @@ var jobKinds = map[string]jobs.Type{
 	"keyed":      {Keyed: true},
 	"twice":      {Retry: outbox.Retry{MaxAttempts: 2}},
 	"brief":      {Timeout: 100 * time.Millisecond, Retry: outbox.Retry{MaxAttempts: 1}},
+	"stuck":      {Timeout: 100 * time.Millisecond, Retry: outbox.Retry{MaxAttempts: 2}},
 	"pending":    {Unique: "pending"},
 	"unfinished": {Unique: "unfinished"},
 	"period":     {Unique: "period", UniquePeriod: 1_000_000 * time.Hour},

@@ -1,0 +1,143 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/bench/internal/child"
+	"github.com/outboxgen/outboxgen/bench/internal/lab"
+	"github.com/outboxgen/outboxgen/bench/internal/measure"
+	"github.com/outboxgen/outboxgen/bench/internal/report"
+	"github.com/outboxgen/outboxgen/bench/internal/rival"
+)
+
+const jobConnections = 16
+
+// noOpJobs compares jobs that do nothing with River's, at the better of two fetch cooldowns.
+func noOpJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	c := rival.Chores{Jobs: lab.Pick(l, 40_000, 20_000), Workers: rival.NoOpWorkers}
+	kept := c
+	kept.Retention = 24 * time.Hour
+	rates, err := interleave(lab.Pick(l, 3, 2), ourJobs(ctx, l, c, false), ourJobs(ctx, l, kept, false),
+		riverJobs(ctx, l, c, time.Millisecond), riverJobs(ctx, l, c, 20*time.Millisecond))
+	if err != nil {
+		return report.Result{}, err
+	}
+	best := slices.MaxFunc(rates[2:],
+		func(a, b measure.Series) int { return int(a.Median() - b.Median()) })
+	return report.Result{Claims: []report.Claim{
+		jobClaim(c, "no-op jobs, against River", rates[0], best, 2.5),
+		jobClaim(c, "no-op jobs and keep their rows, against River", rates[1], best, 2),
+	}}, nil
+}
+
+// transactionalJobs compares jobs that insert a row in the transaction that completes them.
+func transactionalJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	c := rival.Chores{Jobs: lab.Pick(l, 5000, 3000), Workers: 12, Write: true}
+	rates, err := interleave(3, ourJobs(ctx, l, c, false), riverJobs(ctx, l, c, time.Millisecond))
+	if err != nil {
+		return report.Result{}, err
+	}
+	return report.Result{Claims: []report.Claim{
+		jobClaim(c, "transactional jobs, against River's JobCompleteTx", rates[0], rates[1], 2),
+	}}, nil
+}
+
+// jobsUnderSnapshot measures claims while an old snapshot keeps finished jobs in the indexes.
+func jobsUnderSnapshot(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	c := rival.Chores{Jobs: 40_000, Workers: 100}
+	rates, err := interleave(lab.Pick(l, 3, 2), ourJobs(ctx, l, c, true), ourJobs(ctx, l, c, false))
+	if err != nil {
+		return report.Result{}, err
+	}
+	return report.Result{Claims: []report.Claim{
+		jobClaim(c, "no-op jobs under an old snapshot, against none", rates[0], rates[1], 0.8),
+	}}, nil
+}
+
+// millionJobs measures whether a runner slows down or grows during a long backlog.
+func millionJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	c := rival.Chores{Jobs: lab.Pick(l, 1_000_000, 200_000), Workers: rival.NoOpWorkers}
+	var r child.Report
+	_, err := jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (_ time.Duration, err error) {
+		if err = c.Prepare(ctx, db); err == nil {
+			r, err = child.Work(ctx, db.URL, c.Jobs)
+		}
+		return 0, errors.Join(err, c.Check(ctx, db))
+	})()
+	if err != nil {
+		return report.Result{}, err
+	}
+	rate := func(d time.Duration) measure.Series { return measure.Series{measure.Rate(c.Jobs/10, d)} }
+	claims := []report.Claim{jobClaim(c, "no-op jobs: last tenth against first",
+		rate(r.Tenths[9]-r.Tenths[8]), rate(r.Tenths[0]), 0.9)}
+	if r.Peak > 0 {
+		claims = append(claims, report.Claim{
+			What: "peak resident memory of that job runner", Unit: "MiB", Bound: report.AtMost(64),
+			Values: measure.Series{float64(r.Peak) / mebibyte},
+			Detail: fmt.Sprintf("%d B allocated per job", r.Allocated/int64(c.Jobs)),
+		})
+	}
+	return report.Result{Claims: claims}, nil
+}
+
+func jobClaim(c rival.Chores, text string, rate, base measure.Series, goal float64) report.Claim {
+	return report.Claim{
+		What:   "run " + report.Number(float64(c.Jobs)) + " " + text,
+		Values: rate.Over(base), Unit: "×", Bound: report.AtLeast(goal),
+		Detail: fmt.Sprintf("%s against %s jobs/s; %d workers", report.Number(rate.Median()),
+			report.Number(base.Median()), c.Workers),
+	}
+}
+
+type variant = func() (float64, error)
+
+// jobRate returns a variant that calls run on a new database.
+func jobRate(
+	ctx context.Context, l *lab.Lab, c rival.Chores,
+	run func(context.Context, *lab.Database) (time.Duration, error),
+) variant {
+	return func() (float64, error) {
+		ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+		defer cancel()
+		db, err := l.Database(ctx, jobConnections)
+		if err != nil {
+			return 0, err
+		}
+		defer db.Drop()
+		took, err := run(ctx, db)
+		return measure.Rate(c.Jobs, took), err
+	}
+}
+
+func riverJobs(ctx context.Context, l *lab.Lab, c rival.Chores, cooldown time.Duration) variant {
+	return jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (time.Duration, error) {
+		return c.RunRiver(ctx, db, cooldown)
+	})
+}
+
+func ourJobs(ctx context.Context, l *lab.Lab, c rival.Chores, snapshot bool) variant {
+	return jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (time.Duration, error) {
+		if err := c.Prepare(ctx, db); err != nil {
+			return 0, err
+		}
+		if snapshot {
+			tx, err := db.BeginTx(ctx, pgx.TxOptions{
+				BeginQuery: "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM effect",
+			})
+			if err != nil {
+				return 0, err
+			}
+			defer func() { _ = tx.Rollback(ctx) }()
+		}
+		tenths, err := c.Run(ctx, db.Pool)
+		if err != nil {
+			return 0, err
+		}
+		return tenths[9], c.Check(ctx, db)
+	})
+}

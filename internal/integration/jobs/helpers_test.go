@@ -1,0 +1,128 @@
+package jobs_test
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+)
+
+// chores handles the chores queue. Each job writes its number to the table effect. It calls hook
+// first: inside the transaction for chore.write, and with a nil tx for chore.call.
+type chores struct {
+	hook func(ctx context.Context, tx any, n int64) error
+}
+
+type liteChores chores
+
+func (w *world) chores(hook func(ctx context.Context, tx any, n int64) error) jobs.Queue {
+	if hook == nil {
+		hook = func(context.Context, any, int64) error { return nil }
+	}
+	if _, ok := w.store.(*lite.Store); ok {
+		return lite.ChoresQueue(liteChores{hook})
+	}
+	return events.ChoresQueue(chores{hook})
+}
+
+func write(ctx context.Context, tx any, n int64) error {
+	return execIn(ctx, tx, fmt.Sprintf("INSERT INTO effect VALUES (%d)", n))
+}
+
+func (c chores) write(ctx context.Context, tx any, n int64) error {
+	if err := c.hook(ctx, tx, n); err != nil {
+		return err
+	}
+	return write(ctx, tx, n)
+}
+
+func (c chores) RunChoreWriteV1(
+	ctx context.Context, tx events.ChoreWriteTx, a events.ChoreWriteV1,
+) error {
+	return c.write(ctx, tx.Tx, a.N)
+}
+
+func (c liteChores) RunChoreWriteV1(
+	ctx context.Context, tx lite.ChoreWriteTx, a lite.ChoreWriteV1,
+) error {
+	return chores(c).write(ctx, tx.Tx, a.N)
+}
+
+func (c chores) RunChoreCallV1(
+	ctx context.Context, job events.ChoreCallJob, a events.ChoreCallV1,
+) error {
+	if err := c.hook(ctx, nil, a.N); err != nil {
+		return err
+	}
+	return job.Complete(ctx, func(tx events.ChoreCallTx) error { return write(ctx, tx.Tx, a.N) })
+}
+
+func (c liteChores) RunChoreCallV1(
+	ctx context.Context, job lite.ChoreCallJob, a lite.ChoreCallV1,
+) error {
+	if err := c.hook(ctx, nil, a.N); err != nil {
+		return err
+	}
+	return job.Complete(ctx, func(tx lite.ChoreCallTx) error { return write(ctx, tx.Tx, a.N) })
+}
+
+// enqueue commits jobs and returns the last. Both fixtures' argument types work on either engine.
+func (w *world) enqueue(all ...jobs.Args) (ref jobs.Ref) {
+	w.t.Helper()
+	w.must(w.transact(w.t.Context(), func(tx any) (err error) {
+		for i := 0; i < len(all) && err == nil; i++ {
+			ref, err = jobs.Enqueue(w.t.Context(), w.store, tx, all[i])
+		}
+		return err
+	}))
+	return ref
+}
+
+// background calls run with a context that ends with the test.
+func (w *world) background(run func(context.Context) error) {
+	var running sync.WaitGroup
+	running.Go(func() { w.want("Run", run(w.t.Context()), nil) })
+	w.t.Cleanup(running.Wait)
+}
+
+func (w *world) start(c jobs.Config, queues ...jobs.Queue) *jobs.Runner {
+	c.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil))
+	r, err := jobs.NewRunner(w.store, c, queues...)
+	w.must(err)
+	w.background(r.Run)
+	return r
+}
+
+func (w *world) want(name string, got, want any) {
+	w.t.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		w.t.Errorf("%s: got %+v, want %+v", name, got, want)
+	}
+}
+
+// await waits until a query returns want.
+func (w *world) await(query string, want ...int64) {
+	w.t.Helper()
+	w.eventually(func() error {
+		got, err := w.integers(w.t.Context(), query)
+		if err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
+			err = fmt.Errorf("%s: got %v, want %v", query, got, want)
+		}
+		return err
+	})
+}
+
+func (w *world) eventually(check func() error) {
+	w.t.Helper()
+	deadline := time.Now().Add(time.Minute)
+	for err := check(); err != nil; err = check() {
+		if now := <-time.After(10 * time.Millisecond); now.After(deadline) {
+			w.t.Fatal(err)
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package jobs_test
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+const secret, apply = "private@example.com", " --write --reason test"
+
+// operate runs a command, and checks its exit code and that its output matches pattern.
+func (w *world) operate(code int, pattern, command string) {
+	w.t.Helper()
+	var out strings.Builder
+	got := operate.Run(w.t.Context(),
+		operate.Config{Store: w.store, Queues: []jobs.Queue{w.chores(nil)}},
+		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "tester"})
+	text := out.String()
+	if got != code || !regexp.MustCompile("(?s)"+pattern).MatchString(text) {
+		w.t.Errorf("%s: got code %d, want %d and %q in:\n%s", command, got, code, pattern, text)
+	}
+	if strings.ContainsAny(text, "\x1b\u009b") || pattern != secret && strings.Contains(text, secret) {
+		w.t.Errorf("%s printed personal data or a control character: %q", command, text)
+	}
+}
+
+func TestOperatorsManageDeadJobs(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		last := w.enqueue(events.ChoreWriteV1{N: 1}, events.ChoreWriteV1{N: 2}).ID.String()
+		jobstest.Drain(t, w.store, w.chores(func(context.Context, any, int64) error {
+			return outbox.Permanent(errors.New("refused\x1b[2J\u009b"))
+		}))
+		w.enqueue(events.ChoreWriteV1{N: 3})
+		w.operate(0, `dead.*refused.*--after 1`, "jobs list --state dead --limit 1")
+		w.operate(0, `^{"id":"`+last, "jobs list --after 1 --json")
+		w.operate(2, "nothing selected", "jobs discard"+apply)
+		w.operate(2, "unknown name", "jobs discard --state died"+apply)
+		w.operate(2, "--reason is required", "jobs discard --all --write")
+		for _, name := range []string{"queue", "state", "key", "type", "error"} {
+			w.operate(2, "must not be empty", "jobs discard --all --"+name+"="+apply)
+		}
+		for _, filter := range []string{
+			"queue=mail", "state=ready", "key=k", "type=chore.write@2", "error=x", "older=1h",
+		} {
+			w.operate(0, "Nothing matches", "jobs discard --"+filter+apply)
+			w.operate(0, "Nothing matches", "jobs discard "+last+" --"+filter+apply)
+		}
+		w.operate(0, "2 dead jobs would be discarded", "jobs discard --all")
+		w.operate(0, "1 job was cancelled", "jobs cancel --queue chores"+apply)
+		w.operate(0, `"dead":2,"cancelled":1`, "status --json")
+		w.operate(0, "3 dead jobs would be replayed", "jobs replay --all --cancelled")
+		w.operate(0, "1 dead job was discarded", "jobs discard "+last+apply)
+		if engine == "sqlite" { // as if the clock had been set back
+			w.exec("UPDATE job SET available_at = available_at + 3600000000")
+		}
+		w.operate(0, "1 dead job was replayed", "jobs replay --type chore.write"+apply)
+		w.operate(0, "jobs replay +1 .*jobs discard +1 .*jobs cancel +1 +queue", "log")
+		jobstest.Drain(t, w.store, w.chores(nil))
+		w.await("SELECT n FROM effect", 1)
+	})
+}
+
+func TestOperatorsPauseShowAndVerify(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		id := w.enqueue(events.ChoreWriteV1{},
+			events.ReceiptSendV2{ChargeID: uuid.Max, Email: secret}).ID.String()
+		w.operate(0, `ffffffff.*personal data`, "jobs show "+id)
+		w.operate(2, "--reason is required", "jobs show --reveal "+id)
+		w.operate(0, secret, "jobs show --reveal --reason test "+id)
+		w.operate(2, "not found", "jobs show "+uuid.NewString())
+		w.operate(2, "unknown name", "work chore")
+		w.operate(2, "billing chores mail", "jobs pause chore"+apply)
+		w.operate(0, "1 queue was paused", "jobs pause chores"+apply)
+		w.operate(0, "1 schedule was paused", "jobs pause --schedule ledger.close"+apply)
+		w.operate(0, "would be resumed", "jobs resume chores")
+		w.operate(0, "chore.write@1 +1 .*Paused: queue:chores.*schedule:ledger.close", "status")
+		w.want("paused", jobstest.Drain(t, w.store, w.chores(nil)).Done, 0)
+		w.operate(0, "1 queue was resumed", "jobs resume chores"+apply)
+		w.want("resumed", jobstest.Drain(t, w.store, w.chores(nil)).Done, 1)
+		if engine != "pgbouncer" { // which fails the check of notifications
+			w.operate(0, "ok +jobs", "verify")
+		}
+		for _, c := range [][2]string{
+			{"payload = substr(payload, 2)", "cannot read job " + id},
+			{"queue = 'post'", "only in queue mail"}, {"version = 3", "does not know the type"},
+		} {
+			w.exec("UPDATE job SET " + c[0])
+			w.operate(1, c[1], "verify")
+		}
+	})
+}

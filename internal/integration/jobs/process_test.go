@@ -1,0 +1,167 @@
+//go:build unix
+
+package jobs_test
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+)
+
+const envURL, envMode = "JOBS_TEST_URL", "JOBS_TEST_MODE"
+
+var quick = jobs.Config{
+	Lease: time.Second, PollInterval: 50 * time.Millisecond, MaxRetryDelay: 10 * time.Millisecond,
+	DrainTimeout: 100 * time.Millisecond,
+}
+
+func TestMain(m *testing.M) {
+	if url := os.Getenv(envURL); url != "" {
+		workerProcess(url, os.Getenv(envMode))
+	}
+	m.Run()
+}
+
+// workerProcess runs the work command until it is stopped or its parent exits.
+func workerProcess(url, mode string) {
+	go func() {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		os.Exit(1)
+	}()
+	w, _, err := connect(url)
+	if err != nil {
+		panic(err)
+	}
+	q := w.chores(func(ctx context.Context, tx any, n int64) (err error) {
+		if mode == "hang" && tx != nil {
+			err = write(ctx, tx, n)
+		}
+		fmt.Println("started")
+		switch {
+		case n < 0:
+			os.Exit(3)
+		case mode == "hang":
+			<-ctx.Done()
+		}
+		return err
+	})
+	q.Limit = 6
+	operate.Main(operate.Config{Store: w.store, Queues: []jobs.Queue{q}, Jobs: quick})
+}
+
+type process struct {
+	*exec.Cmd
+	w     *world
+	lines *bufio.Scanner
+}
+
+func (w *world) spawn(mode string) process {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	cmd := exec.CommandContext(ctx, os.Args[0], "work", "chores")
+	cmd.Env = append(os.Environ(), envURL+"="+w.url, envMode+"="+mode)
+	_, err := cmd.StdinPipe()
+	w.must(err)
+	out, err := cmd.StdoutPipe()
+	w.must(err)
+	cmd.Stderr = cmd.Stdout
+	w.must(cmd.Start())
+	w.t.Cleanup(func() { cancel(); _ = cmd.Wait() })
+	return process{cmd, w, bufio.NewScanner(out)}
+}
+
+func (p process) await(text string) {
+	p.w.t.Helper()
+	for p.lines.Scan() {
+		if strings.Contains(p.lines.Text(), text) {
+			return
+		}
+		p.w.t.Log(p.lines.Text())
+	}
+	p.w.t.Fatalf("the process ended without printing %q", text)
+}
+
+func (p process) signal(s syscall.Signal) { p.w.must(p.Process.Signal(s)) }
+
+func TestKilledWorkersWriteEachEffectOnce(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		var want []int64
+		for round := range 3 {
+			var batch []jobs.Args
+			for range 100 {
+				n := int64(len(want))
+				want, batch = append(want, n), append(batch, events.ChoreWriteV1{N: n})
+			}
+			w.enqueue(batch...)
+			p := w.spawn("")
+			for range 1 + 17*round {
+				p.await("started")
+			}
+			p.signal(syscall.SIGKILL)
+		}
+		w.spawn("")
+		w.spawn("")
+		w.await("SELECT seq FROM job")
+		w.await("SELECT n FROM effect ORDER BY n", want...)
+	})
+}
+
+func TestFrozenWorkerLosesItsJobAndItsLocks(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		w.exec("CREATE UNIQUE INDEX once ON effect (n)") // the successor waits for the frozen row
+		if engine == "sqlite" {                          // nothing can take the write lock from a frozen process
+			w.enqueue(events.ChoreCallV1{N: 1})
+		} else {
+			w.enqueue(events.ChoreWriteV1{N: 1})
+		}
+		p := w.spawn("hang")
+		p.await("started")
+		w.must(w.transact(t.Context(), func(any) error {
+			p.signal(syscall.SIGSTOP)
+			_, err := syscall.Wait4(p.Process.Pid, nil, syscall.WUNTRACED, nil)
+			return err
+		}))
+		w.start(quick, w.chores(nil))
+		w.await("SELECT seq FROM job")
+		p.signal(syscall.SIGCONT)
+		p.await("outcome not stored")
+		w.await("SELECT n FROM effect", 1)
+	})
+}
+
+func TestJobThatCrashesWorkersDiesAlone(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		w.enqueue(events.ChoreCallV1{N: -1}, events.ChoreCallV1{N: 1}, events.ChoreCallV1{N: 2})
+		for range 3 {
+			w.want("exit", w.spawn("").Wait(), "exit status 3")
+		}
+		w.spawn("")
+		w.await("SELECT attempts FROM job WHERE state = 'dead'", 3)
+		w.await("SELECT n FROM effect ORDER BY n", 1, 2)
+	})
+}
+
+func TestTerminatedWorkerReleasesItsJob(t *testing.T) {
+	eachEngine(t, func(t *testing.T, engine string) {
+		w := newWorld(t, engine)
+		w.enqueue(events.ChoreCallV1{})
+		p := w.spawn("hang")
+		p.await("started")
+		p.signal(syscall.SIGTERM)
+		w.must(p.Wait())
+		w.await("SELECT attempts FROM job WHERE state = 'ready'", 0)
+	})
+}
