@@ -94,13 +94,13 @@ func jobClaim(c rival.Chores, text string, rate, base measure.Series, goal float
 	}
 }
 
-type variant = func() (float64, error)
+type jobRound = func() (float64, error)
 
-// jobRate returns a variant that calls run on a new database.
+// jobRate returns a round that calls run on a new database.
 func jobRate(
 	ctx context.Context, l *lab.Lab, c rival.Chores,
 	run func(context.Context, *lab.Database) (time.Duration, error),
-) variant {
+) jobRound {
 	return func() (float64, error) {
 		ctx, cancel := context.WithTimeout(ctx, drainTimeout)
 		defer cancel()
@@ -109,18 +109,21 @@ func jobRate(
 			return 0, err
 		}
 		defer db.Drop()
+		if err := db.Warm(ctx); err != nil {
+			return 0, err
+		}
 		took, err := run(ctx, db)
 		return measure.Rate(c.Jobs, took), err
 	}
 }
 
-func riverJobs(ctx context.Context, l *lab.Lab, c rival.Chores, cooldown time.Duration) variant {
+func riverJobs(ctx context.Context, l *lab.Lab, c rival.Chores, cooldown time.Duration) jobRound {
 	return jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (time.Duration, error) {
 		return c.RunRiver(ctx, db, cooldown)
 	})
 }
 
-func ourJobs(ctx context.Context, l *lab.Lab, c rival.Chores, snapshot bool) variant {
+func ourJobs(ctx context.Context, l *lab.Lab, c rival.Chores, snapshot bool) jobRound {
 	return jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (time.Duration, error) {
 		if err := c.Prepare(ctx, db); err != nil {
 			return 0, err
