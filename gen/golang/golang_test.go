@@ -238,7 +238,8 @@ func TestOnlyACatalogueWithConsumersHasAnInbox(t *testing.T) {
 		var found bool
 		for _, f := range emit(t, name, c) {
 			found = found || strings.HasSuffix(f.Path, "/inbox.gen.go")
-			if len(c.Consumers)+len(c.Jobs) == 0 && bytes.Contains(f.Content, []byte("runtime/inbox")) {
+			if len(c.Consumers)+len(c.Jobs) == 0 &&
+				bytes.Contains(f.Content, []byte("runtime/inbox")) {
 				t.Errorf("%s/%s imports the inbox", name, f.Path)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -135,10 +136,12 @@ func (r *Runner) listen(ctx context.Context) {
 			signal(q.wake)
 		}
 	}
-	for {
-		_, err := r.store.Listen(ctx,
-			storage.ListenParams{Ready: wake, Ring: wake, Direct: r.config.DirectConnection})
-		if errors.Is(err, storage.ErrUnsupported) || !sleep(ctx, checkInterval) {
+	for failures := 1; ; failures++ { // behind a pooler, every attempt fails
+		_, err := r.store.Listen(ctx, storage.ListenParams{
+			Ready: func() { failures = 1 }, Ring: wake, Direct: r.config.DirectConnection,
+		})
+		if errors.Is(err, storage.ErrUnsupported) ||
+			!sleep(ctx, backoff.Bound(failures, time.Second, 5*time.Minute)) {
 			return
 		}
 	}

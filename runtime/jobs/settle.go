@@ -34,7 +34,8 @@ func (k *keeper) run(ctx context.Context) {
 		case <-k.wake:
 		case <-tick.C:
 		}
-		if r.renewals, r.groups = k.renewals(), k.takePending(); len(r.renewals)+len(r.groups) == 0 {
+		r.renewals, r.groups = k.renewals(), k.takePending()
+		if len(r.renewals)+len(r.groups) == 0 {
 			continue
 		}
 		err := k.send(ctx, &r)

@@ -96,7 +96,8 @@ func (c jobCall) selectJobs(ctx context.Context) (jobSelection, error) {
 	c.textFilter(&state, "state", "select by `state`: ready, running, blocked, done or dead")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
-	c.ageFilter(&s.older, "older", "select jobs that died or were enqueued over this `duration` ago")
+	c.ageFilter(&s.older, "older",
+		"select jobs that died or were enqueued over this `duration` ago")
 	c.ageFilter(&s.newer, "newer", "select jobs that died or were enqueued within this `duration`")
 	f, now, err := c.selected(ctx, &s)
 	text := f.String()

@@ -22,7 +22,8 @@ func noOpJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	c := rival.Chores{Jobs: lab.Pick(l, 40_000, 20_000), Workers: rival.NoOpWorkers}
 	kept := c
 	kept.Retention = 24 * time.Hour
-	rates, err := interleave(lab.Pick(l, 3, 2), ourJobs(ctx, l, c, false), ourJobs(ctx, l, kept, false),
+	rates, err := interleave(lab.Pick(l, 3, 2),
+		ourJobs(ctx, l, c, false), ourJobs(ctx, l, kept, false),
 		riverJobs(ctx, l, c, time.Millisecond), riverJobs(ctx, l, c, 20*time.Millisecond))
 	if err != nil {
 		return report.Result{}, err
@@ -63,16 +64,18 @@ func jobsUnderSnapshot(ctx context.Context, l *lab.Lab) (report.Result, error) {
 func millionJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	c := rival.Chores{Jobs: lab.Pick(l, 1_000_000, 200_000), Workers: rival.NoOpWorkers}
 	var r child.Report
-	_, err := jobRate(ctx, l, c, func(ctx context.Context, db *lab.Database) (_ time.Duration, err error) {
+	run := func(ctx context.Context, db *lab.Database) (_ time.Duration, err error) {
 		if err = c.Prepare(ctx, db); err == nil {
 			r, err = child.Work(ctx, db.URL, c.Jobs)
 		}
 		return 0, errors.Join(err, c.Check(ctx, db))
-	})()
-	if err != nil {
+	}
+	if _, err := jobRate(ctx, l, c, run)(); err != nil {
 		return report.Result{}, err
 	}
-	rate := func(d time.Duration) measure.Series { return measure.Series{measure.Rate(c.Jobs/10, d)} }
+	rate := func(d time.Duration) measure.Series {
+		return measure.Series{measure.Rate(c.Jobs/10, d)}
+	}
 	claims := []report.Claim{jobClaim(c, "no-op jobs: last tenth against first",
 		rate(r.Tenths[9]-r.Tenths[8]), rate(r.Tenths[0]), 0.9)}
 	if r.Peak > 0 {

@@ -28,7 +28,8 @@ func (w *world) operate(code int, pattern, command string) {
 	if got != code || !regexp.MustCompile("(?s)"+pattern).MatchString(text) {
 		w.t.Errorf("%s: got code %d, want %d and %q in:\n%s", command, got, code, pattern, text)
 	}
-	if strings.ContainsAny(text, "\x1b\u009b") || pattern != secret && strings.Contains(text, secret) {
+	if strings.ContainsAny(text, "\x1b\u009b") ||
+		pattern != secret && strings.Contains(text, secret) {
 		w.t.Errorf("%s printed personal data or a control character: %q", command, text)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
@@ -42,13 +43,31 @@ func TestHandlerMayChangeItsRoleAndSearchPath(t *testing.T) {
 	}
 }
 
+func TestPoolKeepsTheSearchPathThatItsHookSet(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	w.enqueue(events.ChoreWriteV1{}, events.ChoreWriteV1{})
+	w.exec(`ALTER SCHEMA public RENAME TO "it's"`)
+	config, err := pgxpool.ParseConfig(w.url + "&pool_max_conns=1")
+	w.must(err)
+	config.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		_, err := conn.Exec(ctx, `SET search_path = "it's"`)
+		return err
+	}
+	pool, err := pgxpool.NewWithConfig(t.Context(), config)
+	w.must(err)
+	defer pool.Close()
+	w.want("outcomes", jobstest.Drain(t, events.NewStore(pool), w.chores(nil)), jobs.Stats{Done: 2})
+}
+
 func TestLostConnectionIsChargedOnlyIfItRepeats(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
 	w.enqueue(events.ChoreWriteV1{})
-	r := w.start(jobs.Config{MaxAttempts: 1}, w.chores(func(ctx context.Context, tx any, _ int64) error {
-		return execIn(ctx, tx, "SELECT pg_terminate_backend(pg_backend_pid())")
-	}))
+	r := w.start(jobs.Config{MaxAttempts: 1},
+		w.chores(func(ctx context.Context, tx any, _ int64) error {
+			return execIn(ctx, tx, "SELECT pg_terminate_backend(pg_backend_pid())")
+		}))
 	w.await("SELECT attempts FROM job WHERE state = 'dead'", 1)
 	w.want("uncharged attempts", r.Stats().Released, 1)
 }
@@ -107,12 +126,13 @@ func TestDatabaseCrashLeavesEachEffectOnce(t *testing.T) {
 	w.enqueue(all...)
 	halfway, reached := context.WithTimeout(t.Context(), time.Minute)
 	defer reached()
-	w.start(jobs.Config{Lease: 2 * time.Second}, w.chores(func(_ context.Context, _ any, n int64) error {
-		if n == 50 {
-			reached()
-		}
-		return nil
-	}))
+	w.start(jobs.Config{Lease: 2 * time.Second},
+		w.chores(func(_ context.Context, _ any, n int64) error {
+			if n == 50 {
+				reached()
+			}
+			return nil
+		}))
 	<-halfway.Done()
 	w.must(server.Kill())
 	w.must(server.Restart(t.Context()))
@@ -131,7 +151,10 @@ func TestStatementsReadFewPagesWhateverTheStatistics(t *testing.T) {
 		for _, step := range steps {
 			w.exec(step)
 		}
-		w.must(w.transact(t.Context(), func(tx any) error { w.checkPages(tx.(pgx.Tx)); return nil }))
+		w.must(w.transact(t.Context(), func(tx any) error {
+			w.checkPages(tx.(pgx.Tx))
+			return nil
+		}))
 	}
 }
 

@@ -121,7 +121,8 @@ func TestFrozenWorkerLosesItsJobAndItsLocks(t *testing.T) {
 	eachEngine(t, func(t *testing.T, engine string) {
 		w := newWorld(t, engine)
 		w.exec("CREATE UNIQUE INDEX once ON effect (n)") // the successor waits for the frozen row
-		if engine == "sqlite" {                          // nothing can take the write lock from a frozen process
+
+		if engine == "sqlite" { // nothing can take the write lock from a frozen process
 			w.enqueue(events.ChoreCallV1{N: 1})
 		} else {
 			w.enqueue(events.ChoreWriteV1{N: 1})

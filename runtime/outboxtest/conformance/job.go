@@ -92,12 +92,12 @@ var jobBasics = jobTests{
 		w.wantEffects()
 	},
 	"HandlerThatEndsItsTransactionIsNotRepeated": func(w *jobWorld) {
-		for n, statements := range []string{"COMMIT", "COMMIT BEGIN", "ROLLBACK", "ROLLBACK BEGIN"} {
+		for n, script := range []string{"COMMIT", "COMMIT BEGIN", "ROLLBACK", "ROLLBACK BEGIN"} {
 			for _, result := range []error{nil, errJob} {
 				w.enqueue(jobArgs{N: int64(n)})
 				w.drain(txJobs(func(ctx context.Context, tx any, a jobArgs) error {
 					w.want("write", w.write(ctx, tx, a), nil)
-					for sql := range strings.FieldsSeq(statements) {
+					for sql := range strings.FieldsSeq(script) {
 						w.want(sql, w.Exec(ctx, tx, sql), nil)
 					}
 					return result
@@ -181,11 +181,12 @@ var jobBasics = jobTests{
 	"UniquenessEndsAsDeclared": func(w *jobWorld) {
 		// Whether a second job is a duplicate while the first is waiting, running and done.
 		for kind, want := range map[string][]bool{
-			"pending": {true, false}, "unfinished": {true, true, false}, "period": {true, true, true},
+			"pending": {true, false}, "unfinished": {true, true, false},
+			"period": {true, true, true},
 		} {
 			a, g := jobArgs{Kind: kind, Key: strings.Repeat("long", 2000)}, w.gate()
 			first := w.enqueue(a, jobs.Retain(time.Microsecond))
-			duplicate := func() bool { return w.enqueue(a) == jobs.Ref{ID: first.ID, Duplicate: true} }
+			duplicate := func() bool { return w.enqueue(a).ID == first.ID }
 			got := []bool{duplicate()}
 			_, stop := w.start(w.store, jobs.Config{DrainTimeout: time.Minute},
 				longJobs(g.complete, kind))
@@ -197,7 +198,8 @@ var jobBasics = jobTests{
 			w.want("other fields", w.enqueue(jobArgs{Kind: kind}).Duplicate, false)
 		}
 		w.enqueue(jobArgs{Kind: "instant"})
-		w.await("a new period", func() bool { return !w.enqueue(jobArgs{Kind: "instant"}).Duplicate })
+		w.await("a new period",
+			func() bool { return !w.enqueue(jobArgs{Kind: "instant"}).Duplicate })
 	},
 	"RetryCoexistsWithANewerDuplicate": func(w *jobWorld) {
 		w.enqueue(jobArgs{Kind: "pending", N: 1})

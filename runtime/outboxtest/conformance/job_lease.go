@@ -32,7 +32,8 @@ var jobLeases = jobTests{
 		frozen, successor := w.gate(), w.gate()
 		q := longJobs(func(ctx context.Context, job *jobs.Attempt, _ jobArgs) error {
 			frozen.pass()
-			err := job.Checkpoint(ctx, "x", func(tx any) error { return w.write(ctx, tx, jobArgs{}) })
+			err := job.Checkpoint(ctx, "x",
+				func(tx any) error { return w.write(ctx, tx, jobArgs{}) })
 			w.want("Checkpoint", err, jobs.ErrLeaseLost)
 			return w.complete(ctx, job, jobArgs{})
 		})
