@@ -63,7 +63,7 @@ func CheckOwner(owner, service string) error {
 	if owner == service {
 		return nil
 	}
-	return fmt.Errorf("%w: the tables belong to the service %q, and this is %q: give each service "+
-		"its own database, database.schema or database.prefix; if the service was renamed, "+
-		"UPDATE outbox_meta SET service", storage.ErrUnusable, owner, service)
+	return fmt.Errorf("%w: the tables belong to the service %q, not %q: give each service its "+
+		"own database, database.schema or database.prefix; if the service was renamed, UPDATE "+
+		"outbox_meta SET service", storage.ErrUnusable, owner, service)
 }

@@ -43,19 +43,19 @@ func (d Postgres) Check(service string) error {
 			"create it with ENCODING 'UTF8'",
 			storage.ErrUnusable, d.ServerEncoding)
 	case d.ClientEncoding != "UTF8":
-		return fmt.Errorf("client_encoding is %s, and pgx reads UTF8: "+
-			"remove the setting from the role %q, the database or the connection string",
+		return fmt.Errorf("client_encoding is %s, but pgx requires UTF8: remove the setting from "+
+			"the role %q, the database or the connection string",
 			d.ClientEncoding, d.Role)
 	case d.Standby:
-		return errors.New("the server is a standby, and a relay writes: connect to the primary, " +
-			"such as with target_session_attrs=read-write")
+		return errors.New("the server is a standby, but the relay must write: connect to the " +
+			"primary, for example with target_session_attrs=read-write")
 	case d.ReadOnly:
-		return fmt.Errorf("transactions are read-only, and a relay writes: "+
-			"set default_transaction_read_only to off for the role %q", d.Role)
+		return fmt.Errorf("transactions are read-only, but the relay must write: set "+
+			"default_transaction_read_only to off for the role %q", d.Role)
 	case !d.InOrder:
-		return errors.New("the sequence outbox_seq would hand out numbers that are not in order, " +
-			"and events would be lost: ALTER SEQUENCE … CACHE 1 INCREMENT BY 1 NO CYCLE, " +
-			"then restart the applications that enqueue")
+		return errors.New("the sequence outbox_seq can issue numbers out of order, which would " +
+			"lose events: ALTER SEQUENCE … CACHE 1 INCREMENT BY 1 NO CYCLE, then restart the " +
+			"applications that enqueue")
 	case d.SequenceIsBehind:
 		return errors.New("the sequence outbox_seq is behind the pending events, so new events " +
 			"would overtake them: run SELECT setval('outbox_seq', max(seq)) FROM outbox")
@@ -78,9 +78,9 @@ const (
 // errPooler is returned for connections through a pooler. A LISTEN would stay in effect on a server
 // connection that the pooler then gives to others, and some versions of PgBouncer crash when a
 // notification arrives on it.
-var errPooler = errors.New("the connection goes through a pooler, which would " +
-	"pass notifications to others: events of other processes are found by polling; " +
-	"if the proxy never shares server connections, set Config.DirectConnection")
+var errPooler = errors.New("the connection goes through a pooler, so LISTEN is unsafe and the " +
+	"relay relies on polling; if the proxy never shares server connections, set " +
+	"Config.DirectConnection")
 
 // A Listener receives PostgreSQL notifications on a dedicated connection.
 type Listener interface {

@@ -36,8 +36,8 @@ func (s *SQLite) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	case s.writer <- struct{}{}:
 		defer func() { <-s.writer }()
 	case <-ctx.Done():
-		return fmt.Errorf("outbox: wait for another transaction (a handler, or a function of "+
-			"Transact, that calls Transact waits for itself): %w", ctx.Err())
+		return fmt.Errorf("outbox: wait for another transaction (calling Transact inside "+
+			"Transact or a handler deadlocks): %w", ctx.Err())
 	}
 	conn, err := s.pool.Conn(ctx)
 	if err != nil {
@@ -123,10 +123,9 @@ func isLocked(err error) bool {
 }
 
 // errLocked explains why a transaction did not get the write lock.
-var errLocked = errors.New("the transaction has read before it wrote, or has waited for another " +
-	"one for longer than busy_timeout: roll it back and repeat it from its start, by " +
-	"Store.Transact, or with _txlock=immediate and _pragma=busy_timeout(10000) in the data " +
-	"source name")
+var errLocked = errors.New("the transaction read before writing, or waited longer than " +
+	"busy_timeout: roll it back and retry it with Store.Transact, or with _txlock=immediate and " +
+	"_pragma=busy_timeout(10000) in the data source name")
 
 // ExplainSQLite adds advice to the SQLite errors that users can fix.
 func ExplainSQLite(err error, schema storage.Schema) error {
@@ -138,8 +137,8 @@ func ExplainSQLite(err error, schema storage.Schema) error {
 	case strings.Contains(text, "no such table"):
 		return advised{fmt.Errorf("%w: %w", schema.Check(nil), err)}
 	case strings.Contains(text, "readonly database"), strings.Contains(text, "unable to open"):
-		return advised{fmt.Errorf("%w: the process needs the right to write to the database's "+
-			"file and to its directory, in which SQLite keeps two more files", err)}
+		return advised{fmt.Errorf("%w: the process needs write access to the database file and "+
+			"its directory, where SQLite keeps two more files", err)}
 	case strings.Contains(text, "disk I/O error"), strings.Contains(text, "locking protocol"):
 		return advised{fmt.Errorf("%w: the disk has failed, or the file is on a network file "+
 			"system, which does not work with WAL: move it to a local disk", err)}
@@ -159,6 +158,6 @@ func CheckSQLiteTx(ctx context.Context, tx *sql.Tx) error {
 		return nil
 	}
 	_, err := tx.ExecContext(context.WithoutCancel(ctx), "ROLLBACK")
-	return errors.Join(errors.New("SQLite has rolled the transaction back, since an earlier "+
-		"statement failed: return the errors of statements, and repeat the transaction"), err)
+	return errors.Join(errors.New("SQLite has rolled the transaction back because an earlier "+
+		"statement failed: check each statement's error, and retry the transaction"), err)
 }

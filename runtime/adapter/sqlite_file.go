@@ -37,8 +37,8 @@ func (s *SQLite) CheckFile(ctx context.Context, db interface {
 		s.opened.CompareAndSwap(nil, opened)
 	}
 	if opened.path == "" && s.pool.Stats().MaxOpenConnections != 1 {
-		return fmt.Errorf("%w: it is in memory, where every connection of the pool has a database "+
-			"of its own: call SetMaxOpenConns(1), or use a file", storage.ErrUnusable)
+		return fmt.Errorf("%w: it is in memory, so each connection has a separate database: call "+
+			"SetMaxOpenConns(1), or use a file", storage.ErrUnusable)
 	}
 	if opened.info == nil {
 		return nil
@@ -48,9 +48,9 @@ func (s *SQLite) CheckFile(ctx context.Context, db interface {
 		err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return fmt.Errorf("%w: the file %s was replaced or removed while this process used it, and "+
-		"whatever the process still writes is lost: restart it; to restore a backup, stop every "+
-		"process first", storage.ErrUnusable, opened.path)
+	return fmt.Errorf("%w: the file %s was replaced or removed while in use, so further writes "+
+		"would be lost: restart the process; stop every process before restoring a backup",
+		storage.ErrUnusable, opened.path)
 }
 
 // Warnings describes connection settings that work badly, and how to fix them.
@@ -60,13 +60,13 @@ func (s *SQLite) Warnings(ctx context.Context) (warnings []string, err error) {
 		return nil, err
 	}
 	if journal == "delete" || journal == "truncate" || journal == "persist" {
-		warnings = append(warnings, "journal_mode is "+journal+", so that readers and writers "+
-			"wait for each other: open the database with _pragma=journal_mode(wal)")
+		warnings = append(warnings, "journal_mode is "+journal+", so readers and writers block "+
+			"each other: open the database with _pragma=journal_mode(wal)")
 	}
 	deferred, err := s.beginsDeferred(ctx)
 	if deferred {
-		warnings = append(warnings, "transactions are deferred: one that reads before it writes "+
-			"fails if another one has written meanwhile: open the database with _txlock=immediate")
+		warnings = append(warnings, "transactions are deferred, so one that reads before writing "+
+			"fails after a concurrent write: open the database with _txlock=immediate")
 	}
 	return warnings, err
 }

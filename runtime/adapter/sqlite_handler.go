@@ -23,8 +23,8 @@ func (s *SQLite) RunHandler(ctx context.Context, run func(*sql.Tx) error) error 
 			return fmt.Errorf("inbox: begin: %w", err)
 		}
 		if err := run(tx); isLocked(err) && !errors.Is(err, errLocked) {
-			return fmt.Errorf("%w: the handler's transaction holds the only write lock: write "+
-				"with it, and not beside it", err)
+			return fmt.Errorf("%w: the handler's transaction holds the only write lock: use it "+
+				"for all writes", err)
 		} else if err != nil {
 			return err
 		}

@@ -41,7 +41,7 @@ func ReadProblems(ctx context.Context, s interface {
 	try := func(_ any, err error) {
 		if err != nil {
 			problems = append(problems, err.Error()+": grant SELECT to the role, or compare the "+
-				"tables with schema.sql, beside the queries")
+				"tables with the generated schema.sql")
 		}
 	}
 	try(s.FindEvents(ctx, storage.FindEventsParams{State: storage.StateDead, Limit: 1}))

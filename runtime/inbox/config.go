@@ -7,69 +7,66 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Config says what becomes of messages that a consumer cannot apply, and how the inbox works. The
-// zero value of a field selects its default. A catalogue says the same for each consumer, and
-// generated code passes it on.
+// Config configures an inbox and its handling of failures. The zero value of a field selects its
+// default. Generated code fills it in from the catalogue.
 type Config struct {
-	// MaxAttempts is how often the handler may fail on a message before OnFailure decides. Trouble
-	// that is not the message's costs no attempt: the database cannot be reached, another delivery
-	// of the event is being handled, the process is told to end. If the process is killed while it
-	// handles a message that was delivered before, that counts as a failure, since the message may
-	// be the cause. Defaults to no limit.
+	// MaxAttempts is the number of handler failures after which OnFailure applies. Database
+	// outages, concurrent deliveries and shutdowns are not counted. A crash while handling a
+	// redelivered message is counted, since the message may have caused it. Defaults to no limit.
 	MaxAttempts int
-	// OnFailure is PolicyPark or PolicyBlock: what becomes of a message after MaxAttempts, and at
-	// once if it cannot be decoded or the handler returned an outbox.Permanent error. Defaults to
+	// OnFailure is PolicyPark or PolicyBlock. It applies after MaxAttempts, or immediately if the
+	// message cannot be decoded or the handler returns an outbox.Permanent error. Defaults to
 	// PolicyPark.
 	OnFailure Policy
-	// Unknown is PolicyWait, PolicyIgnore or PolicyPark: what becomes of a message in a version
-	// that this process does not know, of an event that it handles in another one, and of an event
-	// that Catalogue should know and does not. Defaults to PolicyWait.
+	// Unknown is PolicyWait, PolicyIgnore or PolicyPark. It applies to unknown versions of handled
+	// events, and to the service's own events that are missing from Catalogue. Defaults to
+	// PolicyWait.
 	Unknown Policy
-	// Catalogue is what this release knows of the consumer's own service. Another event of that
-	// service is one of a newer release, in which the consumer may handle it. Without a Catalogue,
-	// such an event is ignored, as all events are that the consumer does not handle.
+	// Catalogue lists the events of the consumer's own service in this release. An unlisted event
+	// comes from a newer release, whose consumer may handle it. Without a Catalogue, it is ignored
+	// like any other unhandled event.
 	Catalogue Catalogue
 	// Imported lists the event names, such as order.placed, that each imported service had when it
 	// was imported. Unknown applies to its other events, but they wait for five minutes at most.
 	Imported map[string][]string
-	// Sources are the services whose events the consumer handles. A message of another one is
-	// parked, since its payload may mean something else; one without a source is accepted. Defaults
-	// to any.
+	// Sources lists the services whose events the consumer accepts. Messages from other services
+	// are parked, since their payloads may mean something else. Messages without a source are
+	// accepted. Defaults to any service.
 	Sources []string
-	// Retention is how long the inbox remembers which events were handled. An event that is
-	// delivered again later has its effect again. Defaults to for ever.
+	// Retention is how long the inbox remembers handled events. An event redelivered after that is
+	// applied again. Defaults to no limit.
 	Retention time.Duration
-	// Batch is how many messages may be handled in one transaction. Those that arrive while others
-	// are being handled form a batch, and none waits for it to fill. If one fails, each is handled
-	// by itself. Defaults to 1.
+	// Batch is the maximum number of messages per transaction. Messages that arrive while others
+	// are being handled form a batch, without waiting for it to fill. If one fails, each is handled
+	// separately. Defaults to 1.
 	Batch int
 }
 
-// Catalogue is what a release knows of the events of a service.
+// Catalogue lists the events of a service that a release knows.
 type Catalogue struct {
 	Service string // as the source of its messages
 	Types   []outbox.PayloadType
-	// Former are the names of events that the service had once, such as order.placed: messages of
-	// them may still come.
+	// Former lists the names of removed events, such as order.placed, whose messages may still
+	// arrive.
 	Former []string
 }
 
-// Policy says what becomes of a message that a consumer cannot apply.
+// Policy specifies how to treat a message that a consumer cannot apply.
 type Policy int
 
 const (
-	// PolicyDefault stands for the default of the field.
+	// PolicyDefault selects the field's default.
 	PolicyDefault Policy = iota
-	// PolicyPark acknowledges the message and keeps it in the dead inbox, where an operator can
-	// replay or discard it. Later events of its key go on.
+	// PolicyPark acknowledges the message and stores it in the dead inbox, where an operator can
+	// replay or discard it. It does not block its key.
 	PolicyPark
-	// PolicyBlock lists the message in the dead inbox, too, and leaves it with the broker: it is
-	// tried again after the subscriber's greatest delay, and later events of its key wait. One that
-	// has ended the process (ErrInterrupted) is tried again only if an operator replays it.
+	// PolicyBlock lists the message in the dead inbox but leaves it with the broker, blocking its
+	// key. It is retried after the subscriber's maximum delay. A message that crashed the process
+	// (ErrInterrupted) is retried only if an operator replays it.
 	PolicyBlock
-	// PolicyWait leaves the message with the broker, until a process takes it that knows it.
+	// PolicyWait leaves the message with the broker for a process that recognises it.
 	PolicyWait
-	// PolicyIgnore acknowledges the message, which has no effect then.
+	// PolicyIgnore acknowledges the message without applying it.
 	PolicyIgnore
 )
 
@@ -80,9 +77,9 @@ func (c Config) validate() error {
 		return fmt.Errorf("inbox: config: MaxAttempts %d, Batch %d or Retention %v is negative",
 			c.MaxAttempts, c.Batch, c.Retention)
 	case c.OnFailure > PolicyBlock:
-		return fmt.Errorf("inbox: config: OnFailure is PolicyPark or PolicyBlock")
+		return fmt.Errorf("inbox: config: OnFailure must be PolicyPark or PolicyBlock")
 	case c.Unknown == PolicyBlock:
-		return fmt.Errorf("inbox: config: Unknown is PolicyWait, PolicyIgnore or PolicyPark")
+		return fmt.Errorf("inbox: config: Unknown must be PolicyWait, PolicyIgnore or PolicyPark")
 	}
 	return nil
 }

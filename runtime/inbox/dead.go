@@ -11,30 +11,27 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Operator has the operations on the inbox, and on the dead inbox, which holds the messages that
-// consumers gave up on. It is for operators and their tools, in any process: generated stores
-// implement it, and embed BaseStore for methods that are added later. It is safe for concurrent
-// use.
+// Operator provides the administrative operations on the inbox and the dead inbox, which holds the
+// messages that consumers gave up on. Generated stores implement it and embed BaseStore, which
+// supplies methods added later. It is safe for concurrent use from any process.
 type Operator interface {
-	// ListDeadMessages returns dead messages in the order of their numbers, which is that in which
-	// they were given up on.
+	// ListDeadMessages returns dead messages by Number, oldest first.
 	ListDeadMessages(context.Context, ListDeadMessagesParams) (ListDeadMessagesResult, error)
 	// CountDeadMessages counts dead messages by consumer and type.
 	CountDeadMessages(context.Context, CountDeadMessagesParams) (CountDeadMessagesResult, error)
-	// ReplayDeadMessages has the consumer handle dead messages again. A process of the consumer
-	// does so within seconds: one that is subscribed, or calls Maintain. A message is dead until it
-	// is applied: if the consumer fails again, it has the new error, and waits for an operator.
+	// ReplayDeadMessages requests that dead messages be handled again. A consumer process that
+	// subscribes or calls Maintain does so within seconds. A message that fails again stays in the
+	// dead inbox with the new error.
 	ReplayDeadMessages(context.Context, ReplayDeadMessagesParams) (ReplayDeadMessagesResult, error)
-	// DiscardDeadMessages deletes dead messages. Their events count as handled from then on: if one
-	// is delivered again, it is a duplicate.
+	// DiscardDeadMessages deletes dead messages and records their events as handled, so a
+	// redelivery is a duplicate.
 	DiscardDeadMessages(
 		context.Context, DiscardDeadMessagesParams) (DiscardDeadMessagesResult, error)
 
 	// CountHandled counts the events that each consumer has handled. It reads the whole inbox.
 	CountHandled(context.Context, CountHandledParams) (CountHandledResult, error)
-	// Forget deletes records of events that were handled longer ago than p.Retention. It looks at a
-	// limited number of them, in the order of their ids. It also deletes counts of failures that
-	// have not grown for a week.
+	// Forget deletes records of handled events older than p.Retention, examining a limited number
+	// in id order. It also deletes failure counts that have not changed for a week.
 	Forget(context.Context, ForgetParams) (ForgetResult, error)
 
 	mustEmbedBaseStore()
@@ -46,17 +43,17 @@ type DeadMessage struct {
 	// Number is unique among the dead messages of a database, and ascending.
 	Number   int64
 	Consumer string
-	// Attempts is how often the consumer's handler has failed on the message. It is 0 for one that
-	// the handler was never given, such as one that cannot be decoded.
+	// Attempts is the number of handler failures. It is 0 if the handler was never called, as for
+	// an undecodable message.
 	Attempts int32
 	Error    string // of the last attempt
 	DiedAt   time.Time
-	// Blocking says that the broker still has the message, and that later events of its key wait
-	// until it is applied or discarded (PolicyBlock).
+	// Blocking reports that the broker still has the message, which blocks its key until it is
+	// applied or discarded (PolicyBlock).
 	Blocking bool
-	// Replaying says that the consumer was told to handle the message again, and has not done so.
+	// Replaying reports whether a replay is pending.
 	Replaying bool
-	// Replays is how often an operator had the message replayed.
+	// Replays is the number of replays that operators have requested.
 	Replays int32
 }
 
@@ -67,8 +64,8 @@ func (d DeadMessage) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, ", dead since %s: %s", d.DiedAt.Format(time.RFC3339), d.Error)
 }
 
-// LogValue has the consumer, the event's type and id, the error and its time, and nothing of
-// payload, key or headers.
+// LogValue returns the consumer, the event's type and id, the error and its time. It omits the
+// payload, key and headers.
 func (d DeadMessage) LogValue() slog.Value {
 	return slog.GroupValue(append(d.Message.LogValue().Group(), slog.String("consumer", d.Consumer),
 		slog.String("error", d.Error), slog.Time("died_at", d.DiedAt))...)
@@ -81,7 +78,7 @@ type Filter struct {
 	Consumer string
 }
 
-// String says what is selected, for the records of what operators do.
+// String describes the filter for the audit log.
 func (f Filter) String() string {
 	if f.Consumer == "" {
 		return f.Filter.String()
@@ -92,10 +89,10 @@ func (f Filter) String() string {
 // ListDeadMessagesParams are the parameters of Operator.ListDeadMessages.
 type ListDeadMessagesParams struct {
 	Filter Filter
-	// After is the number of the last message of the page before, or 0 for the first page.
+	// After is the last Number of the previous page, or 0 for the first page.
 	After    int64
 	Limit    int  // at least 1
-	Payloads bool // without it, the messages have no payload
+	Payloads bool // whether to include payloads
 }
 
 // ListDeadMessagesResult is the result of Operator.ListDeadMessages.
@@ -104,7 +101,7 @@ type ListDeadMessagesResult struct{ Messages []DeadMessage }
 // CountDeadMessagesParams are the parameters of Operator.CountDeadMessages.
 type CountDeadMessagesParams struct {
 	Filter Filter
-	Limit  int // how many are counted at most, in the order of their numbers; 0 counts all
+	Limit  int // the maximum to count, in Number order; 0 for no limit
 }
 
 // CountDeadMessagesResult is the result of Operator.CountDeadMessages.
@@ -116,20 +113,19 @@ type DeadMessageCount struct {
 	Type     string
 	Version  int32
 	Messages int
-	Blocking int       // of these, messages for which later events of their key wait
+	Blocking int       // the number that block their key
 	Oldest   time.Time // the earliest DeadMessage.DiedAt
 }
 
-// ReplayDeadMessagesParams name dead messages of one consumer by their events' ids, or single ones
-// of any consumer by their numbers.
+// ReplayDeadMessagesParams identify dead messages by consumer and event id, or by number.
 type ReplayDeadMessagesParams struct {
 	Consumer string
 	IDs      []outbox.ID
 	Numbers  []int64
 }
 
-// ReplayDeadMessagesResult has the number of messages that the consumer will handle again. It can
-// exceed the number of ids: of an event in several versions, each may be dead.
+// ReplayDeadMessagesResult holds the number of messages to be replayed. It can exceed the number of
+// ids, since versions of an event share an id.
 type ReplayDeadMessagesResult struct{ Replaying int }
 
 // DiscardDeadMessagesParams name dead messages as ReplayDeadMessagesParams do.
@@ -144,14 +140,13 @@ type DiscardDeadMessagesResult struct{ Discarded int }
 
 // CountHandledParams are the parameters of Operator.CountHandled.
 type CountHandledParams struct {
-	Retention time.Duration // only events that were handled longer ago
+	Retention time.Duration // count only records older than this
 }
 
 // CountHandledResult is the result of Operator.CountHandled.
 type CountHandledResult struct{ Counts []HandledCount }
 
-// HandledCount counts the events of one consumer. There may be none that were handled long enough
-// ago.
+// HandledCount is the number of matching events of one consumer, which may be zero.
 type HandledCount struct {
 	Consumer string
 	Events   int

@@ -8,50 +8,50 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ErrInFlight says that another delivery of the event is being handled: the broker is to deliver
-// this one again, shortly.
+// ErrInFlight indicates that another delivery of the event is being handled. The broker should
+// redeliver the message shortly.
 var ErrInFlight = errors.New("another delivery of the event is being handled")
 
-// ErrUnknownVersion says that the consumer handles other versions of the event: the broker is to
-// deliver it again, to a process of another release that knows this one.
-var ErrUnknownVersion = errors.New("the consumer handles no such version of the event")
+// ErrUnknownVersion indicates that the consumer handles only other versions of the event. The
+// broker should redeliver it, so that another release can handle it.
+var ErrUnknownVersion = errors.New("the consumer does not handle this version of the event")
 
-// ErrUnknownEvent reports an event that this release does not handle, but another one may: it is
-// new in the consumer's own service or an imported one, or another running release handles it. It
-// wraps ErrUnknownVersion, since the same follows.
+// ErrUnknownEvent reports an event that this release does not handle but another may: it is new in
+// the consumer's own service or an imported one, or another running release handles it. It wraps
+// ErrUnknownVersion and is treated the same way.
 var ErrUnknownEvent = fmt.Errorf("the event is not in the catalogue of this release: %w",
 	ErrUnknownVersion)
 
-// ErrUnexpectedSource says that a message is of a service that is not among Config.Sources.
-var ErrUnexpectedSource = errors.New("the message is of a service that is not expected")
+// ErrUnexpectedSource indicates that a message's source is not in Config.Sources.
+var ErrUnexpectedSource = errors.New("the message is from an unexpected service")
 
-// ErrUndecodable says that the payload is not what the catalogue says, for instance since a closed
-// enum has a value that this release does not know. No redelivery to this release helps.
+// ErrUndecodable indicates that the payload does not match the catalogue, for example because a
+// closed enum has an unknown value. Redelivery to this release cannot succeed.
 var ErrUndecodable = errors.New("the payload cannot be decoded")
 
-// ErrBlocked says that the consumer gave up on a message that later events of its key must not
-// pass: the broker is to deliver it again after its greatest delay.
-var ErrBlocked = errors.New("the consumer gave up on the event, and its key waits")
+// ErrBlocked indicates that the consumer gave up on a message that blocks its key. The broker
+// should redeliver it after the maximum delay.
+var ErrBlocked = errors.New("the consumer gave up on the event, which blocks its key")
 
-// ErrConnectionLost says that the connection to the database was lost while the event was handled.
-// Stores wrap it, so that this costs the event no attempt.
+// ErrConnectionLost indicates that the database connection failed during handling. Stores wrap it
+// so that no attempt is counted.
 var ErrConnectionLost = errors.New("the connection to the database was lost")
 
-// ErrTxEnded says that a handler ended its transaction, for instance with a ROLLBACK, whether or
-// not it began another one. It is then unknown whether its effects and the record of the event were
-// committed together, so the event counts as not handled.
+// ErrTxEnded indicates that a handler ended its transaction, for example with ROLLBACK, even if it
+// then began another. Its effects and the inbox record may not have committed together, so the
+// event counts as unhandled.
 var ErrTxEnded = errors.New("inbox: the handler ended its transaction")
 
-// HandlerError says which consumer failed on which event. Its text has nothing of the payload,
-// unless the handler put it into Err.
+// HandlerError records a consumer's failure on an event. Its message contains no payload data
+// unless Err does.
 type HandlerError struct {
 	Consumer string
 	Type     string // such as order.placed@1
 	ID       outbox.ID
 	Err      error
-	// Called says that the event was given to the consumer. If it was not, the event is not at
-	// fault, unless Err is ErrUnknownVersion: the database could not be reached, say. It is also
-	// false if the handler timed out because the delivery had spent its time waiting.
+	// Called reports whether the event reached the consumer. If not, the cause lies elsewhere, such
+	// as a database outage, unless Err is ErrUnknownVersion. It is also false if the handler timed
+	// out because the delivery spent its time waiting.
 	Called bool
 }
 
@@ -59,11 +59,11 @@ func (e *HandlerError) Error() string {
 	return fmt.Sprintf("inbox: consumer %s: %s %s: %v", e.Consumer, e.Type, e.ID, e.Err)
 }
 
-// Unwrap returns what went wrong.
+// Unwrap returns the underlying error.
 func (e *HandlerError) Unwrap() error { return e.Err }
 
-// PanicError is a panic of a handler. Its text names the type of Value only, for Value may hold
-// personal data; a panic of Go's own runtime is named in full.
+// PanicError records a panic in a handler. Value may hold personal data, so the message gives only
+// its type, unless it is a Go runtime error.
 type PanicError struct {
 	Value any
 	Stack string // as debug.Stack returns it

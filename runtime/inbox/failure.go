@@ -69,7 +69,7 @@ func (i *Inbox[Tx]) fail(
 	case errors.Is(err, storage.ErrUnsupported): // the store was generated before there was one
 		return OutcomeFailed, failed
 	case err != nil:
-		failed.Err = fmt.Errorf("%w (and that could not be recorded: %v)", failed.Err, err)
+		failed.Err = fmt.Errorf("%w (the failure could not be recorded: %v)", failed.Err, err)
 		return OutcomeFailed, failed
 	case dead && blocking:
 		failed.Err = fmt.Errorf("%w: %w", ErrBlocked, failed.Err)

@@ -14,31 +14,31 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Handler is what subscribers pass messages to. If Handle returns nil, the message may be
-// acknowledged; otherwise the broker has to deliver it again. It may be called concurrently. *Inbox
-// implements it; one of your own around it can count deliveries.
+// Handler receives messages from subscribers, possibly concurrently. If Handle returns nil, the
+// message may be acknowledged; otherwise it must be redelivered. *Inbox implements Handler, and can
+// be wrapped, for example to count deliveries.
 type Handler interface {
 	Handle(ctx context.Context, m *outbox.Message) (Outcome, error)
 }
 
-// Outcome is what became of a delivery.
+// Outcome is the result of a delivery.
 type Outcome int
 
 const (
-	// OutcomeFailed: nothing is changed, and the error says why.
+	// OutcomeFailed means that handling returned an error and nothing changed.
 	OutcomeFailed Outcome = iota
-	// OutcomeApplied: the handler's transaction is committed.
+	// OutcomeApplied means that the handler's transaction committed.
 	OutcomeApplied
-	// OutcomeDuplicate: an earlier delivery was applied.
+	// OutcomeDuplicate means that an earlier delivery was applied.
 	OutcomeDuplicate
-	// OutcomeIgnored: the consumer handles no version of the event, or has PolicyIgnore for those
-	// that this release does not know, or the message is only for another consumer.
+	// OutcomeIgnored means that the consumer does not handle the event, that PolicyIgnore applied,
+	// or that the message is for another consumer.
 	OutcomeIgnored
-	// OutcomeParked: the consumer gave up on the message, which is in the dead inbox.
+	// OutcomeParked means that the message was moved to the dead inbox.
 	OutcomeParked
 )
 
-// String returns the outcome as a word.
+// String returns the name of the outcome.
 func (o Outcome) String() string {
 	switch o {
 	case OutcomeFailed:
@@ -78,9 +78,8 @@ type Inbox[Tx any] struct {
 	elsewhere map[begunReplay]time.Time
 }
 
-// New returns the inbox of a consumer. Its routes are found by the type that a message carries,
-// such as order.placed@1; New keeps the map. It panics if the consumer has no name or an argument
-// is nil, which generated code excludes.
+// New returns a consumer's inbox. It retains routes, which is keyed by versioned type, such as
+// order.placed@1. It panics if the name is empty or an argument is nil.
 func New[Tx any](consumer string, store Store[Tx], routes map[string]Route[Tx]) *Inbox[Tx] {
 	if consumer == "" || store == nil || routes == nil {
 		panic(fmt.Sprintf("inbox: New(%q): consumer, store and routes are required", consumer))
@@ -96,8 +95,8 @@ func New[Tx any](consumer string, store Store[Tx], routes map[string]Route[Tx]) 
 	}
 }
 
-// Configure replaces the configuration, and returns the inbox. Call it before the inbox handles
-// messages. It panics if the configuration contradicts itself, which generated code excludes.
+// Configure replaces the configuration and returns the inbox. Call it before the inbox handles
+// messages. It panics if the configuration is invalid.
 func (i *Inbox[Tx]) Configure(config Config) *Inbox[Tx] {
 	if err := config.validate(); err != nil {
 		panic(err)
@@ -119,37 +118,30 @@ func (i *Inbox[Tx]) Configure(config Config) *Inbox[Tx] {
 // Config implements Maintained.
 func (i *Inbox[Tx]) Config() Config { return i.config }
 
-// Handle applies m in a transaction, at most once per event and consumer. It rings the store's
-// doorbell after the commit, so that the relay finds what the route enqueued. The context that a
-// route gets has the message's traceparent (outbox.Traceparent).
+// Handle applies m in a transaction, at most once per event and consumer. The route's context
+// carries the message's traceparent (see outbox.Traceparent). After the commit, Handle wakes the
+// relay to publish any events that the route enqueued.
 //
-// Versions of one event may share an id: they are the same fact, which is applied once, in the
-// version that arrives first. A version that the consumer does not know is a duplicate if another
-// one has been applied. Otherwise Config.Unknown decides; by default it is an error, since a
-// process of another release may handle it. So it does about an event that a newer release of the
-// consumer's own service has added to the catalogue, and about one that another running release
-// of the consumer handles.
+// Versions of an event that share an id are applied once, in the version that arrives first. An
+// unknown version is a duplicate if another has been applied; otherwise Config.Unknown applies, and
+// by default Handle fails so that another release can take the message. Config.Unknown also covers
+// events that a newer release of the service added, and events that another running release of the
+// consumer handles.
 //
-// An event that an operator has had published again for one consumer is ignored by all others. That
-// one applies it unless it has done so before, or has been told to do it again.
+// An event republished for one consumer is ignored by the others. That consumer still deduplicates
+// it, unless the operator asked for it to be applied again.
 //
-// A message that the consumer gives up on is in the dead inbox when Handle returns OutcomeParked.
-// Config says when that is.
+// OutcomeParked means that the message is in the dead inbox; see Config.
 //
-// Every error is a *HandlerError, and the message has to be delivered again. Nothing has been
-// changed then, unless only the answer to the commit was lost: a redelivery is a duplicate in that
-// case. Of what it wraps, errors.Is and errors.As find
+// Every error is a *HandlerError, and the message must be redelivered. Nothing has changed, unless
+// only the response to the commit was lost, in which case the redelivery is a duplicate. The error
+// may wrap:
 //
-//   - ErrInFlight: another delivery of the event is being handled at this moment;
-//   - ErrUnknownVersion: the consumer handles other versions of the event;
-//   - ErrUnknownEvent, which wraps that: the event is not in the catalogue of this release;
-//   - ErrUndecodable: the payload is not what the catalogue says;
-//   - ErrBlocked: the consumer gave up on the message, and later events of its key wait for it;
-//   - ErrConnectionLost: the connection to the database was lost meanwhile;
-//   - *outbox.EventError: the handler enqueued an event that is invalid;
-//   - *PanicError: the route panicked;
-//   - ErrTxEnded: the route ended the transaction;
-//   - what the route, the store or the database returned.
+//   - [ErrInFlight], [ErrUnknownVersion], [ErrUnknownEvent], [ErrUndecodable], [ErrBlocked],
+//     [ErrConnectionLost] or [ErrTxEnded];
+//   - an *outbox.EventError, if the handler enqueued an invalid event;
+//   - a *PanicError, if the route panicked;
+//   - an error from the route, the store or the database.
 func (i *Inbox[Tx]) Handle(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	if i.observer == nil {
 		return i.deliver(ctx, m)

@@ -10,14 +10,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// ErrInterrupted says that the process has ended whenever the consumer handled the message, as
-// often as it may fail on one. The handler was not called again.
-var ErrInterrupted = errors.New("the process has ended each time while the event was handled")
+// ErrInterrupted indicates that a message used up its attempts because the process died while
+// handling it. The handler was not called again.
+var ErrInterrupted = errors.New("the process died each time it handled the event")
 
 type redeliveryKey struct{}
 
-// ContextWithRedelivery returns a context for Handler.Handle. It says that the broker may have
-// delivered the message before, and its handler may have ended the process. Subscribers call it.
+// ContextWithRedelivery returns a context that tells Handler.Handle that the message may have been
+// delivered before, and so may have crashed the process. Subscribers call it.
 func ContextWithRedelivery(ctx context.Context) context.Context {
 	return context.WithValue(ctx, redeliveryKey{}, true)
 }
@@ -96,7 +96,7 @@ func (i *Inbox[Tx]) beginAttempt(
 }
 
 // errOnlyAsked rolls a transaction back.
-var errOnlyAsked = errors.New("inbox: the claim was only asked for")
+var errOnlyAsked = errors.New("inbox: the claim was only a probe")
 
 // isInFlight reports whether another delivery of the event is being handled.
 func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (busy bool, err error) {

@@ -8,26 +8,25 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Middleware runs around the consumer's handler, within its transaction. It calls next once, with
-// ctx or a context made of it, and returns what next returns, or an error of its own, after which
-// the transaction is rolled back. If it returns nil without a call of next, the event counts as
-// handled and has no effect. Duplicates do not get to it.
+// Middleware wraps a handler inside its transaction. It should call next once, with ctx or a
+// derived context. Returning an error rolls the transaction back; returning nil without calling
+// next records the event as handled. Middleware is not called for duplicates.
 //
-// The context has the message's trace (outbox.Traceparent). A panic is returned by the inbox as a
-// *PanicError, so that no middleware has to recover.
+// The context carries the message's trace (see outbox.Traceparent). The inbox recovers panics and
+// returns them as a *PanicError.
 type Middleware func(
 	ctx context.Context, m *outbox.Message, next func(ctx context.Context) error,
 ) error
 
-// Use adds middleware, of which the first is the outermost. It returns the inbox. Call it before
-// the inbox handles messages.
+// Use adds middleware, outermost first, and returns the inbox. Call it before the inbox handles
+// messages.
 func (i *Inbox[Tx]) Use(middleware ...Middleware) *Inbox[Tx] {
 	i.middleware = append(i.middleware, middleware...)
 	return i
 }
 
-// Timeout returns middleware that ends the handler's context after limit. A handler that returns an
-// error then has used up an attempt.
+// Timeout returns middleware that cancels the handler's context after limit. A resulting error
+// counts as an attempt.
 func Timeout(limit time.Duration) Middleware {
 	return func(ctx context.Context, _ *outbox.Message, next func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -36,8 +35,8 @@ func Timeout(limit time.Duration) Middleware {
 	}
 }
 
-// Logging returns middleware that logs each call of the handler at the level debug: the event's
-// type and id, how long it took, and the error. Failures are logged by subscribers, too.
+// Logging returns middleware that logs each handler call at debug level, with the event's type and
+// id, the duration and the error. Subscribers also log failures.
 func Logging(logger *slog.Logger) Middleware {
 	return func(ctx context.Context, m *outbox.Message, next func(context.Context) error) error {
 		began := time.Now()

@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Observe has o receive what becomes of each delivery, and returns the inbox. Call it before the
-// inbox handles messages.
+// Observe reports the outcome of each delivery to o and returns the inbox. Call it before the inbox
+// handles messages.
 func (i *Inbox[Tx]) Observe(o metrics.Observer) *Inbox[Tx] {
 	i.observer = o
 	return i

@@ -13,9 +13,9 @@ import (
 // consumer.
 type Route[Tx any] func(ctx context.Context, tx Tx, m *outbox.Message) error
 
-// RouteTo returns a route that decodes the payload as an E, a generated payload struct, and hands
-// it to handle. An event that handle enqueues has to carry outbox.WithCausation(m.ID), so that a
-// duplicate of m makes it due.
+// RouteTo returns a route that decodes the payload into the generated type E and passes it to
+// handle. Events that handle enqueues must use outbox.WithCausation(m.ID), so that a duplicate of m
+// makes them due.
 func RouteTo[Tx, E any](
 	handle func(ctx context.Context, tx Tx, m *outbox.Message, e E) error,
 ) Route[Tx] {

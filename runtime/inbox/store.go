@@ -1,9 +1,8 @@
-// Package inbox applies the events that a broker delivers, each one once.
+// Package inbox deduplicates the events that a broker delivers.
 //
-// A broker delivers at least once. An Inbox deduplicates: a consumer's effects inside the handler's
-// transaction happen once per event and consumer. What a handler does outside
-// of that transaction can repeat. For a duplicate, the inbox skips the handler, but makes the
-// events due at once that the first delivery enqueued.
+// Brokers deliver at least once. With an Inbox, effects inside the handler's transaction happen
+// once per event and consumer; effects outside it can repeat. For a duplicate, the inbox skips the
+// handler and makes any pending events from the first delivery due immediately.
 package inbox
 
 import (
@@ -15,25 +14,23 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Store is the inbox in a database, Tx its type of transaction. Generated code implements it. All
-// methods may be called concurrently. Parameters and results may gain fields, and Store may gain
-// methods, in any version: every implementation embeds BaseStore, which has defaults for them.
+// Store is the inbox's interface to a database whose transactions have type Tx. Generated code
+// implements it. Its methods must be safe for concurrent use. Later versions may add fields and
+// methods, so implementations must embed BaseStore.
 type Store[Tx any] interface {
-	// InTx calls p.Run in a READ COMMITTED transaction of its own. If Run returns nil, InTx commits
-	// and returns the error of that. Otherwise, and when Run panics, it rolls back and returns
-	// Run's error as it is, or wrapped.
+	// InTx calls p.Run in a new READ COMMITTED transaction and commits if it returns nil. It rolls
+	// back if Run fails or panics, and returns Run's error, possibly wrapped.
 	InTx(ctx context.Context, p InTxParams[Tx]) (InTxResult, error)
-	// Claim tries to get the lock of (consumer, event) until tx ends, without waiting for it, and
-	// records the event as handled.
+	// Claim tries to lock (consumer, event) until tx ends, without waiting, and records the event
+	// as handled.
 	Claim(ctx context.Context, tx Tx, p ClaimParams) (ClaimResult, error)
-	// Redispatch makes due at once those pending events that the given event caused.
+	// Redispatch makes the pending events caused by the given event due immediately.
 	Redispatch(ctx context.Context, tx Tx, p RedispatchParams) (RedispatchResult, error)
-	// Handled reports whether a transaction that handled the event has committed, without claiming
-	// the event. An Inbox asks for events in a version that it does not know: if it has applied
-	// another version, this one is a duplicate.
+	// Handled reports whether the event was handled by a committed transaction, without claiming
+	// it. An Inbox uses it to detect duplicates among unknown versions.
 	Handled(ctx context.Context, p HandledParams) (HandledResult, error)
-	// ClaimAll is Claim for several events. It returns those that are fresh, and says nothing of
-	// the others, whose locks tx may hold until it ends. An Inbox uses BeginBatch instead.
+	// ClaimAll claims several events and returns the fresh ones. The state of the others is
+	// unknown, and tx may hold their locks until it ends. An Inbox uses BeginBatch instead.
 	ClaimAll(ctx context.Context, tx Tx, p ClaimAllParams) (ClaimAllResult, error)
 	// BeginBatch prepares tx, a new transaction of InTx, to be shared by several handlers. An error
 	// that wraps storage.ErrUnsupported turns batching off.
@@ -42,22 +39,22 @@ type Store[Tx any] interface {
 	ReadAttempts(ctx context.Context, p ReadAttemptsParams) (ReadAttemptsResult, error)
 	// CheckDeadMessages is Handled for a page of a consumer's dead messages.
 	CheckDeadMessages(context.Context, CheckDeadMessagesParams) (CheckDeadMessagesResult, error)
-	// CountFailure notes that the consumer failed on an event, and returns how often it has.
+	// CountFailure records a failure and returns the consumer's total for the event.
 	CountFailure(ctx context.Context, tx Tx, p CountFailureParams) (CountFailureResult, error)
-	// BeginAttempt counts an attempt that has not failed yet: if the process ends during it, it
-	// stays counted. EndAttempt takes it back, and CountFailure does not count it twice.
+	// BeginAttempt counts an attempt in advance, so that a crash is counted. EndAttempt undoes
+	// this, and CountFailure does not count the attempt again.
 	BeginAttempt(ctx context.Context, p BeginAttemptParams) (BeginAttemptResult, error)
-	// EndAttempt says that an attempt which began by BeginAttempt has ended, and was no failure.
+	// EndAttempt records that an attempt started by BeginAttempt did not fail.
 	EndAttempt(ctx context.Context, tx Tx, p EndAttemptParams) (EndAttemptResult, error)
 	// AddDeadMessage records that the consumer gave up on a message. If it is dead already, it
 	// keeps its number, its time, the higher count of attempts and a requested replay.
 	AddDeadMessage(
 		ctx context.Context, tx Tx, p AddDeadMessageParams) (AddDeadMessageResult, error)
-	// ReadWaiting returns those dead messages of a consumer that are to be replayed or block their
-	// key, in the order of their numbers.
+	// ReadWaiting returns a consumer's dead messages that await a replay or block their key, in
+	// Number order.
 	ReadWaiting(ctx context.Context, p ReadWaitingParams) (ReadWaitingResult, error)
-	// MarkReplay sets whether a dead message is to be replayed, and its error. It reports whether
-	// that has changed: of several processes that take a replay, one gets it.
+	// MarkReplay sets a dead message's replay flag and error. It reports whether the flag changed,
+	// so only one process can take a replay.
 	MarkReplay(ctx context.Context, p MarkReplayParams) (MarkReplayResult, error)
 	// Doorbell is rung after commits that concern the relay. If one value is both an inbox.Store
 	// and a storage.Store, it is the doorbell of both.
@@ -66,16 +63,15 @@ type Store[Tx any] interface {
 	Operator
 }
 
-// BaseStore is embedded by every Store. It has defaults for the methods that Store gains after
-// version 1, and for those that a store can do without.
+// BaseStore must be embedded by every Store. It provides defaults for optional methods and methods
+// added after version 1.
 type BaseStore[Tx any] struct{}
 
 var _ interface{ mustEmbedBaseStore() } = BaseStore[any]{}
 
 func (BaseStore[Tx]) mustEmbedBaseStore() {}
 
-// Handled returns false, for stores that cannot tell: an event in a version that the consumer does
-// not know then waits for a process that knows the version.
+// Handled returns false, so an unknown version waits for a process that recognises it.
 func (BaseStore[Tx]) Handled(context.Context, HandledParams) (HandledResult, error) {
 	return HandledResult{}, nil
 }
@@ -105,7 +101,7 @@ func (BaseStore[Tx]) CheckDeadMessages(
 	return CheckDeadMessagesResult{}, storage.ErrUnsupported
 }
 
-// CountFailure returns storage.ErrUnsupported: the broker delivers an event as often as it takes.
+// CountFailure returns storage.ErrUnsupported, so events are redelivered without limit.
 func (BaseStore[Tx]) CountFailure(
 	context.Context, Tx, CountFailureParams,
 ) (CountFailureResult, error) {
@@ -227,7 +223,7 @@ type ClaimAllParams struct {
 
 // ClaimAllResult is the result of Store.ClaimAll.
 type ClaimAllResult struct {
-	Fresh []outbox.ID // each once
+	Fresh []outbox.ID // without duplicates
 }
 
 // BeginBatchParams are the parameters of Store.BeginBatch.
@@ -268,8 +264,8 @@ type CheckDeadMessagesResult struct {
 	Handled map[int64]bool // for every message of the page, by its number
 }
 
-// CountFailureParams are the parameters of Store.CountFailure. Versions of one event are counted
-// apart.
+// CountFailureParams are the parameters of Store.CountFailure. Each version of an event is counted
+// separately.
 type CountFailureParams struct {
 	Consumer string
 	Event    outbox.ID
@@ -278,7 +274,7 @@ type CountFailureParams struct {
 
 // CountFailureResult is the result of Store.CountFailure.
 type CountFailureResult struct {
-	Attempts int32 // this one included
+	Attempts int32 // including this one
 }
 
 // BeginAttemptParams are the parameters of Store.BeginAttempt.
@@ -286,13 +282,13 @@ type BeginAttemptParams struct {
 	Consumer string
 	Event    outbox.ID
 	Version  int32
-	// Below allows an attempt after one that has never ended, if there were fewer than so many.
+	// Below is the attempt count at which an interrupted attempt is no longer retried.
 	Below int
 }
 
 // BeginAttemptResult is the result of Store.BeginAttempt.
 type BeginAttemptResult struct {
-	Begun bool // false if an earlier attempt has never ended, and Below does not allow another
+	Begun bool // false if the last attempt was interrupted and the count has reached Below
 }
 
 // EndAttemptParams are the parameters of Store.EndAttempt.
@@ -305,8 +301,8 @@ type EndAttemptParams struct {
 // EndAttemptResult is the result of Store.EndAttempt.
 type EndAttemptResult struct{}
 
-// AddDeadMessageParams are the parameters of Store.AddDeadMessage. Of Dead, the store determines
-// Number, DiedAt and Replays.
+// AddDeadMessageParams are the parameters of Store.AddDeadMessage. The store sets Dead's Number,
+// DiedAt and Replays.
 type AddDeadMessageParams struct {
 	Dead DeadMessage
 }
@@ -317,7 +313,7 @@ type AddDeadMessageResult struct{}
 // ReadWaitingParams are the parameters of Store.ReadWaiting.
 type ReadWaitingParams struct {
 	Consumer string
-	After    int64 // the number behind which to begin
+	After    int64 // start after this number
 	Limit    int
 }
 
@@ -332,7 +328,7 @@ type MarkReplayParams struct {
 	Event     outbox.ID
 	Version   int32
 	Replaying bool
-	Error     string // that the dead message has from now on
+	Error     string // the message's new error
 }
 
 // MarkReplayResult is the result of Store.MarkReplay.
@@ -344,30 +340,30 @@ type MarkReplayResult struct {
 type ForgetParams struct {
 	Consumer  string
 	Retention time.Duration // 0 keeps the records of all events
-	After     outbox.ID     // the event behind which to begin; the zero ID for the first one
-	Limit     int           // how many events to look at
+	After     outbox.ID     // start after this event; the zero ID starts at the beginning
+	Limit     int           // the number of events to examine
 }
 
 // ForgetResult is the result of Operator.Forget.
 type ForgetResult struct {
 	Forgotten int
-	Next      outbox.ID // where to go on, or the zero ID after the last event
+	Next      outbox.ID // where to continue, or the zero ID after the last event
 }
 
-// Claim says what a consumer may do with an event. The zero value is no claim.
+// Claim is the result of trying to claim an event. The zero value is not a valid claim.
 type Claim int
 
 const (
-	// ClaimFresh: the consumer has not handled the event, and no other transaction can do so before
-	// this one ends.
+	// ClaimFresh means that the event is new to the consumer and is locked until the transaction
+	// ends.
 	ClaimFresh Claim = iota + 1
-	// ClaimDuplicate: the consumer has handled the event.
+	// ClaimDuplicate means that the consumer has already handled the event.
 	ClaimDuplicate
-	// ClaimInFlight: another transaction is handling the event.
+	// ClaimInFlight means that another transaction is handling the event.
 	ClaimInFlight
 )
 
-// String returns the claim in words.
+// String returns the name of the claim.
 func (c Claim) String() string {
 	switch c {
 	case ClaimFresh:

@@ -14,13 +14,13 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Maintained is a Handler that has work to do beside its deliveries. *Inbox is one. If you put a
-// handler of your own around an inbox, embed the inbox, so that yours is one, too.
+// Maintained is a Handler with background work, such as *Inbox. A handler that wraps an inbox
+// should embed it, so that it also implements Maintained.
 type Maintained interface {
 	Handler
-	// Upkeep does what is to be done at the moment, and returns.
+	// Upkeep performs any background work that is due.
 	Upkeep(ctx context.Context) error
-	// Config returns how the inbox was configured.
+	// Config returns the inbox's configuration.
 	Config() Config
 }
 
@@ -29,10 +29,10 @@ var _ Maintained = (*Inbox[any])(nil)
 // UpkeepInterval is how often Maintain calls Upkeep.
 const UpkeepInterval = 5 * time.Second
 
-// Maintain has inboxes replay the messages that an operator wants replayed, and forget events whose
-// retention has ended, until ctx ends. Subscribers do this by themselves. Call it in a process that
-// has none, such as one whose relay calls the consumers by itself. Handlers that are not Maintained
-// are left out. A nil logger selects slog.Default().
+// Maintain runs requested replays and deletes expired inbox records until ctx is done. Subscribers
+// do this automatically; call it in a process without one, such as one whose relay calls consumers
+// directly. It skips handlers that do not implement Maintained. A nil logger selects
+// slog.Default().
 func Maintain(ctx context.Context, logger *slog.Logger, handlers ...Handler) {
 	if logger == nil {
 		logger = slog.Default()
@@ -57,10 +57,10 @@ func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 		case ctx.Err() != nil:
 			return
 		case err != nil && !failing:
-			logger.WarnContext(ctx, "the upkeep of an inbox fails and is retried until it works",
+			logger.WarnContext(ctx, "inbox upkeep failed; retrying",
 				"error", err)
 		case err == nil && failing:
-			logger.InfoContext(ctx, "the upkeep of an inbox works again")
+			logger.InfoContext(ctx, "inbox upkeep recovered")
 		}
 		failing = err != nil
 		if batcher != nil && batcher.batchRefusal() != nil {

@@ -12,49 +12,46 @@ import (
 
 // Config configures a relay. The zero value of a field selects its default.
 type Config struct {
-	// Lease is how long the relay counts as alive after a heartbeat; it sends one every third of
-	// that. When a relay is killed, its shards wait for the rest of its lease. Defaults to 30 s; at
-	// least 100 ms.
+	// Lease is how long the relay is considered alive after a heartbeat. It sends three heartbeats
+	// per lease. The shards of a killed relay are idle until its lease expires. Defaults to 30 s;
+	// the minimum is 100 ms.
 	Lease time.Duration
-	// PublishTimeout is how long one publish may take. At most half of Lease. Defaults to 10 s, or
-	// to a third of Lease if that is less.
+	// PublishTimeout limits the duration of one publish. It must not exceed half of Lease. Defaults
+	// to 10 s or a third of Lease, whichever is less.
 	PublishTimeout time.Duration
-	// Concurrency is how many calls of the Publisher may be under way at once. Those of a topic
-	// that does not answer for much longer than usual do not count, so that others do not wait for
-	// it. Defaults to 64, or to 4 if it is a BatchPublisher.
+	// Concurrency is the maximum number of concurrent Publisher calls. Calls to an unusually slow
+	// topic are not counted, so it cannot starve the others. Defaults to 64, or 4 for a
+	// BatchPublisher.
 	Concurrency int
-	// MaxInFlight is how many events the relay holds in memory: read, and not yet settled. Defaults
-	// to 4,096; at least 64.
+	// MaxInFlight is the maximum number of events that have been read but not yet settled. Defaults
+	// to 4,096; the minimum is 64.
 	MaxInFlight int
-	// MaxInFlightBytes bounds the payloads of those. One event of each shard is read even if it is
-	// larger. Defaults to 16 MiB.
+	// MaxInFlightBytes limits the total payload size of in-flight events. The relay can always read
+	// one event per shard, whatever its size. Defaults to 16 MiB.
 	MaxInFlightBytes int
-	// PollInterval is how long the relay sleeps at most before it looks for events again. It looks
-	// sooner after an event, and when an enqueue wakes it. Defaults to 1 s.
+	// PollInterval is the longest interval between polls. The relay polls sooner after it finds an
+	// event or is woken by an enqueue. Defaults to 1 s.
 	PollInterval time.Duration
-	// MaxAttempts is how many attempts the broker may refuse before the event becomes a dead
-	// letter. Attempts at which the broker could not be reached do not count. Defaults to 12. With
-	// Unlimited an event is tried until it is published, and the broker's refusals make no dead
-	// letters except those marked as Permanent.
+	// MaxAttempts is the number of rejections after which an event becomes a dead letter. Failures
+	// to reach the broker are not counted. With Unlimited, only Permanent rejections create dead
+	// letters. Defaults to 12.
 	MaxAttempts int
-	// MinRetryDelay and MaxRetryDelay bound the delay before the next attempt at an event that the
-	// broker refused. It is random, below a bound that is MinRetryDelay at first and doubles with
-	// each attempt until it is MaxRetryDelay. They default to 1 s and 15 min.
+	// MinRetryDelay and MaxRetryDelay control the backoff after a rejection. Each delay is random,
+	// with an upper bound that starts at MinRetryDelay and doubles up to MaxRetryDelay. They
+	// default to 1 s and 15 min.
 	MinRetryDelay, MaxRetryDelay time.Duration
 	// Deprecated: Use MinRetryDelay and MaxRetryDelay, which take precedence.
 	BackoffMin, BackoffMax time.Duration
-	// DrainTimeout is how long Run waits, once its context has ended, for publishes under way and
-	// for recording their results. Then it cancels them; events that may have been published
-	// without being recorded are published again. Defaults to PublishTimeout and, in addition, the
-	// greater of PublishTimeout and a third of Lease.
+	// DrainTimeout is how long Run waits, after its context is done, for running publishes to
+	// finish and be recorded. It then cancels them, and unrecorded events are published again
+	// later. Defaults to PublishTimeout + max(PublishTimeout, Lease/3).
 	DrainTimeout time.Duration
-	// Types describes the service's events: the result of PayloadTypes of the generated package.
-	// With them, Run logs a warning about events that may be larger than the broker accepts
-	// (SizeLimiter), or than MaxInFlightBytes. Defaults to none.
+	// Types is the result of the generated PayloadTypes function. If it is set, Run warns about
+	// event types that can exceed MaxInFlightBytes or the broker's limit (see SizeLimiter).
 	Types []PayloadType
-	// WaitForSchema has Run wait for a migration that is missing, and log once which one, instead
-	// of returning an error that wraps ErrMigrationMissing: for deploys that start the relay beside
-	// the migrations. It looks again after 15 s at most.
+	// WaitForSchema makes Run log a missing migration and wait for it, instead of returning
+	// ErrMigrationMissing. Use it if the relay can start before migrations finish. Run checks again
+	// at least every 15 s.
 	WaitForSchema bool
 	// DirectConnection declares that each connection has its own PostgreSQL session, so LISTEN is
 	// safe. Set it behind a proxy that the relay mistakes for a pooler, such as Neon's direct
@@ -64,10 +61,10 @@ type Config struct {
 	// expired events. Set it on all relays while logical replication, which does not copy new
 	// partitions, is running. Published events go to the default partition meanwhile.
 	PauseMaintenance bool
-	// Logger receives what an operator should know: dead letters, lost leases, an unreachable
-	// broker or database. Nothing of a payload or a key. Defaults to slog.Default().
+	// Logger receives reports of dead letters, lost leases and broker or database outages. Payloads
+	// and keys are never logged. Defaults to slog.Default().
 	Logger *slog.Logger
-	// Observer receives what the relay measures, for metrics. Defaults to none.
+	// Observer, if not nil, receives the relay's metrics.
 	Observer metrics.Observer
 }
 
@@ -117,21 +114,22 @@ func (c Config) validate() error {
 			errs = append(errs, fmt.Errorf("outbox: config: "+format, args...))
 		}
 	}
-	refuse(c.Lease < 100*time.Millisecond, "Lease is %v, at least 100ms is needed", c.Lease)
-	refuse(c.Lease > longestLease, "Lease is %v, at most %v is allowed", c.Lease, longestLease)
+	refuse(c.Lease < 100*time.Millisecond, "Lease is %v; it must be at least 100ms", c.Lease)
+	refuse(c.Lease > longestLease, "Lease is %v; it must be at most %v", c.Lease, longestLease)
 	refuse(c.PublishTimeout < 0 || c.PublishTimeout > c.Lease/2,
-		"PublishTimeout is %v, with a Lease of %v: at most half of that is allowed",
+		"PublishTimeout is %v; it must be at most half of Lease (%v)",
 		c.PublishTimeout, c.Lease)
 	refuse(c.Concurrency < 0, "Concurrency is %d", c.Concurrency)
-	refuse(c.MaxInFlight < 64, "MaxInFlight is %d, at least 64 is needed", c.MaxInFlight)
+	refuse(c.MaxInFlight < 64, "MaxInFlight is %d; it must be at least 64", c.MaxInFlight)
 	refuse(c.MaxInFlightBytes < 0, "MaxInFlightBytes is %d", c.MaxInFlightBytes)
 	refuse(c.PollInterval < 0, "PollInterval is %v", c.PollInterval)
 	refuse(c.MaxAttempts < Unlimited || c.MaxAttempts > math.MaxInt32,
-		"MaxAttempts is %d; give at most %d, or outbox.Unlimited", c.MaxAttempts, math.MaxInt32)
+		"MaxAttempts is %d; use a positive number up to %d, or outbox.Unlimited",
+		c.MaxAttempts, math.MaxInt32)
 	refuse(c.MinRetryDelay < 0 || c.MaxRetryDelay < c.MinRetryDelay,
-		"MinRetryDelay is %v and MaxRetryDelay is %v; give two that are not negative, the "+
-			"lesser one first",
+		"MinRetryDelay is %v and MaxRetryDelay is %v; they must be non-negative and in ascending "+
+			"order",
 		c.MinRetryDelay, c.MaxRetryDelay)
-	refuse(c.DrainTimeout < 0, "DrainTimeout is %v, which is negative", c.DrainTimeout)
+	refuse(c.DrainTimeout < 0, "DrainTimeout is %v; it must not be negative", c.DrainTimeout)
 	return errors.Join(errs...)
 }

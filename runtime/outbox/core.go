@@ -55,7 +55,8 @@ func (c *core) charge(ctx context.Context, items ...*storage.Item) error {
 		return err
 	case changed.Retries < len(items):
 		c.checkNow.Store(true)
-		return fmt.Errorf("outbox: of %d attempts %d could be charged", len(items), changed.Retries)
+		return fmt.Errorf("outbox: tried to record %d attempts, but recorded %d",
+			len(items), changed.Retries)
 	}
 	for _, item := range items {
 		item.Attempts = ledger.OneMore(item.Attempts)

@@ -15,9 +15,8 @@ type (
 	withHeaders interface{ OutboxHeaders() map[string]string }
 )
 
-// DerivedID returns an id that is the same whenever a service enqueues the same fact: a UUID of
-// version 5, made of the service, the event's name without its version, and the texts of some
-// fields. Generated code calls it.
+// DerivedID returns a deterministic version 5 UUID, computed from the service, the unversioned
+// event name and the given field values. Generated code calls it.
 func DerivedID(service, event string, fields ...string) ID {
 	var b strings.Builder
 	for _, s := range append([]string{service, event}, fields...) {

@@ -1,17 +1,16 @@
-// Package outbox publishes what a database transaction has committed: the events that generated
-// code enqueues, and the relay that brings them to a broker.
+// Package outbox implements a transactional outbox. Generated code enqueues events in a database
+// transaction, and a relay publishes them to a broker.
 //
-// What is promised:
+// It provides these guarantees:
 //
-//   - Atomic. An event exists if and only if the transaction that enqueued it committed.
-//   - At least once. A committed event is published until the broker has acknowledged it, or until
-//     it is a dead letter that an operator can see and replay. A crash at any point loses nothing
-//     and may publish again with the same event id.
-//   - In order per key, for events with a key: those of one key are published in the order in which
-//     their transactions took the aggregate's row lock, and one waits while its predecessor is
-//     retried. If the relay process stalls past its lease, an event can appear twice; it is never
-//     lost.
+//   - Atomicity. An event exists if and only if the transaction that enqueued it committed.
+//   - At-least-once delivery. An event is retried until the broker acknowledges it or it becomes a
+//     dead letter, which an operator can replay. A crash loses no events, but may cause some to be
+//     published again with the same id.
+//   - Ordering per key. Events with the same key are published in the order in which their
+//     transactions locked the aggregate's row, and wait while an earlier one is retried. A relay
+//     that stalls past its lease can duplicate an event, but never loses one.
 //
-// Generated code implements [storage.Store] and calls [Encode]; an adapter implements [Publisher];
-// a program runs a [Relay]. The package inbox has the consumer's side.
+// Generated code implements [storage.Store] and calls [Encode]. A broker adapter implements
+// [Publisher], and the application runs a [Relay]. For consumers, see package inbox.
 package outbox

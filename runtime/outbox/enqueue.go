@@ -17,10 +17,10 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// MaxKeyBytes is how long an ordering key may be.
+// MaxKeyBytes is the maximum length of an ordering key.
 const MaxKeyBytes = 1024
 
-// ContentType is the content type of every payload that Encode makes.
+// ContentType is the content type of the payloads that Encode produces.
 const ContentType = "application/json"
 
 // CopyThreshold is the number of rows from which generated code uses COPY instead of one INSERT for
@@ -51,12 +51,12 @@ func AllPlain(rows []Row) bool {
 	return !slices.ContainsFunc(rows, func(r Row) bool { return !r.Plain() })
 }
 
-// Due says when a delayed event is due. Generated code passes it to the database.
+// Due specifies when a delayed event is due. Generated code passes it to the database.
 type Due struct {
-	// At is a point in time. If it is zero, After is how long from now.
+	// At is the due time. If it is zero, After is the delay from now.
 	At    time.Time
 	After time.Duration
-	// Holds says that later events of the key wait for this one.
+	// Holds makes later events with the same key wait for this one.
 	Holds bool
 }
 
@@ -81,10 +81,9 @@ func WithID(id ID) EnqueueOption { return func(o *enqueueOptions) { o.id = id } 
 // WithCausation records the event whose handling caused this one.
 func WithCausation(id ID) EnqueueOption { return func(o *enqueueOptions) { o.causation = id } }
 
-// After delays the events: they are published once d has passed by the database's clock, and up to
-// a second later. Until then they are not part of the outbox: other events of their key do not wait
-// for them, and their order among these is that of their due times. Message.CreatedAt is the time
-// at which they were due.
+// After delays the events by d, measured by the database's clock, plus up to a second. They enter
+// the outbox when they are due, so they do not block their key and are ordered by due time.
+// Message.CreatedAt is the due time.
 func After(d time.Duration) EnqueueOption {
 	return func(o *enqueueOptions) {
 		o.delayed, o.due.At, o.due.After = true, time.Time{}, max(0, d)
@@ -94,7 +93,7 @@ func After(d time.Duration) EnqueueOption {
 // latest is the last time that a table accepts. Its refusal would abort the caller's transaction.
 var latest = time.Date(9999, 12, 30, 0, 0, 0, 0, time.UTC)
 
-// At is After with a point in time. One that has passed is no delay.
+// At is like After but takes a time. A time in the past causes no delay.
 func At(t time.Time) EnqueueOption {
 	return func(o *enqueueOptions) {
 		o.delayed, o.due.At, o.due.After = true, time.Time{}, 0
@@ -104,15 +103,15 @@ func At(t time.Time) EnqueueOption {
 	}
 }
 
-// HoldingKey has the later events of a delayed event's key wait until it is published. This suits a
-// few events at a time: each of these keys costs the relay memory, and a look at it once a minute.
+// HoldingKey makes later events with the same key wait until the delayed event is published. Use it
+// sparingly: the relay keeps each held key in memory and checks it once a minute.
 func HoldingKey() EnqueueOption { return func(o *enqueueOptions) { o.due.Holds = true } }
 
-// WithHeader adds a header to the message. Names are case-sensitive; content-type and names that
-// start with ce-, ce_ or nats-, in any case, are reserved and refused.
+// WithHeader adds a header to the message. Names are case-sensitive. It rejects content-type and
+// names that start with ce-, ce_ or nats-, regardless of case.
 //
-// The headers of a trace (traceparent, tracestate and baggage, in any case) come from
-// outside: one that is invalid, or has no room beside the others, is left out.
+// Trace headers (traceparent, tracestate and baggage, regardless of case) are external input, so
+// they are dropped if they are invalid or do not fit.
 func WithHeader(name, value string) EnqueueOption {
 	name = canonicalName(name)
 	return func(o *enqueueOptions) {
@@ -126,12 +125,11 @@ func WithHeader(name, value string) EnqueueOption {
 	}
 }
 
-// EventError says that an event cannot be enqueued as it is. Nothing was sent to the database, so
-// the caller's transaction remains usable. Every other error of an enqueue function comes from the
-// database, and the transaction has to be rolled back. Its text names event types, fields and
-// headers, never a value.
+// EventError reports an invalid event. Nothing was sent to the database, so the transaction remains
+// usable; after any other enqueue error it must be rolled back. The message names event types,
+// fields and headers, but never their values.
 type EventError struct {
-	Type string // such as order.placed@1; "" for what does not concern one event
+	Type string // such as order.placed@1; "" if the error is not specific to one event
 	Err  error
 }
 
@@ -139,7 +137,7 @@ func (e *EventError) Error() string {
 	return strings.TrimSuffix("outbox: enqueue "+e.Type, " ") + ": " + e.Err.Error()
 }
 
-// Unwrap returns what is wrong: a *payload.Error, for instance.
+// Unwrap returns the underlying error, such as a *payload.Error.
 func (e *EventError) Unwrap() error { return e.Err }
 
 // Encode checks events and turns them into rows for an outbox of the given number of shards. Every
@@ -149,7 +147,7 @@ func Encode[E Event](
 ) ([]Row, error) {
 	o := optionsOf(ctx, opts)
 	if o.id != uuid.Nil && len(events) != 1 {
-		return nil, &EventError{Err: fmt.Errorf("WithID fits one event, not %d", len(events))}
+		return nil, &EventError{Err: fmt.Errorf("WithID requires one event, not %d", len(events))}
 	}
 	rows, err := encode(ctx, events, shards, o)
 	warnOfVersions(ctx, rows)
@@ -176,9 +174,8 @@ func warnOfVersions(ctx context.Context, rows []Row) {
 	}
 }
 
-// EncodeVersions is Encode for versions of one fact: events of one name and key, each in a
-// different version. Their rows share an id, so that a consumer that can handle several of them
-// applies only one.
+// EncodeVersions is like Encode for several versions of one fact, which must have the same name and
+// key. The rows share an id, so a consumer applies only one of them.
 func EncodeVersions[E Event](
 	ctx context.Context, shards int, versions []E, opts ...EnqueueOption,
 ) ([]Row, error) {
@@ -197,7 +194,7 @@ func EncodeVersions[E Event](
 
 func checkVersions[E Event](versions []E) error {
 	if len(versions) == 0 {
-		return &EventError{Err: errors.New("no version of the event is given")}
+		return &EventError{Err: errors.New("at least one version is required")}
 	}
 	first, key := versions[0].EventType(), versions[0].EventKey()
 	for i, e := range versions[1:] {
@@ -205,13 +202,14 @@ func checkVersions[E Event](versions []E) error {
 		var problem string
 		switch {
 		case t.Name != first.Name:
-			problem = "another event than " + first.String() + ": they are no versions of one fact"
+			problem = "the event name differs from that " +
+				"of " + first.String() + "; pass versions of the same event"
 		case slices.ContainsFunc(versions[:i+1],
 			func(e E) bool { return e.EventType().Version == t.Version }):
 			problem = "the version is given twice"
 		case e.EventKey() != key:
-			problem = "another key than that of " + first.String() +
-				": they are no versions of one fact"
+			problem = "the key differs from that of " + first.String() +
+				"; pass versions of the same event"
 		}
 		if problem != "" {
 			return &EventError{Type: t.String(), Err: errors.New(problem)}
@@ -241,7 +239,7 @@ func encode[E Event](
 		err = errors.New("HoldingKey needs After or At")
 	}
 	if err == nil && o.due.At.After(latest) {
-		err = errors.New("At: no table holds a time behind the year 9999")
+		err = errors.New("At: the time is after the year 9999")
 	}
 	if err != nil {
 		return nil, &EventError{Err: err}

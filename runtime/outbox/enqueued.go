@@ -9,9 +9,9 @@ import (
 
 type observerKey struct{}
 
-// ContextWithObserver returns a context for enqueue functions, which tell o how many events they
-// were given (metrics.Enqueued). The context of a whole service will do. Inboxes make one for their
-// handlers of what Observe was given.
+// ContextWithObserver returns a context in which enqueue functions report metrics.Enqueued to o. It
+// can wrap a service's root context. Inboxes do this for their handlers, using the observer passed
+// to Observe.
 func ContextWithObserver(ctx context.Context, o metrics.Observer) context.Context {
 	return context.WithValue(ctx, observerKey{}, o)
 }

@@ -6,52 +6,47 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// SupportsGenerated1 says that this runtime supports generated code of generation 1, which refers
-// to it. When generated code begins to need more of the runtime, SupportsGenerated2 is added, and
-// so on: newer code does not compile with an older runtime, at a line whose comment says what to
-// do. None of them is ever removed, so that older code compiles with every newer runtime.
+// SupportsGenerated1 marks support for the first generation of generated code. Generated code
+// refers to the constant for its generation, so it fails to compile against an older runtime, at a
+// line that explains the fix. These constants are never removed.
 const SupportsGenerated1 = true
 
-// SupportsGenerated2 says that this runtime supports generated code of generation 2, whose stores
-// say how many relays there are, and may read several shards together.
+// SupportsGenerated2 marks support for generated stores that count relays and read several shards
+// together.
 const SupportsGenerated2 = true
 
-// SupportsGenerated3 says that this runtime supports generated code of generation 3, whose events
-// have policies of their own and may be delayed, whose stores count the backlog by topic, list what
-// a transaction has enqueued and serve the commands of operators, and whose inboxes give up on
-// messages and keep them.
+// SupportsGenerated3 marks support for generated code with event policies, delayed events,
+// per-topic backlogs, ListEnqueued, operator commands and the dead inbox.
 const SupportsGenerated3 = true
 
 // SupportsGenerated4 marks support for generated stores that use package adapter.
 const SupportsGenerated4 = true
 
-// Ordering says what one event may expect of another with the same key.
+// Ordering specifies the order in which events with the same key are published.
 type Ordering uint8
 
 const (
-	// OrderingNone publishes events in any order. If they have a key, it only chooses the partition
-	// of a broker that has partitions.
+	// OrderingNone publishes events in any order. A key only selects the broker's partition.
 	OrderingNone Ordering = iota
 	// OrderingKey publishes the events of one key in the order in which they were enqueued. While
 	// one is retried its successors wait; once it is a dead letter they are published.
 	OrderingKey
-	// OrderingStrict is OrderingKey for events that mean nothing without their predecessors: the
-	// successors of a dead letter wait, too, until an operator has replayed or discarded it.
+	// OrderingStrict is like OrderingKey, but a dead letter also blocks its key until an operator
+	// replays or discards it.
 	OrderingStrict
 )
 
-// Retry says how often an event is tried, and when. The zero value of a field leaves it to the
-// relay's Config.
+// Retry is an event type's retry policy. Zero fields default to the relay's Config.
 type Retry struct {
-	// MaxAttempts is how many attempts the broker may refuse before the event becomes a dead
-	// letter, or Unlimited.
+	// MaxAttempts is the number of rejections after which the event becomes a dead letter, or
+	// Unlimited.
 	MaxAttempts int
-	// MinDelay and MaxDelay bound the delay before the next attempt, as Config.MinRetryDelay and
-	// Config.MaxRetryDelay do. Give both or neither.
+	// MinDelay and MaxDelay override Config.MinRetryDelay and Config.MaxRetryDelay. Set both or
+	// neither.
 	MinDelay, MaxDelay time.Duration
 }
 
-// EventType is what the catalogue says of all events of one name and version.
+// EventType holds the catalogue's settings for one version of an event.
 type EventType struct {
 	Name     string // such as order.placed
 	Version  int    // from 1
@@ -71,12 +66,11 @@ func (t EventType) policy(key string) storage.Policy {
 	}
 }
 
-// String returns the name that the catalogue, the broker and every message uses: order.placed@1.
+// String returns the versioned name, such as order.placed@1.
 func (t EventType) String() string { return storage.TypeName(t.Name, t.Version) }
 
-// Event is a payload that a catalogue declares. Generated payload types implement it, and each
-// generated package has an interface Event of its own, which only the types of its catalogue
-// implement.
+// Event is implemented by generated payload types. Each generated package also declares a narrower
+// Event interface that accepts only its own catalogue's types.
 type Event interface {
 	EventType() EventType
 	// EventKey returns the value of the key field as text, or "" if the event has no key.

@@ -2,20 +2,18 @@ package outbox
 
 import "time"
 
-// BacklogLimit is the largest number that a Backlog counts to, so that counting stays cheap.
+// BacklogLimit caps the counts in a Backlog, to keep counting cheap.
 const BacklogLimit = 100_000
 
-// Backlog is the number and age of the events in an outbox, for all relays together.
+// Backlog describes the unpublished events of an outbox, across all relays.
 type Backlog struct {
-	// Pending is the number of events that are committed and not yet published, those that wait for
-	// a retry included. It is BacklogLimit if there are that many or more.
+	// Pending is the number of committed, unpublished events, including those awaiting a retry, up
+	// to BacklogLimit.
 	Pending int
-	// Oldest is how long ago the oldest of them was enqueued, or 0 if there are none. If there are
-	// more than BacklogLimit, only those that were counted are compared.
+	// Oldest is the age of the oldest event counted in Pending, or 0 if there are none.
 	Oldest time.Duration
-	// DeadLetters is the number of dead letters. It is BacklogLimit if there are that many or more.
+	// DeadLetters is the number of dead letters, up to BacklogLimit.
 	DeadLetters int
-	// Delayed is the number of delayed events that are not due yet. It is BacklogLimit if there are
-	// that many or more.
+	// Delayed is the number of events that are not yet due, up to BacklogLimit.
 	Delayed int
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// MaxHeaderBytes is how much the headers of an event may hold, names and values together.
+// MaxHeaderBytes is the maximum total size of an event's header names and values.
 const MaxHeaderBytes = 8192
 
 // propagated has the headers that carry a trace from outside (W3C Trace Context and Baggage), in
@@ -49,10 +49,9 @@ func encodeHeaders(headers map[string]string) ([]byte, error) {
 	return json.Marshal(kept)
 }
 
-// AcceptHeaders returns those headers of a message from outside that an event can carry. Each can
-// be passed to WithHeader. Names of propagated headers become lower case. Headers that are invalid,
-// or have no room within MaxHeaderBytes in the order of their names, are left out; those of a trace
-// come first.
+// AcceptHeaders returns the headers of an external message that can be passed to WithHeader, with
+// the names of propagated headers in lower case. It drops headers that are invalid or do not fit in
+// MaxHeaderBytes, taking trace headers first and the rest in name order.
 func AcceptHeaders(headers map[string]string) map[string]string {
 	given, kept := map[string]string{}, map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(headers)) {
@@ -95,7 +94,7 @@ func checkPortable(name string) error {
 // 5.6.2), a value on one line.
 func checkHeader(name, value string) error {
 	if strings.HasPrefix(strings.ToLower(name), "ce-") {
-		return fmt.Errorf("header %q: names that begin with ce- belong to CloudEvents", name)
+		return fmt.Errorf("header %q: names that start with ce- are reserved for CloudEvents", name)
 	}
 	if name == "" || strings.ContainsFunc(name, func(r rune) bool {
 		return r <= ' ' || r > '~' || strings.ContainsRune(`"(),/:;<=>?@[\]{}`, r)
@@ -106,7 +105,7 @@ func checkHeader(name, value string) error {
 	if !storage.Storable(value) || strings.ContainsAny(value, "\r\n") ||
 		strings.TrimSpace(value) != value {
 		return fmt.Errorf(
-			"header %q: the value is not one line of valid UTF-8 without blanks around it", name,
+			"header %q: the value must be one line of valid UTF-8 without surrounding spaces", name,
 		)
 	}
 	if name == HeaderTraceparent && !isTraceparent(value) {

@@ -35,10 +35,10 @@ func (h *health) report(ctx context.Context, task string, err error) {
 	switch {
 	case err != nil && !failing:
 		h.failing[task] = time.Now()
-		h.logger.Warn("outbox: "+task+" fails and is retried until it works", "error", err)
+		h.logger.Warn("outbox: "+task+" failed; retrying", "error", err)
 	case err == nil && failing:
 		delete(h.failing, task)
-		h.logger.Info("outbox: "+task+" works again", "after",
+		h.logger.Info("outbox: "+task+" recovered", "after",
 			time.Since(since).Round(time.Millisecond))
 	}
 }
@@ -65,32 +65,30 @@ func bounded(
 
 // The tasks of a relay, as its log names them.
 const (
-	joining  = "joining the relays"
+	joining  = "registering the relay"
 	renewing = "renewing the lease"
 	reading  = "reading events"
 	settling = "settling events"
 	// The database refuses to settle this event, so it is settled apart from the others.
 	settlingOne = "settling a single event"
-	listening   = "listening for other processes (polling carries on)"
+	listening   = "listening for other processes (polling continues)"
 	delaying    = "moving delayed events into the outbox"
-	tidying     = "maintenance of the tables"
+	tidying     = "table maintenance"
 	counting    = "counting the backlog"
-	telling     = "telling operators which topics cannot be reached"
+	telling     = "reporting unreachable topics"
 )
 
 // logTopic logs that the circuit breaker of a topic has opened or closed.
 func logTopic(logger *slog.Logger, c ledger.TopicChange) {
 	switch {
 	case c.GaveUp:
-		logger.Error("outbox: the publisher is closed for good: nothing is published until the "+
-			"process "+
-			"restarts", "error", c.Err)
+		logger.Error("outbox: the publisher is permanently closed; restart the process to resume "+
+			"publishing", "error", c.Err)
 	case c.Err != nil:
-		logger.Warn("outbox: a topic cannot be reached: its events wait, and are tried one at "+
-			"a time",
+		logger.Warn("outbox: a topic cannot be reached; retrying its events one at a time",
 			"topic", c.Topic, "error", c.Err, "try at least every", ledger.ProbeInterval)
 	case c.Gone:
-		logger.Info("outbox: no event is pending any more for a topic that could not be reached",
+		logger.Info("outbox: an unreachable topic has no more pending events",
 			"topic", c.Topic, "after", c.After)
 	default:
 		logger.Info("outbox: a topic can be reached again", "topic", c.Topic, "after", c.After)

@@ -52,7 +52,7 @@ func (i *incarnation) check(ctx context.Context) error {
 		err = storage.ErrLeaseLost
 	}
 	err = fmt.Errorf(
-		"%w: the database has crashed or gone back in time, or the outbox was replaced", err,
+		"%w: the database crashed or lost transactions, or the outbox was replaced", err,
 	)
 	i.cancelSession(err)
 	return err

@@ -48,7 +48,7 @@ func (m membership) leave(ctx context.Context) error {
 		err = leave() // on another connection
 	}
 	if err != nil {
-		return fmt.Errorf("outbox: other relays have to wait for the end of the lease: %w", err)
+		return fmt.Errorf("outbox: other relays must wait for the lease to expire: %w", err)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func (m membership) keep(sessionCtx, readCtx context.Context) {
 	operators := unreachable{core: m.core}
 	for sleepUnless(sessionCtx, min(wait, m.lease.left()), m.shareChanged) {
 		if m.lease.left() <= 0 {
-			m.cancelSession(fmt.Errorf("%w: it ended before it could be renewed",
+			m.cancelSession(fmt.Errorf("%w: it expired before it could be renewed",
 				storage.ErrLeaseLost))
 			return
 		}

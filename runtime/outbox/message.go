@@ -2,17 +2,16 @@ package outbox
 
 import "github.com/outboxgen/outboxgen/runtime/outbox/storage"
 
-// ID identifies an event wherever it goes. It is assigned once, at enqueue, and never again:
-// publishing twice carries the same ID. Versions of one fact that are enqueued together share it.
+// ID identifies an event. It is assigned at enqueue and stays the same if the event is published
+// again. Versions of one fact that are enqueued together share an ID.
 type ID = storage.ID
 
-// Message is the envelope of an event: what a Publisher sends, and a subscriber receives.
+// Message is an event with its envelope, as sent by a Publisher and received by a subscriber.
 type Message = storage.Message
 
-// ErrUnusable is wrapped by errors that retrying cannot mend: for instance, the tables belong to
-// another service, or the server lacks a feature that the store needs. Run returns such an error.
+// ErrUnusable is wrapped by errors that retrying cannot fix, such as tables that belong to another
+// service or a server that lacks a required feature. Run returns such errors.
 var ErrUnusable = storage.ErrUnusable
 
-// ErrMigrationMissing is wrapped by errors that say which migration has to be applied before the
-// code can work on the database. They wrap ErrUnusable, too.
+// ErrMigrationMissing is wrapped by errors that name a migration to apply. It wraps ErrUnusable.
 var ErrMigrationMissing = storage.ErrMigrationMissing

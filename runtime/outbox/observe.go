@@ -18,7 +18,7 @@ func (c Config) observe(m *metrics.Metric, value float64, labelValues ...string)
 
 // reportPurged logs and measures that dead letters were deleted.
 func (c Config) reportPurged(deadLetters int) {
-	c.Logger.Warn("outbox: dead letters were deleted, since their retention has ended",
+	c.Logger.Warn("outbox: deleted expired dead letters",
 		"events", deadLetters)
 	c.observe(metrics.Purged, float64(deadLetters))
 }

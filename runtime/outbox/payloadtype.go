@@ -10,18 +10,17 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// PayloadType describes the events of one type to tools that know their payloads as bytes only,
-// such as package operate. Generated packages have a function PayloadTypes that returns theirs.
+// PayloadType describes an event type to tools that handle raw payloads, such as package operate.
+// The generated PayloadTypes function returns one for each event.
 type PayloadType struct {
 	EventType
 	public []string
 	check  func(data []byte) error
 }
 
-// PayloadTypeOf returns the description of E. Generated code calls it, with the paths of the
-// payload's members that hold no personal data, such as total or customer/id. A path stands for all
-// that is below it; lists add nothing to a path. Within a name, ~ is ~0 and / is ~1, as in RFC
-// 6901.
+// PayloadTypeOf returns the description of E. Generated code passes the paths of the members that
+// hold no personal data, such as total or customer/id. A path covers all nested members and omits
+// list indexes. As in RFC 6901, ~ is escaped as ~0 and / as ~1.
 func PayloadTypeOf[E Event](public ...string) PayloadType {
 	return payloadTypeOf(*new(E), public)
 }
@@ -35,16 +34,15 @@ func payloadTypeOf(zero Event, public []string) PayloadType {
 	}}
 }
 
-// Check returns nil if a consumer of this release can read the payload. The error is a
-// *payload.Error, which says what is wrong and where, and contains no values.
+// Check returns nil if this release can decode the payload. Otherwise it returns a *payload.Error,
+// which locates the problem without quoting values.
 func (t PayloadType) Check(data []byte) error { return t.check(data) }
 
-// Hidden stands for personal data in what Redact returns.
+// Hidden replaces personal data in the output of Redact.
 const Hidden = "[personal data]"
 
-// Redact returns the payload as JSON without personal data: members that the catalogue marks as
-// such, or does not know, are Hidden. So is a payload that is not a JSON object. The zero
-// PayloadType knows no member.
+// Redact returns the payload as JSON, with personal and unknown members replaced by Hidden. A
+// payload that is not a JSON object is hidden entirely. The zero PayloadType hides every member.
 func (t PayloadType) Redact(data []byte) []byte {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(data, &members) != nil || members == nil {

@@ -50,7 +50,7 @@ func (w worker) attempt(ctx context.Context, a *ledger.Attempt) []ledger.Outcome
 	if a.Charge && w.mayPublish(ctx) {
 		e := a.Events[0]
 		if err := w.charge(ctx, e.Item); err != nil {
-			w.config.Logger.Warn("outbox: an attempt was not charged, and not made",
+			w.config.Logger.Warn("outbox: skipped an attempt that could not be recorded",
 				"id", e.ID, "error", err)
 			return a.NotTried()
 		}
@@ -113,8 +113,8 @@ func (w worker) publishBatch(
 	defer cancel()
 	defer func() {
 		if p := recover(); p != nil {
-			w.config.Logger.Error("outbox: the publisher panicked: the events of the batch are "+
-				"published one by one", "events", len(a.Events), "panic", fmt.Sprintf("%T", p),
+			w.config.Logger.Error("outbox: the publisher panicked; publishing the batch's events "+
+				"one by one", "events", len(a.Events), "panic", fmt.Sprintf("%T", p),
 				"stack", string(debug.Stack()))
 			outcomes, ok = nil, false
 		}
@@ -125,8 +125,8 @@ func (w worker) publishBatch(
 	}
 	errs := w.publisher.(BatchPublisher).PublishBatch(ctx, batch)
 	if len(errs) != len(batch) {
-		w.config.Logger.Error("outbox: the publisher did not return an outcome for each event of "+
-			"the batch: they are published one by one",
+		w.config.Logger.Error("outbox: the publisher returned the wrong number of results; "+
+			"publishing the batch's events one by one",
 			"events", len(batch), "outcomes", len(errs))
 		return nil, false
 	}

@@ -6,67 +6,62 @@ import (
 	"time"
 )
 
-// Publisher sends messages to a broker. The relay calls Publish from many goroutines at once, for
-// one key from one at a time. A message is lent for the length of the call: Publish does not change
-// it, its payload or its headers, and keeps none of them after it has returned. What has to stay,
-// it copies.
+// Publisher sends messages to a broker. The relay calls Publish concurrently, but never for the
+// same key. Publish must not modify or retain the message, its payload or its headers.
 //
-// Publish returns nil if and only if the broker has acknowledged that it keeps the message. It
-// returns soon after ctx ends, which is after the relay's PublishTimeout: one that does not holds
-// back its event, some others of its topic, and the end of Run, though no other topic. Any other
-// result is an error:
+// Publish must return promptly when ctx is done, which happens after the relay's PublishTimeout. A
+// call that hangs delays its event, some others on that topic, and the return of Run.
 //
-//   - one that wraps ErrUnreachable, if the broker could not be asked, or takes nothing of the
-//     topic at present: it costs the event no attempt, and others of its topic wait with it;
-//   - one made by Permanent, if no further attempt can help: the event becomes a dead letter at
-//     once;
-//   - one made by Held, if the event and its key have to wait until somebody acts: it costs the
-//     event no attempt, and it is tried again after the relay's MaxRetryDelay;
-//   - one that wraps context.DeadlineExceeded or says that it is a time-out, or any but a permanent
-//     one once the PublishTimeout has passed: nobody answered. That costs an attempt only if the
-//     topic answered others meanwhile and no other was left without an answer, for then it is the
-//     event that gets none;
-//   - any other: the broker refused the message, which costs an attempt. If the broker said when to
-//     ask again, RetryAfter passes that on.
+// Publish returns nil if and only if the broker acknowledged storing the message. The relay treats
+// errors as follows:
 //
-// An error's text is stored and logged, so it must not contain the payload or the key.
+//   - ErrUnreachable means that the broker or topic is unavailable. No attempt is counted, and the
+//     topic's other events wait too.
+//   - A Permanent error makes the event a dead letter immediately.
+//   - A Held error blocks the event and its key until someone intervenes. No attempt is counted,
+//     and the event is retried after MaxRetryDelay.
+//   - A timeout counts as an attempt only if the topic answered other events meanwhile and none of
+//     them timed out. Timeouts are context.DeadlineExceeded, errors that report a timeout, and any
+//     non-permanent error returned after PublishTimeout.
+//   - Any other error is a rejection and counts as an attempt. Use RetryAfter to pass on a delay
+//     that the broker requested.
+//
+// Error messages are stored and logged, so they must not contain the payload or the key.
 type Publisher interface {
 	Publish(ctx context.Context, m *Message) error
 }
 
-// BatchPublisher is a Publisher that sends several messages for less than their sum. The relay then
-// calls PublishBatch for what is ready at the moment, from a few goroutines, and Publish for single
+// BatchPublisher is a Publisher that can send several messages more cheaply together. The relay
+// calls PublishBatch from a few goroutines with the messages that are ready, and Publish for single
 // messages.
 //
-// A batch has up to 256 messages of one topic, and at most one of a key; no other call has that key
-// meanwhile. So order within a batch means nothing, and a refusal lets no successor pass. The
-// publisher does not wait for more messages, and neither changes nor keeps slice and messages once
-// it has returned.
+// A batch holds up to 256 messages of one topic. Each key appears at most once across all running
+// calls, so order within a batch does not matter. PublishBatch must not wait for more messages, and
+// must not modify or retain the slice or its messages.
 //
-// It returns one outcome for each message, errs[i] for batch[i], which means what that of Publish
-// does. A result of another length, or a panic, acknowledges nothing and is nobody's fault: the
-// relay logs it and publishes the messages singly. An error that may be a neighbour's must not be
-// Permanent: a broker that refuses a whole batch is to be asked for each message.
+// It returns errs[i] for batch[i], with the same meaning as for Publish. After a panic or a result
+// of the wrong length, the relay logs the problem and publishes the messages individually, without
+// counting an attempt. An error that another message may have caused must not be Permanent: if the
+// broker rejects a whole batch, send each message separately.
 //
-// It returns soon after ctx ends, which bounds the whole batch, with ctx.Err() for what has no
-// outcome by then: it may be stored, now or later, and is published again.
+// It must return promptly when ctx is done, with ctx.Err() for messages that have no result. The
+// relay publishes those again, although the broker may have stored them.
 type BatchPublisher interface {
 	Publisher
 	PublishBatch(ctx context.Context, batch []*Message) (errs []error)
 }
 
-// ErrUnreachable marks an error as the broker's trouble rather than the event's.
+// ErrUnreachable indicates that a failure is due to the broker, not the event.
 var ErrUnreachable = errors.New("outbox: broker unreachable")
 
-// ErrPublisherClosed marks an error of a publisher whose client has given up and does not connect
-// again by itself: only a restart helps. The relay says so in its log. Mark such an error as
-// Unreachable, too.
-var ErrPublisherClosed = errors.New("outbox: publisher closed for good")
+// ErrPublisherClosed indicates that the publisher's client will not reconnect. The relay logs that
+// the process needs a restart. Wrap such errors with Unreachable too.
+var ErrPublisherClosed = errors.New("outbox: publisher permanently closed")
 
-// ErrPermanent is what errors.Is finds in an error made by Permanent.
+// ErrPermanent is wrapped by the errors that Permanent returns.
 var ErrPermanent = errors.New("outbox: permanent failure")
 
-// Permanent marks err as one that no further attempt can mend. Permanent(nil) is nil.
+// Permanent marks err as a failure that retrying cannot fix. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -74,10 +69,10 @@ func Permanent(err error) error {
 	return &marked{err: err, mark: ErrPermanent}
 }
 
-// ErrHeld is what errors.Is finds in an error made by Held.
+// ErrHeld is wrapped by the errors that Held returns.
 var ErrHeld = errors.New("outbox: held")
 
-// Held marks err as one that lasts until somebody acts. Held(nil) is nil.
+// Held marks err as a failure that needs intervention. Held(nil) is nil.
 func Held(err error) error {
 	if err == nil {
 		return nil
@@ -85,8 +80,7 @@ func Held(err error) error {
 	return &marked{err: err, mark: ErrHeld}
 }
 
-// Unreachable marks err as the broker's trouble: it wraps err and ErrUnreachable. Unreachable(nil)
-// is nil.
+// Unreachable returns an error that wraps err and ErrUnreachable. Unreachable(nil) is nil.
 func Unreachable(err error) error {
 	if err == nil {
 		return nil
@@ -94,9 +88,8 @@ func Unreachable(err error) error {
 	return &marked{err: err, mark: ErrUnreachable}
 }
 
-// RetryAfter marks err as a refusal after which the broker wants to be asked again in d, no sooner.
-// The relay waits that long instead of what its configuration says; the attempt counts as any
-// other. RetryAfter(nil, d) is nil.
+// RetryAfter marks err as a rejection to be retried after d, instead of after the configured
+// backoff. The attempt is still counted. RetryAfter(nil, d) is nil.
 func RetryAfter(err error, d time.Duration) error {
 	if err == nil {
 		return nil

@@ -45,11 +45,12 @@ func NewRelay(store storage.Store, publisher Publisher, config Config) (*Relay, 
 	return r, nil
 }
 
-// Run publishes until ctx ends. Then it finishes the publishes that are under way, settles them and
-// gives its shards back, within the DrainTimeout and what the Lease leaves; it returns what went
-// wrong with that, or nil. It survives outages of the database and the broker, and logs them.
-// Before that it returns only an error that wraps ErrUnusable, which no retry mends; with
-// WaitForSchema it waits for a migration that is missing. It must not run more than once at a time.
+// Run publishes events until ctx is done. It then finishes and settles running publishes and
+// releases its shards, within DrainTimeout and the remaining Lease, and returns any error from that
+// shutdown.
+//
+// Run logs and survives database and broker outages. It returns early only with an error that wraps
+// ErrUnusable; see also Config.WaitForSchema. It must not be called concurrently.
 func (r *Relay) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
@@ -81,16 +82,17 @@ func (r *Relay) Run(ctx context.Context) error {
 		case ctx.Err() != nil || r.isFinal(err):
 			return err
 		case s != nil:
-			r.config.Logger.Error("outbox: the relay restarts with nothing in memory", "error", err)
+			r.config.Logger.Error("outbox: the relay is discarding its state and restarting",
+				"error", err)
 			n = 1
 		}
 		sleep(ctx, backoff.Delay(n, time.Second, 15*time.Second))
 	}
 }
 
-// RunOnce joins, publishes the events that are due in the shards that no other relay owns, leaves,
-// and returns the counts. Delayed events whose time has come are among them. It does not wait for
-// retries that are not due. An error means that it stopped early; nothing is lost then.
+// RunOnce publishes the due events, including delayed ones, in shards that no other relay owns, and
+// returns the counts. It does not wait for retries. An error means that it stopped early; no events
+// are lost.
 func (r *Relay) RunOnce(ctx context.Context) (Stats, error) {
 	before := r.Stats()
 	s, err := r.join(ctx)

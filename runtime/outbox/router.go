@@ -6,9 +6,9 @@ import (
 	"maps"
 )
 
-// NewRouter returns a Publisher that passes the messages of each topic to a publisher of their own,
-// and those of all other topics to others. If others is nil, a message of another topic becomes a
-// dead letter. If every one of them is a BatchPublisher, so is the router.
+// NewRouter returns a Publisher that routes messages by topic. Messages for unlisted topics go to
+// others, or become dead letters if others is nil. The router is a BatchPublisher if all of its
+// publishers are.
 func NewRouter(byTopic map[string]Publisher, others Publisher) Publisher {
 	r := router{byTopic: maps.Clone(byTopic), others: others}
 	_, batches := others.(BatchPublisher)

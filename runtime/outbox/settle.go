@@ -40,7 +40,7 @@ func (s *settler) run(ctx context.Context, noMore <-chan struct{}) {
 		}
 		s.record(ctx, events)
 		s.retryRefused(ctx)
-		s.health.report(ctx, "giving shards back",
+		s.health.report(ctx, "releasing shards",
 			bounded(ctx, s.store, s.config.Lease/3, s.members.release))
 	}
 }

@@ -9,18 +9,17 @@ import (
 
 // SizeLimiter is implemented by publishers that can ask their broker how large a message may be.
 type SizeLimiter interface {
-	// MaxPayload returns how many bytes of payload a message of the topic may have, whatever its
-	// key and headers are, or 0 if there is no limit.
+	// MaxPayload returns the largest payload, in bytes, that the topic accepts with any key and
+	// headers, or 0 if there is no limit.
 	MaxPayload(ctx context.Context, topic string) (int, error)
 }
 
-// MaxEnvelopeBytes is more than the attributes, key and headers of a message need beside its
-// payload.
+// MaxEnvelopeBytes is an upper bound on the size of a message's attributes, key and headers.
 const MaxEnvelopeBytes = 2 * MaxHeaderBytes
 
-// OversizedTypes returns a sentence about each type whose events may be larger than the broker
-// accepts, as far as the publisher knows: their max_bytes in the catalogue is too high. Types
-// without one are left out. An error says that the broker could not be asked.
+// OversizedTypes returns a warning for each type whose max_bytes exceeds the limit that the
+// publisher reports. It skips types without max_bytes, and returns an error if it cannot query the
+// broker.
 func OversizedTypes(
 	ctx context.Context, publisher Publisher, types []PayloadType,
 ) (problems []string, err error) {
@@ -38,9 +37,9 @@ func OversizedTypes(
 			limits[t.Topic] = limit
 		}
 		if limit > 0 && t.MaxBytes > limit {
-			problems = append(problems, fmt.Sprintf("events of %s may have %d bytes, and the "+
-				"topic %s takes %d: larger ones become dead letters. Lower max_bytes in the "+
-				"catalogue, so that they are refused before the commit, or raise the limit",
+			problems = append(problems, fmt.Sprintf("events of %s may have %d bytes, but topic "+
+				"%s accepts only %d, so larger ones become dead letters; raise that limit, or "+
+				"lower max_bytes in the catalogue to reject them before the commit",
 				t, t.MaxBytes, t.Topic, limit))
 		}
 	}
@@ -64,9 +63,9 @@ func (r *Relay) reportSizes(ctx context.Context) {
 	problems, _ := OversizedTypes(ctx, r.publisher, r.config.Types)
 	for _, t := range withMaxBytes(r.config.Types) {
 		if t.MaxBytes > r.config.MaxInFlightBytes {
-			problems = append(problems, fmt.Sprintf("events of %s may have %d bytes, and "+
-				"MaxInFlightBytes is %d: the relay reads them one at a time for each shard, and "+
-				"needs more memory than that. Raise it, or lower max_bytes in the catalogue",
+			problems = append(problems, fmt.Sprintf("events of %s may have %d bytes, but "+
+				"MaxInFlightBytes is %d, so the relay will exceed it and read one event per "+
+				"shard at a time; raise it, or lower max_bytes in the catalogue",
 				t, t.MaxBytes, r.config.MaxInFlightBytes))
 		}
 	}

@@ -8,12 +8,11 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// TopicStats is the state of a topic: what is pending of it, for all relays together and as of the
-// last count, and whether this relay reaches it.
+// TopicStats holds a topic's latest backlog, across all relays, and whether this relay can reach
+// it.
 type TopicStats struct {
 	storage.TopicBacklog
-	// Open says that the topic's circuit breaker is open: the topic cannot be reached, and its
-	// events wait.
+	// Open reports whether the topic's circuit breaker is open because the topic is unreachable.
 	Open bool
 }
 

@@ -11,8 +11,8 @@ const HeaderTraceparent = "traceparent"
 type traceparentKey struct{}
 
 // ContextWithTraceparent returns a context whose events carry the given W3C traceparent. Tracing
-// libraries set it before an enqueue; the inbox sets it to that of the event being handled. One
-// that is invalid is ignored, as if there were none: the context is returned as it is.
+// libraries call it before an enqueue, and the inbox before a handler. If traceparent is invalid,
+// it returns ctx unchanged.
 func ContextWithTraceparent(ctx context.Context, traceparent string) context.Context {
 	if !isTraceparent(traceparent) {
 		return ctx
@@ -20,7 +20,7 @@ func ContextWithTraceparent(ctx context.Context, traceparent string) context.Con
 	return context.WithValue(ctx, traceparentKey{}, traceparent)
 }
 
-// Traceparent returns what ContextWithTraceparent set, or "".
+// Traceparent returns the value set by ContextWithTraceparent, or "".
 func Traceparent(ctx context.Context) string {
 	s, _ := ctx.Value(traceparentKey{}).(string)
 	return s

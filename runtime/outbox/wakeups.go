@@ -12,10 +12,10 @@ const forwardInterval = 20 * time.Millisecond
 
 const notifyTimeout = 5 * time.Second
 
-// ForwardWakeups passes the rings of the store's doorbell on to relays that have another store, in
-// this process or in others, until ctx ends. A process that enqueues and runs no relay should run
-// it once, so that its events are published within milliseconds instead of at the relays' next
-// poll. Relay.Run includes it. Errors are ignored, since polling finds the events anyway.
+// ForwardWakeups notifies relays that use other stores, in any process, of enqueues on this store
+// until ctx is done. Run it in a process that enqueues but has no relay, so that events are
+// published without waiting for the next poll. Relay.Run already does this. Errors are ignored,
+// since polling finds the events anyway.
 func ForwardWakeups(ctx context.Context, store storage.Store) {
 	rings, stop := store.Doorbell().Wait()
 	defer stop()

@@ -2,14 +2,14 @@ package storage
 
 import "time"
 
-// Action is something that an operator did.
+// Action is an entry in the audit log of operator commands.
 type Action struct {
-	ID        ID     // of version 7: it orders those that began at the same time
+	ID        ID     // version 7, which orders actions that began at the same time
 	Actor     string // who
 	Reason    string // why
-	Command   string // what, such as dead replay
-	Selection string // which events: Filter.String
-	Events    int    // how many of them were changed or shown
+	Command   string // such as dead replay
+	Selection string // the result of Filter.String
+	Events    int    // the number changed or shown
 	BeganAt   time.Time
 }
 
@@ -26,7 +26,7 @@ type ListActionsParams struct{ Limit int }
 // ListActionsResult is the result of Operator.ListActions.
 type ListActionsResult struct{ Actions []Action }
 
-// ShardStatus says who owns a shard.
+// ShardStatus describes the owner of a shard.
 type ShardStatus struct {
 	Shard int32
 	Relay ID   // the zero ID if no relay owns it
@@ -36,8 +36,7 @@ type ShardStatus struct {
 // ListShardsParams are the parameters of Operator.ListShards.
 type ListShardsParams struct{}
 
-// ListShardsResult has all shards, by number. It has none before a relay has joined for the first
-// time.
+// ListShardsResult lists all shards by number. It is empty until the first relay joins.
 type ListShardsResult struct{ Shards []ShardStatus }
 
 // InspectParams are the parameters of Operator.Inspect.
@@ -49,7 +48,6 @@ type InspectParams struct {
 // InspectResult is the result of Operator.Inspect.
 type InspectResult struct {
 	Now time.Time // by the database's clock
-	// Problems are sentences about what is missing or wrong in the database although a relay can
-	// work with it, and what to do.
+	// Problems describes database faults that do not stop a relay, and how to fix them.
 	Problems []string
 }

@@ -7,31 +7,31 @@ import (
 
 // CountBacklogParams are the parameters of Store.CountBacklog.
 type CountBacklogParams struct {
-	Limit int // the largest number that is counted to, so that counting stays cheap
+	Limit int // caps each count, to keep counting cheap
 }
 
 // CountBacklogResult is the result of Store.CountBacklog, for the whole outbox.
 type CountBacklogResult struct {
 	Pending     int           // committed and not yet published, or Limit if there are more
-	Oldest      time.Duration // how long ago the oldest of those counted was enqueued
+	Oldest      time.Duration // the age of the oldest event counted
 	DeadLetters int           // or Limit if there are more
 	Delayed     int           // not due yet, or Limit if there are more
-	// Topics has the same by topic, without those that have neither pending events nor dead
-	// letters. It is nil if the store does not tell.
+	// Topics lists the topics that have pending events or dead letters. It is nil if the store does
+	// not count by topic.
 	Topics []TopicBacklog
 }
 
 // TopicBacklog is the part of a backlog that belongs to one topic.
 type TopicBacklog struct {
 	Topic       string
-	Pending     int // those that wait for another attempt included
+	Pending     int // includes events awaiting a retry
 	Retrying    int // pending, and waiting for another attempt
 	Oldest      time.Duration
 	DeadLetters int
 	Delayed     int
 }
 
-// Add adds what a store has counted of a topic, which may come in several parts.
+// Add adds counts for a topic. It may be called several times for the same topic.
 func (r *CountBacklogResult) Add(part TopicBacklog) {
 	r.Pending += part.Pending
 	r.Oldest = max(r.Oldest, part.Oldest)

@@ -7,7 +7,7 @@ import (
 
 // ErrUnsupported is returned by methods that a store does not implement. The relay works without
 // them.
-var ErrUnsupported = errors.New("outbox: the store does not support it")
+var ErrUnsupported = errors.New("outbox: not supported by the store")
 
 // BaseStore must be embedded by every Store and Operator. It has defaults for optional methods, and
 // for methods that are added to the contract after a store was generated.

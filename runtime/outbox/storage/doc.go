@@ -1,12 +1,10 @@
-// Package storage is the contract between the runtime and a database: what the relay asks of an
-// outbox, what operators ask of it, and the types of both. Generated code implements Store and
-// Operator with sqlc's queries. Applications pass such a store to outbox.NewRelay and seldom need
-// anything else of this package. The suite conformance.TestStore checks what each method promises.
+// Package storage defines the interfaces between the runtime and a database. Generated code
+// implements Store and Operator with sqlc queries, and conformance.TestStore tests implementations.
+// Most applications only pass a store to outbox.NewRelay.
 //
-// The contract can grow: every method takes a struct of parameters and returns a struct of results,
-// to which fields may be added, and an implementation embeds BaseStore, which has a default for
-// every method that is added later. Signatures never change, so that committed code compiles
-// against every later runtime of the same major version.
+// The interfaces are extensible: parameter and result structs may gain fields, and every
+// implementation embeds BaseStore, which provides defaults for new methods. Signatures never
+// change, so committed code compiles against later runtimes of the same major version.
 //
-// All timestamps are the database's; callers pass durations.
+// Timestamps come from the database's clock; callers pass durations.
 package storage

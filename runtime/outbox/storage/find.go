@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// State says where an event stands.
+// State is a stage in the life of an event.
 type State string
 
 // The states of an event.
@@ -13,7 +13,7 @@ const (
 	StatePending   State = "pending"   // to be published, or to be tried again
 	StateDelayed   State = "delayed"   // to be published at a later time
 	StateDead      State = "dead"      // a dead letter
-	StatePublished State = "published" // readable for as long as the catalogue's retention says
+	StatePublished State = "published" // kept for the catalogue's retention period
 )
 
 // Filter selects events. An event has to match every field that is set.
@@ -23,17 +23,16 @@ type Filter struct {
 	Version int32
 	Topic   string
 	Key     string
-	Error   string // a part of the last error; capitals count
-	// Since (inclusive) and Before (exclusive) limit EventStatus.At. They are times of the
-	// database's clock, which InspectResult.Now tells.
+	Error   string // a case-sensitive substring of the last error
+	// Since (inclusive) and Before (exclusive) bound EventStatus.At. They use the database's clock;
+	// see InspectResult.Now.
 	Since, Before time.Time
 }
 
 // never is later than any time that a table accepts.
 var never = time.Date(9999, 12, 31, 0, 0, 0, 0, time.UTC)
 
-// Times returns Since and Before as queries need them: if Before is not set, it is a time that no
-// event reaches.
+// Times returns Since and Before, replacing a zero Before with a time in the far future.
 func (f Filter) Times() (since, before time.Time) {
 	if f.Before.IsZero() {
 		return f.Since, never
@@ -41,7 +40,7 @@ func (f Filter) Times() (since, before time.Time) {
 	return f.Since, f.Before
 }
 
-// String says what is selected, for the records of what operators do.
+// String describes the filter for the audit log.
 func (f Filter) String() string {
 	var words []string
 	add := func(name, value string) {
@@ -71,7 +70,7 @@ func (f Filter) String() string {
 	return strings.Join(words, " ")
 }
 
-// EventStatus is an event and where it stands.
+// EventStatus is an event and its current state.
 type EventStatus struct {
 	Message
 	Position
@@ -82,14 +81,13 @@ type EventStatus struct {
 	Attempts int32
 	Error    string // of the last attempt
 	Replays  int32  // how many times it was a dead letter and was replayed
-	// NextAt is the time before which the event is not tried, or zero.
+	// NextAt is the earliest time of the next attempt, or zero.
 	NextAt time.Time
-	// Blocking says that a dead letter is still in its place, and later events of its key wait for
-	// it.
+	// Blocking reports whether the event is a dead letter that blocks its key.
 	Blocking bool
 }
 
-// DeadLetter returns a dead letter's status as ListDeadLetters does.
+// DeadLetter converts the status to a DeadLetter.
 func (e *EventStatus) DeadLetter() DeadLetter {
 	return DeadLetter{
 		Message: e.Message, Position: e.Position, Attempts: e.Attempts, Error: e.Error,
@@ -97,7 +95,7 @@ func (e *EventStatus) DeadLetter() DeadLetter {
 	}
 }
 
-// DeadLetters returns the events of a page as ListDeadLetters does.
+// DeadLetters converts the page's events to dead letters.
 func (r FindEventsResult) DeadLetters() []DeadLetter {
 	letters := make([]DeadLetter, len(r.Events))
 	for i := range r.Events {
@@ -112,10 +110,10 @@ type FindEventsParams struct {
 	Filter   Filter
 	After    PageEnd // where the last page ended; the zero value begins at the first event
 	Limit    int     // at least 1
-	Payloads bool    // without it, the events have no payload
+	Payloads bool    // whether to include payloads
 }
 
-// PageEnd is the place of the last event of a page.
+// PageEnd is the position of the last event of a page.
 type PageEnd struct {
 	At  time.Time
 	Seq int64
@@ -124,8 +122,8 @@ type PageEnd struct {
 // FindEventsResult is the result of Operator.FindEvents.
 type FindEventsResult struct{ Events []EventStatus }
 
-// End returns where the page ended: FindEventsParams.After for the next one. If the page is empty,
-// it is after.
+// End returns the value of FindEventsParams.After for the next page, or after if this page is
+// empty.
 func (r FindEventsResult) End(after PageEnd) PageEnd {
 	if len(r.Events) == 0 {
 		return after
@@ -138,8 +136,7 @@ func (r FindEventsResult) End(after PageEnd) PageEnd {
 type CountEventsParams struct {
 	State  State // "" for all
 	Filter Filter
-	// Limit is how many events of each state are counted at most, the first ones in the order of
-	// FindEvents. 0 counts all.
+	// Limit caps the events counted in each state, taken in FindEvents order. Zero means no limit.
 	Limit int
 }
 
@@ -154,14 +151,14 @@ type EventCount struct {
 	Type    string
 	Version int32
 	Events  int
-	Holding int       // of these, events that wait while later events of their key wait for them
+	Holding int       // the number that block their key
 	Oldest  time.Time // the earliest EventStatus.At
 }
 
-// RetryEventsParams name pending events by what FindEvents has returned.
+// RetryEventsParams identify pending events returned by FindEvents.
 type RetryEventsParams struct{ At []Position }
 
-// RetryEventsResult has the number of events that waited, and are due now.
+// RetryEventsResult holds the number of events that were made due.
 type RetryEventsResult struct{ Retried int }
 
 // EditDeadLetterParams are the parameters of Operator.EditDeadLetter.
@@ -170,5 +167,5 @@ type EditDeadLetterParams struct {
 	Payload []byte
 }
 
-// EditDeadLetterResult says whether there is such a dead letter.
+// EditDeadLetterResult reports whether the dead letter exists.
 type EditDeadLetterResult struct{ Edited bool }

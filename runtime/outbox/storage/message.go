@@ -12,11 +12,11 @@ import (
 	"github.com/google/uuid"
 )
 
-// ID identifies an event wherever it goes. It is assigned once, at enqueue, and never again:
-// publishing twice carries the same ID. Versions of one fact that are enqueued together share it.
+// ID identifies an event. It is assigned at enqueue and stays the same if the event is published
+// again. Versions of one fact that are enqueued together share an ID.
 type ID = uuid.UUID
 
-// Message is the envelope of an event: what a publisher sends, and a subscriber receives.
+// Message is an event with its envelope, as sent by a publisher and received by a subscriber.
 type Message struct {
 	ID          ID
 	Type        string // such as order.placed
@@ -26,14 +26,14 @@ type Message struct {
 	Key         string // "" without a key
 	Payload     []byte
 	ContentType string
-	Headers     map[string]string // traceparent among them, if there is one
+	Headers     map[string]string // includes traceparent, if any
 	CausationID ID                // the event whose handler enqueued this one, or the zero ID
 	CreatedAt   time.Time         // when its transaction began, by the database's clock
-	// OnlyFor is the one consumer that the message is for, or "": an operator had the event
-	// published again for this consumer. Inboxes of others ignore the message.
+	// OnlyFor names the consumer for which an operator republished the event, or is "". Other
+	// consumers ignore the message.
 	OnlyFor string
-	// ReplayID is set if that consumer is to apply the event even if it has done so before. Its
-	// inbox records the message under this id instead of ID.
+	// ReplayID, if set, makes that consumer apply the event even if it already has. The inbox
+	// records the message under ReplayID instead of ID.
 	ReplayID ID
 	// Attributes holds the CloudEvents attributes of a message from another system, such as type,
 	// subject and extensions, for subscribe.Config.Adopt. It is neither published nor stored.
@@ -51,11 +51,11 @@ func (m *Message) RecordID() ID {
 	return m.ID
 }
 
-// TypeName returns the message's type and version as the catalogue writes them: order.placed@1.
+// TypeName returns the message's versioned type, such as order.placed@1.
 func (m *Message) TypeName() string { return TypeName(m.Type, int(m.Version)) }
 
-// LogValue says which event it is, and nothing of its payload, key or headers, which may hold
-// personal data.
+// LogValue identifies the event. It omits the payload, key and headers, which may hold personal
+// data.
 func (m Message) LogValue() slog.Value {
 	return slog.GroupValue(slog.String("id", m.ID.String()), slog.String("type", m.TypeName()))
 }
@@ -76,29 +76,29 @@ func ParseTypeName(s string) (name string, version int, err error) {
 	return name, version, nil
 }
 
-// Position is the place of an event in the outbox. Seq is assigned by the database, ascending, and
-// unique in the whole outbox.
+// Position locates an event in the outbox. The database assigns Seq, which is ascending and unique
+// across shards.
 type Position struct {
 	Shard int32
 	Seq   int64
-	// Event is the id of the event at this position. After a restored backup it may be another
-	// event's position; settling changes nothing then. If Event is zero, any event is settled.
+	// Event is the id expected at this position. Settling skips a row with a different id, as can
+	// occur after a backup is restored. The zero ID matches any event.
 	Event ID
 }
 
-// Item is a row of the outbox: a message, and the state of its publishing.
+// Item is an outbox row: a message and its publishing state.
 type Item struct {
 	Message
 	Position
-	// Attempts is the number of attempts that were charged to the event so far.
+	// Attempts is the number of attempts counted so far.
 	Attempts int32
-	// Interrupted says that the last attempt was charged in advance and its result is unknown: the
-	// event may have ended the relay's process.
+	// Interrupted reports that the last attempt was counted in advance and has no result, so the
+	// event may have crashed the relay.
 	Interrupted bool
-	// NotDue says that the time of the next attempt is in the future, or that the event is a dead
-	// letter that keeps its place.
+	// NotDue reports that the next attempt is in the future, or that the event is a blocking dead
+	// letter.
 	NotDue bool
-	// Policy is what the event's catalogue said of it when it was enqueued.
+	// Policy is the policy with which the event was enqueued.
 	Policy Policy
 	// Unreadable is the reason why the row could not be read as an event, or nil. The relay makes
 	// such a row a dead letter.
@@ -121,7 +121,7 @@ func (i *Item) Fault() error {
 	return nil
 }
 
-// OrderingKey returns the key if events of it wait for each other, and "" otherwise.
+// OrderingKey returns the key if the event is ordered, and "" otherwise.
 func (i *Item) OrderingKey() string {
 	if i.Policy.Unordered {
 		return ""

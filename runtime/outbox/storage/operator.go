@@ -7,19 +7,17 @@ import (
 	"time"
 )
 
-// Operator has the operations on an outbox for operators and their tools. Generated stores
-// implement it, and embed BaseStore for methods that are added later. It is safe for concurrent
-// use.
+// Operator provides the administrative operations on an outbox. Generated stores implement it and
+// embed BaseStore, which supplies methods added later. It is safe for concurrent use.
 type Operator interface {
 	// ListDeadLetters returns dead letters, the oldest first.
 	ListDeadLetters(context.Context, ListDeadLettersParams) (ListDeadLettersResult, error)
-	// ReplayDeadLetters has dead letters published again. One that is Blocking is tried again in
-	// its place; any other is moved back into the outbox, after the events that are pending there.
-	// They keep their ids, and their attempts are counted from 0. One that dies again gets its
-	// first Seq back, so that Seq orders the dead letters of a key.
+	// ReplayDeadLetters makes dead letters pending again, with the same ids and zero attempts. A
+	// Blocking one keeps its position; others go to the end of the outbox. An event that fails
+	// again regains its original Seq, so Seq orders the dead letters of a key.
 	ReplayDeadLetters(context.Context, ReplayDeadLettersParams) (ReplayDeadLettersResult, error)
-	// DiscardDeadLetters deletes dead letters. The relay removes one that is Blocking, and goes on
-	// with its key.
+	// DiscardDeadLetters deletes dead letters. A Blocking one is removed by the relay, which then
+	// unblocks its key.
 	DiscardDeadLetters(context.Context, DiscardDeadLettersParams) (DiscardDeadLettersResult, error)
 	// EditDeadLetter replaces the payload of a dead letter.
 	EditDeadLetter(context.Context, EditDeadLetterParams) (EditDeadLetterResult, error)
@@ -27,30 +25,29 @@ type Operator interface {
 	// FindEvents returns a page of the events that are in one state: pending events by Seq, all
 	// others by EventStatus.At. Without retention there are no published events.
 	FindEvents(context.Context, FindEventsParams) (FindEventsResult, error)
-	// CountEvents counts events by state, shard, topic and type. It reads all that it counts.
+	// CountEvents counts events by state, shard, topic and type. It scans every row that it counts.
 	CountEvents(context.Context, CountEventsParams) (CountEventsResult, error)
-	// RetryEvents has pending events that wait for their next attempt tried at once, and counts
-	// their attempts from 0.
+	// RetryEvents makes events that await a retry due now, and resets their attempts.
 	RetryEvents(context.Context, RetryEventsParams) (RetryEventsResult, error)
 
-	// RepublishEvents has published events published again, for one consumer only. It enqueues them
-	// in the order in which they were published. Stores without retention return ErrUnsupported.
+	// RepublishEvents enqueues published events again for one consumer, in their original order.
+	// Stores without retention return ErrUnsupported.
 	RepublishEvents(context.Context, RepublishEventsParams) (RepublishEventsResult, error)
-	// Purge deletes the oldest of what nobody needs any more.
+	// Purge deletes the oldest rows of the given kind.
 	Purge(context.Context, PurgeParams) (PurgeResult, error)
 
-	// RecordAction keeps what an operator does. Called again with the same ID, it changes
-	// Action.Events only.
+	// RecordAction adds an entry to the audit log. For an existing ID it updates only
+	// Action.Events.
 	RecordAction(context.Context, RecordActionParams) (RecordActionResult, error)
-	// ListActions returns what operators did, the latest first.
+	// ListActions returns the audit log, newest first.
 	ListActions(context.Context, ListActionsParams) (ListActionsResult, error)
 
-	// ListShards says who owns which shard.
+	// ListShards returns the owner of each shard.
 	ListShards(context.Context, ListShardsParams) (ListShardsResult, error)
-	// ListUnreachable returns what living relays have last said by ReportUnreachable.
+	// ListUnreachable returns the latest ReportUnreachable report of each live relay.
 	ListUnreachable(context.Context, ListUnreachableParams) (ListUnreachableResult, error)
-	// Inspect returns an error that wraps ErrUnusable if this code cannot work on the database, and
-	// otherwise the database's time, and what should be mended.
+	// Inspect returns the database's time and any problems to fix. The error wraps ErrUnusable if
+	// this code cannot use the database.
 	Inspect(context.Context, InspectParams) (InspectResult, error)
 
 	mustEmbedBaseStore()
@@ -65,8 +62,7 @@ type DeadLetter struct {
 	DiedAt   time.Time
 	// Replays is how many times the event was replayed before it became this dead letter.
 	Replays int32
-	// Blocking says that the dead letter is still in its place, and later events of its key wait
-	// for it.
+	// Blocking reports whether the dead letter blocks later events with the same key.
 	Blocking bool
 }
 
@@ -76,7 +72,7 @@ func (d DeadLetter) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, ", dead since %s: %s", d.DiedAt.Format(time.RFC3339), d.Error)
 }
 
-// LogValue has the event's type and id, the error and its time, and nothing of payload, key or
+// LogValue returns the event's type and id, the error and its time. It omits the payload, key and
 // headers.
 func (d DeadLetter) LogValue() slog.Value {
 	return slog.GroupValue(append(d.Message.LogValue().Group(),
@@ -92,10 +88,10 @@ type ListDeadLettersParams struct {
 // ListDeadLettersResult is the result of Operator.ListDeadLetters.
 type ListDeadLettersResult struct{ DeadLetters []DeadLetter }
 
-// ReplayDeadLettersParams name dead letters.
+// ReplayDeadLettersParams identify dead letters.
 type ReplayDeadLettersParams struct {
 	IDs []ID // in all versions
-	// At names single dead letters by what FindEvents has returned. Give either this or IDs.
+	// At identifies individual dead letters returned by FindEvents. Set either At or IDs.
 	At []Position
 }
 

@@ -9,26 +9,20 @@ import (
 	"github.com/google/uuid"
 )
 
-// Policy says how one event is published. It is kept with the row, so that every relay treats the
-// event as its catalogue said when it was enqueued. The zero value of a field leaves the question
-// to the relay's configuration.
+// Policy specifies how an event is published. It is stored with the row, so every relay applies the
+// settings that were in effect at enqueue. Zero fields default to the relay's configuration.
 type Policy struct {
-	// Strict says that the key waits for this event even after the relay has given up on it: it
-	// stays in its place as a dead letter, and later events of the key wait until an operator has
-	// replayed or discarded it.
+	// Strict makes a dead letter block its key until an operator replays or discards it.
 	Strict bool
-	// Unordered says that the key only chooses the partition of the broker: events of the key do
-	// not wait for each other.
+	// Unordered means that the key only selects the broker's partition.
 	Unordered bool
-	// MaxAttempts is how many attempts the broker may refuse before the relay gives up on the
-	// event. With -1 it never does.
+	// MaxAttempts is the number of rejections after which the relay gives up, or -1 for no limit.
 	MaxAttempts int32
 	// MinRetryDelay and MaxRetryDelay bound the delay before the next attempt.
 	MinRetryDelay, MaxRetryDelay time.Duration
-	// Discarded says that an operator has discarded the event: the relay removes it without
-	// publishing it.
+	// Discarded means that an operator discarded the event. The relay deletes it unpublished.
 	Discarded bool
-	// OnlyFor and ReplayID are those of Message.
+	// OnlyFor and ReplayID set the Message fields of the same names.
 	OnlyFor  string
 	ReplayID ID
 }
@@ -45,8 +39,8 @@ const (
 	policyReplay    = "replay="
 )
 
-// String returns the policy as it is stored: words with blanks between them, such as "strict
-// attempts=5 delay=1s..15m0s", or "" for the zero value.
+// String returns the policy's stored form, such as "strict attempts=5 delay=1s..15m0s", or "" for
+// the zero value.
 func (p Policy) String() string {
 	if p == (Policy{}) {
 		return ""
@@ -77,8 +71,8 @@ func (p Policy) String() string {
 	return strings.Join(words, " ")
 }
 
-// ParsePolicy reads what String returns. It ignores words that it does not know, which a later
-// version may have written.
+// ParsePolicy parses the output of String. It ignores unknown words, which a later version may have
+// written.
 func ParsePolicy(s string) (p Policy, err error) {
 	for _, word := range strings.Fields(s) {
 		attempts, counted := strings.CutPrefix(word, policyAttempts)
@@ -108,7 +102,7 @@ func ParsePolicy(s string) (p Policy, err error) {
 			p.ReplayID, err = uuid.Parse(replay)
 		}
 		if err != nil {
-			return Policy{}, fmt.Errorf("its policy is not one: %q", word)
+			return Policy{}, fmt.Errorf("its policy is invalid: %q", word)
 		}
 	}
 	return p, nil

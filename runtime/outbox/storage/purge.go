@@ -2,24 +2,24 @@ package storage
 
 import "time"
 
-// Purgeable is what Operator.Purge can delete.
+// Purgeable is a kind of row that Operator.Purge can delete.
 type Purgeable string
 
-// What can be purged.
+// The kinds of row that can be purged.
 const (
 	PurgePublished Purgeable = "published" // published events
-	PurgeDead      Purgeable = "dead"      // dead letters for which no key waits
-	PurgeActions   Purgeable = "actions"   // what operators did
+	PurgeDead      Purgeable = "dead"      // dead letters that do not block a key
+	PurgeActions   Purgeable = "actions"   // the audit log
 )
 
 // PurgeParams are the parameters of Operator.Purge.
 type PurgeParams struct {
 	What Purgeable
-	// Before selects what was published, died or was begun before this time of the database's
+	// Before selects rows that were published, died or began before this time, by the database's
 	// clock.
 	Before time.Time
-	Limit  int // how many are deleted at most
-	// CountOnly has them counted instead, all of them.
+	Limit  int // the maximum number of rows to delete
+	// CountOnly counts all matching rows instead of deleting them.
 	CountOnly bool
 }
 

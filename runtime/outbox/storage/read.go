@@ -20,17 +20,16 @@ type KeyRead struct {
 type ReadParams struct {
 	Shards []ShardRead
 	Known  []int64 // seqs to leave out
-	// MaxBytes limits the payloads of each shard: no event follows the one that reaches it. At
-	// least one event is returned.
+	// MaxBytes limits each shard's total payload size. Reading stops after the event that reaches
+	// it, so at least one event is returned.
 	MaxBytes int
 }
 
 // ReadResult has the events grouped by shard, in the order of ReadParams.Shards.
 type ReadResult struct {
 	Items []Item
-	// Ends says how far each of ReadParams.Shards was read. Only a store that reads several shards
-	// together sets it: their limits then hold for the sum of their events. If it is nil, every
-	// shard was read up to limits of its own.
+	// Ends reports how far each of ReadParams.Shards was read. It is set by stores that read shards
+	// together and pool their limits. If it is nil, each shard was read to its own limits.
 	Ends []ReadEnd
 }
 
@@ -62,8 +61,8 @@ type WatermarkParams struct {
 	// Seen is the highest Seq that any read has returned. The relay wants the watermark to reach
 	// it.
 	Seen int64
-	// State is the State of the previous result for this relay, or nil at first. Its type is the
-	// store's.
+	// State is the State of this relay's previous result, or nil on the first call. The store
+	// defines its type.
 	State any
 }
 
@@ -72,13 +71,12 @@ type WatermarkResult struct {
 	// Seq is the watermark: every event up to it is visible to reads that begin after this call, or
 	// will never be visible. Events of long transactions are an exception, which Late reports.
 	Seq int64
-	// Late says that events between LateAfter and an earlier watermark may have become visible
-	// since the previous call. Items that were read in between from a position behind LateAfter
-	// must not be used: they may include successors of these events, but not the events themselves.
+	// Late reports that events between LateAfter and an earlier watermark may have become visible
+	// since the previous call. Items read since then from a position after LateAfter must be
+	// discarded, because they could overtake those events.
 	Late      bool
 	LateAfter int64
-	// Watching asks the relay to call Watermark after the next read in any case, even if that
-	// returns no events.
+	// Watching asks the relay to call Watermark after the next read, even if it returns no events.
 	Watching bool
 	State    any
 }

@@ -2,13 +2,13 @@ package storage
 
 import "time"
 
-// RepublishEventsParams name published events by what FindEvents has returned.
+// RepublishEventsParams identify published events returned by FindEvents.
 type RepublishEventsParams struct {
-	Consumer string // the only one that handles them: Message.OnlyFor
+	Consumer string // see Message.OnlyFor
 	Events   []RepublishedEvent
 }
 
-// RepublishedEvent is a published event that one consumer is to get again.
+// RepublishedEvent is a published event to send to one consumer again.
 type RepublishedEvent struct {
 	Position
 	At time.Time // EventStatus.At

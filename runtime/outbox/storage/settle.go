@@ -10,38 +10,37 @@ type SettleParams struct {
 	// Published are removed from the outbox. If the catalogue asks for retention, they remain
 	// readable.
 	Published []Position
-	// Retries stay in the outbox, to be tried again. The relay also does this before an attempt
-	// that may end its process, so that the attempt is counted in any case.
+	// Retries stay in the outbox. The relay also records a retry before an attempt that may crash
+	// it, so that the attempt is always counted.
 	Retries []Retry
 	// DeadLetters are moved to the dead letters, which an operator can replay or discard.
 	DeadLetters []DeadLetterMove
-	// Blocking become dead letters, too, but stay in their place in the outbox, so that later
-	// events of their key wait: those whose Policy is Strict.
+	// Blocking become dead letters that stay in the outbox and block their keys, as a Strict policy
+	// requires.
 	Blocking []DeadLetterMove
-	// Discarded are removed for good: an operator does not want them to be published, or they were
-	// published again for one consumer.
+	// Discarded are deleted without being retained. They were discarded by an operator or
+	// republished for one consumer.
 	Discarded []Position
 }
 
-// Retry puts an event off until Delay has passed.
+// Retry postpones an event by Delay.
 type Retry struct {
 	Position
-	Attempts    int32 // charged so far
-	Interrupted bool  // charged before the attempt, whose result is unknown
+	Attempts    int32 // counted so far
+	Interrupted bool  // counted before the attempt, whose result is unknown
 	Delay       time.Duration
 	Error       string
 }
 
-// DeadLetterMove makes a dead letter of an event.
+// DeadLetterMove turns an event into a dead letter.
 type DeadLetterMove struct {
 	Position
 	Attempts int32
 	Error    string
 }
 
-// SettleResult has the number of events of each list that were changed. If fewer were changed than
-// were given, either another relay owns the shard (this one was fenced off), or the events are
-// gone.
+// SettleResult holds the number of events changed from each list. A shortfall means that another
+// relay owns the shard or the events no longer exist.
 type SettleResult struct {
 	Published, Retries, DeadLetters, Blocking, Discarded int
 }

@@ -6,33 +6,32 @@ import (
 	"time"
 )
 
-// Store is the outbox in a database, as the relay needs it. All methods may be called concurrently,
-// and return soon after ctx ends. An implementation embeds BaseStore.
+// Store is the relay's interface to an outbox. Its methods must be safe for concurrent use and
+// return promptly when ctx is done. Implementations must embed BaseStore.
 type Store interface {
-	// Join registers a relay, whose lease lasts for Lease from now on. Its id must be a new one.
+	// Join registers a relay under a new id, with a lease that expires after Lease.
 	Join(context.Context, JoinParams) (JoinResult, error)
-	// Renew is the relay's heartbeat: its lease lasts for Lease from now on. If the lease has
-	// ended, Renew returns ErrLeaseLost and changes nothing.
+	// Renew extends the relay's lease to Lease from now. If the lease has expired, it returns
+	// ErrLeaseLost and changes nothing.
 	Renew(context.Context, RenewParams) (RenewResult, error)
 	// Check identifies the state of the database, or returns ErrLeaseLost if the relay is not
-	// registered. The relay calls it ten times a second, to notice when the database has lost
-	// transactions in a crash or failover, since what it holds in memory may be wrong then.
+	// registered. The relay calls it ten times a second to detect transactions lost in a crash or
+	// failover, which invalidate its in-memory state.
 	Check(context.Context, CheckParams) (CheckResult, error)
 	// Take gives the relay shards whose owner has left or has lost its lease. It also returns
 	// shards that the relay already owns, but that are missing in Held because a response was lost.
 	// It does not wait for locks.
 	Take(context.Context, TakeParams) (TakeResult, error)
-	// Release gives shards back, for any relay to take. Shards that the relay no longer owns are
-	// not changed.
+	// Release frees shards for any relay to take. It skips shards that the relay no longer owns.
 	Release(context.Context, ReleaseParams) (ReleaseResult, error)
 	// Leave releases everything and ends the relay's registration.
 	Leave(context.Context, LeaveParams) (LeaveResult, error)
-	// ReportUnreachable says which topics the relay cannot reach, for operators. The relay calls it
-	// with a heartbeat if they have changed.
+	// ReportUnreachable records the topics that the relay cannot reach. The relay calls it with the
+	// next heartbeat after they change.
 	ReportUnreachable(context.Context, ReportUnreachableParams) (ReportUnreachableResult, error)
 
-	// Read returns for each shard the events after a position, by ascending Seq, without the known
-	// ones. Those of one shard are read from one snapshot.
+	// Read returns each shard's events after a position, in Seq order, omitting known ones. Each
+	// shard is read from a single snapshot.
 	Read(context.Context, ReadParams) (ReadResult, error)
 	// ReadDue returns events that have failed before and whose next attempt is due.
 	ReadDue(context.Context, ReadDueParams) (ReadDueResult, error)
@@ -42,17 +41,15 @@ type Store interface {
 	// relay calls it after a Read, before it uses the result.
 	Watermark(context.Context, WatermarkParams) (WatermarkResult, error)
 
-	// Settle records the results of events, either all of them or none.
+	// Settle atomically records the results of events.
 	Settle(context.Context, SettleParams) (SettleResult, error)
 
-	// EnqueueDue moves delayed events whose time has come into the outbox, by the order of their
-	// times. Every relay calls it at least once a second; of concurrent calls only one does the
-	// work.
+	// EnqueueDue moves due delayed events into the outbox, in order of due time. Each relay calls
+	// it at least once a second. Only one concurrent call does any work.
 	EnqueueDue(context.Context, EnqueueDueParams) (EnqueueDueResult, error)
 
-	// Maintain deletes published events and dead letters whose retention has ended, and creates
-	// partitions that will be needed. The relay calls it about once a minute; of concurrent calls
-	// only one does the work.
+	// Maintain deletes expired published events and dead letters, and creates upcoming partitions.
+	// The relay calls it about once a minute. Only one concurrent call does any work.
 	Maintain(context.Context, MaintainParams) (MaintainResult, error)
 	// CountBacklog counts pending events and dead letters. The relay calls it every ten seconds.
 	CountBacklog(context.Context, CountBacklogParams) (CountBacklogResult, error)
@@ -65,28 +62,26 @@ type Store interface {
 	// Notify wakes the listeners of all processes. It must not be called within a business
 	// transaction.
 	Notify(context.Context, NotifyParams) (NotifyResult, error)
-	// Reset closes all connections, those in use once they are released. The relay calls it after a
-	// connection did not answer in time: after a failover the others may be broken, too.
+	// Reset closes all connections, deferring busy ones until they are released. The relay calls it
+	// when a connection times out, since a failover may have broken the others too.
 	Reset(context.Context, ResetParams) (ResetResult, error)
 
 	mustEmbedBaseStore()
 }
 
-// ErrLeaseLost says that a relay is no longer registered: its lease ended before it was renewed, or
-// the database has lost the registration, as in a crash. Another relay may own its shards.
+// ErrLeaseLost indicates that a relay is no longer registered, because its lease expired or the
+// database lost the registration. Another relay may own its shards.
 var ErrLeaseLost = errors.New("outbox: lease lost")
 
-// ErrUnusable is wrapped by errors that retrying cannot mend: for instance, the tables belong to
-// another service, or the server lacks a feature that the store needs. The relay's Run returns such
-// an error.
+// ErrUnusable is wrapped by errors that retrying cannot fix, such as tables that belong to another
+// service or a server that lacks a required feature. Run returns such errors.
 var ErrUnusable = errors.New("the database cannot be used")
 
 // Ownership is a shard that a relay owns.
 type Ownership struct {
 	Shard int32
-	Fence int64 // the fencing token: it grows by one whenever the shard changes hands
-	// Suspect says that the previous owner's lease ended before it gave the shard back: an event
-	// may have ended its process.
+	Fence int64 // the fencing token, incremented whenever the owner changes
+	// Suspect reports that the previous owner's lease expired, so an event may have crashed it.
 	Suspect bool
 }
 
@@ -98,7 +93,7 @@ type JoinParams struct {
 
 // JoinResult is the result of Store.Join.
 type JoinResult struct {
-	// Warnings say what will work, but not well, and how to change that. The relay logs them.
+	// Warnings describes poor settings and how to fix them. The relay logs them.
 	Warnings []string
 }
 
@@ -108,26 +103,25 @@ type RenewParams struct {
 	Lease time.Duration
 }
 
-// RenewResult is how many there are to share the work.
+// RenewResult is the result of Store.Renew.
 type RenewResult struct {
-	Relays int // alive, this one included
+	Relays int // live relays, including this one
 	Shards int
 }
 
 // CheckParams are the parameters of Store.Check.
 type CheckParams struct{ Relay ID }
 
-// CheckResult says which outbox it is. If the database has gone back in time, or a backup was
-// restored, a later result has another Incarnation or a lower LastSeq.
+// CheckResult identifies the state of an outbox. After lost transactions or a restored backup,
+// Incarnation differs or LastSeq is lower.
 type CheckResult struct {
 	Incarnation string // changes when the table or its sequence is dropped, truncated or rewritten
 	LastSeq     int64  // the last Seq that was assigned, committed or not
-	// Writes is how often the relay has taken shards or settled events, or 0 if the store does not
-	// count that. If it falls, the database has gone back, too.
+	// Writes counts the times that the relay took shards or settled events, or is 0 if unsupported.
+	// A decrease also indicates lost transactions.
 	Writes int64
-	// Relays is how many are alive, and Free the number of shards that were given back and that
-	// nobody has taken yet. By them a relay notices that its share has changed before its next
-	// heartbeat. A store may leave both 0.
+	// Relays is the number of live relays, and Free the number of released, unclaimed shards. They
+	// let a relay rebalance before its next heartbeat. A store may leave both 0.
 	Relays, Free int
 	// Connections counts the connections that the store has opened, or is 0. A new connection may
 	// follow a crash that left no other sign, so the relay soon rereads its shards.
@@ -179,12 +173,12 @@ type MaintainParams struct{}
 
 // MaintainResult is the result of Store.Maintain.
 type MaintainResult struct {
-	Purged int // dead letters that were deleted, since their retention has ended
+	Purged int // expired dead letters that were deleted
 }
 
-// ListenParams has functions that Store.Listen calls.
+// ListenParams holds the callbacks of Store.Listen.
 type ListenParams struct {
-	Ready func() // whenever it was proved that notifications arrive
+	Ready func() // whenever notifications are confirmed to arrive
 	Ring  func() // whenever another process may have committed events
 	// Direct disables the check for a connection pooler.
 	Direct bool

@@ -10,17 +10,17 @@ import (
 type UnreachableTopic struct {
 	Relay ID            `json:"-"`
 	Topic string        `json:"topic"`
-	For   time.Duration `json:"for"` // how long already
+	For   time.Duration `json:"for"` // how long it has been unreachable
 	Error string        `json:"error"`
 }
 
 // ReportUnreachableParams are the parameters of Store.ReportUnreachable.
 type ReportUnreachableParams struct {
 	Relay  ID
-	Topics []UnreachableTopic // all of them
+	Topics []UnreachableTopic // the complete list
 }
 
-// Text returns the topics as a store keeps them with the relay, or "" if there are none.
+// Text returns the stored form of the topics, or "" if there are none.
 func (p ReportUnreachableParams) Text() string {
 	if len(p.Topics) == 0 {
 		return ""
@@ -38,11 +38,11 @@ type ListUnreachableParams struct{}
 // ListUnreachableResult is the result of Operator.ListUnreachable.
 type ListUnreachableResult struct{ Topics []UnreachableTopic }
 
-// Add adds what a relay reported some time ago, as ReportUnreachableParams.Text returned it.
+// Add adds a relay's earlier report, in the format of ReportUnreachableParams.Text.
 func (r *ListUnreachableResult) Add(relay ID, text string, ago time.Duration) error {
 	var topics []UnreachableTopic
 	if err := json.Unmarshal([]byte(text), &topics); err != nil {
-		return fmt.Errorf("outbox: what the relay %s cannot reach: %w", relay, err)
+		return fmt.Errorf("outbox: read the unreachable topics of relay %s: %w", relay, err)
 	}
 	for _, t := range topics {
 		t.Relay, t.For = relay, t.For+ago

@@ -10,16 +10,16 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestEnqueued checks that a store lists what a transaction has enqueued, as the functions of
-// package outboxtest need it. The Outbox of the harness implements outboxtest.Store.
+// TestEnqueued tests that a store lists a transaction's events for package outboxtest. The
+// harness's Outbox must implement outboxtest.Store.
 func TestEnqueued[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"a transaction's events are listed": (*consuming[Tx]).testListsEnqueued,
 	})
 }
 
-// TestEnqueuedOverlap checks that nothing of other transactions is listed. It is for every database
-// that knows which transaction has written a row.
+// TestEnqueuedOverlap tests that other transactions' events are not listed. It applies to databases
+// that record which transaction wrote a row.
 func TestEnqueuedOverlap[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"events of other transactions are not listed": (*consuming[Tx]).testListsNoOthers,

@@ -18,8 +18,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// InboxHarness is an inbox's store under test and the outbox of the same database, both empty. The
-// outbox has 16 shards.
+// InboxHarness holds the inbox store under test and a 16-shard outbox in the same database. Both
+// must be empty.
 type InboxHarness[Tx any] struct {
 	Store   inbox.Store[Tx]
 	Outbox  storage.Store
@@ -29,8 +29,8 @@ type InboxHarness[Tx any] struct {
 	Break func(tx Tx)
 }
 
-// TestInbox checks that a store keeps the promises of inbox.Store, by itself and with an inbox.
-// Open is called for every test and may register clean-ups with t.
+// TestInbox tests an implementation of inbox.Store, alone and with an Inbox. It calls open for each
+// subtest, which may register clean-ups with t.
 func TestInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"an event is fresh once": (*consuming[Tx]).testFreshOnce,
@@ -47,8 +47,8 @@ func TestInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	})
 }
 
-// TestInboxOverlap checks what an inbox's store promises if handlers can run at the same time. It
-// is for every database but those with a single writer.
+// TestInboxOverlap tests an inbox store with concurrent handlers. It does not apply to
+// single-writer databases.
 func TestInboxOverlap[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"a delivery does not wait for one that is being handled": (*consuming[Tx]).testInFlight,

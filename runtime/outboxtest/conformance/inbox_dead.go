@@ -19,9 +19,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestDeadInbox checks what an inbox's store promises about messages that a consumer cannot apply,
-// about batches, and about events whose retention has ended. It is for stores that do not leave
-// these to inbox.BaseStore.
+// TestDeadInbox tests dead messages, batches and inbox retention. It applies to stores that
+// override inbox.BaseStore's defaults for them.
 func TestDeadInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"a message is parked after its attempts":     (*consuming[Tx]).testParked,
@@ -57,8 +56,8 @@ func TestDeadInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx
 	})
 }
 
-// TestDeadInboxOverlap checks what TestDeadInbox does, if handlers can run at the same time. It is
-// for stores that both TestDeadInbox and TestInboxOverlap are for.
+// TestDeadInboxOverlap extends TestDeadInbox to concurrent handlers. It does not apply to
+// single-writer databases.
 func TestDeadInboxOverlap[Tx any](t *testing.T, open func(t *testing.T) InboxHarness[Tx]) {
 	runInboxTests(t, open, map[string]func(*consuming[Tx]){
 		"replays of a key wait for each other":   (*consuming[Tx]).testReplayOrder,

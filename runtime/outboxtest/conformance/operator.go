@@ -13,8 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestOperator checks what a store promises to operators in storage.Operator. Its Harness enqueues
-// the events of TestStorePolicies.
+// TestOperator tests an implementation of storage.Operator. The Harness must accept the events of
+// TestStorePolicies.
 func TestOperator(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, operatorTests, nil)
 }

@@ -15,14 +15,15 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// Topic is where TestPublisher publishes to. The harness makes the broker keep what arrives there.
+// Topic is the topic that TestPublisher uses. The harness must configure the broker to retain its
+// messages.
 const Topic = "things.happened"
 
-// PublisherHarness is a publisher under test, on a broker of its own that is empty.
+// PublisherHarness holds the publisher under test, connected to a dedicated, empty broker.
 type PublisherHarness struct {
 	Publisher outbox.Publisher
-	// Receive waits for n messages on Topic that no earlier call has returned, and returns them as
-	// a subscriber hands them to an inbox: those of one key in the broker's order.
+	// Receive waits for the next n messages on Topic and returns them as a subscriber would, in the
+	// broker's order for each key.
 	Receive func(ctx context.Context, n int) ([]outbox.Message, error)
 	// Stop stops the broker, which keeps its messages, and Restart starts it again. If they are
 	// nil, the tests that need them are left out.
@@ -32,8 +33,8 @@ type PublisherHarness struct {
 	MaxBytes int
 }
 
-// TestPublisher checks that a publisher keeps what outbox.Publisher promises. Open is called for
-// every test and may register clean-ups with t.
+// TestPublisher tests an implementation of outbox.Publisher. It calls open for each subtest, which
+// may register clean-ups with t.
 func TestPublisher(t *testing.T, open func(t *testing.T) PublisherHarness) {
 	for name, test := range publisherTests {
 		t.Run(name, func(t *testing.T) {

@@ -12,9 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestStorePolicies checks that a store keeps what events say of themselves: their order, their
-// retries, their time. It is for stores that were generated since these exist, which refer to
-// outbox.SupportsGenerated3.
+// TestStorePolicies tests per-event ordering, retry policies and delays. It applies to stores from
+// outbox.SupportsGenerated3 onwards.
 func TestStorePolicies(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, nil, policyTests)
 }

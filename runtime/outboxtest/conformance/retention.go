@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// TestRetention checks what a store promises that keeps published events.
+// TestRetention tests a store that retains published events.
 func TestRetention(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, map[string]storeTest{
 		"published events are found in their order":          testFindPublished,

@@ -1,5 +1,5 @@
-// Package conformance has the suites that implementations must pass: TestStore and TestInbox those
-// of a database, TestPublisher and TestSubscriber those of a broker.
+// Package conformance provides test suites for implementations: TestStore and TestInbox for
+// databases, and TestPublisher and TestSubscriber for brokers.
 package conformance
 
 import (
@@ -21,30 +21,30 @@ type Tx interface {
 	Rollback(ctx context.Context) error
 }
 
-// Store is what a generated store implements.
+// Store is the interface of a generated store.
 type Store interface {
 	storage.Store
 	storage.Operator
 }
 
-// Harness is a store under test, on an empty outbox of its own with 16 shards.
+// Harness holds the store under test, with a dedicated, empty outbox of 16 shards.
 type Harness struct {
 	Store Store
 	Begin func(ctx context.Context) (Tx, error)
 }
 
-// Shards is the number of shards that TestStore asks of a Harness.
+// Shards is the number of shards that a Harness must have.
 const Shards = 16
 
-// TestStore checks that a store keeps the promises of storage.Store and storage.Operator, by
-// itself, and with relays whose publishers take single messages and batches. Open is called for
-// every test and may register clean-ups with t.
+// TestStore tests an implementation of storage.Store and storage.Operator, alone and with relays
+// that publish singly and in batches. It calls open for each subtest, which may register clean-ups
+// with t.
 func TestStore(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, storeTests, relayTests)
 }
 
-// TestStoreOverlap checks what a store promises if one transaction can begin while another one
-// writes, and end before it. It is for every database but those with a single writer.
+// TestStoreOverlap tests a store with overlapping write transactions. It does not apply to
+// single-writer databases.
 func TestStoreOverlap(t *testing.T, open func(t *testing.T) Harness) {
 	runStoreTests(t, open, storeOverlapTests, relayOverlapTests)
 }

@@ -19,25 +19,24 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
-// SubscriberHarness is a broker of its own that is empty, with one consumer of what is published on
-// Topic. Any number of members subscribe to the consumer.
+// SubscriberHarness is a dedicated, empty broker with one consumer of Topic, which can have any
+// number of members.
 type SubscriberHarness struct {
 	Publisher outbox.Publisher
-	// PublishForeign publishes a message on Topic that is no event of an outbox, and
-	// PublishMalformed one that is, and whose attributes cannot be read.
+	// PublishForeign publishes a message on Topic that is not an outbox event. PublishMalformed
+	// publishes an event with invalid attributes.
 	PublishForeign, PublishMalformed func(ctx context.Context) error
 	// Subscribe returns a new member, with a connection of its own.
 	Subscribe func(handler inbox.Handler, config subscribe.Config) (Member, error)
-	// Unsettled returns how many messages the consumer has still to get or to acknowledge.
+	// Unsettled returns the number of undelivered or unacknowledged messages.
 	Unsettled func(ctx context.Context) (int, error)
-	// Extensions returns how many times the broker was told that a message is in progress. Without
-	// it nothing is tested that needs it: brokers that do not deliver again by themselves have
-	// none.
+	// Extensions returns the number of in-progress signals sent to the broker. Leave it nil for
+	// brokers without automatic redelivery, to omit the tests that need it.
 	Extensions func() int
-	// Partitioned says that the broker assigns each key to one member, which keeps it until the
-	// member has ended: what a member hands back comes again to itself.
+	// Partitioned means that the broker assigns each key to one member until it stops, so
+	// redeliveries go to the same member.
 	Partitioned bool
-	// Stop ends the broker, which keeps its messages, and Restart brings it back.
+	// Stop stops the broker, preserving its messages, and Restart starts it again.
 	Stop, Restart func()
 }
 
@@ -47,13 +46,12 @@ type Member struct {
 		Run(ctx context.Context) error
 		Stats() subscribe.Stats
 	}
-	// Crash cuts the member off from the broker, as the end of its process would.
+	// Crash disconnects the member as if its process had died.
 	Crash func()
 }
 
-// TestSubscriber checks that a broker's subscriber keeps what subscribe.Subscriber promises. Open
-// is called for every test, with the time after which the broker shall deliver again what was not
-// answered, and may register clean-ups with t.
+// TestSubscriber tests a broker's subscribe.Subscriber. It calls open for each subtest with the
+// broker's redelivery timeout; open may register clean-ups with t.
 func TestSubscriber(
 	t *testing.T, open func(t *testing.T, ackWait time.Duration) SubscriberHarness,
 ) {

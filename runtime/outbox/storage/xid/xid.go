@@ -1,18 +1,16 @@
-// Package xid computes the watermark of an outbox in a database whose statements see snapshots of
-// transaction ids, as PostgreSQL's do (section "System Information Functions and Operators" of its
-// manual: pg_current_snapshot). Generated stores use it.
+// Package xid computes an outbox's watermark from transaction snapshots, such as those of
+// PostgreSQL's pg_current_snapshot. Generated stores use it.
 //
-// Events become visible in the order in which their transactions commit, which is not the order of
-// their seqs: a relay that read only after the last seq it saw would miss events that commit later.
-// The watermark rests on two facts. A Mark (S, N) says that every event up to S belongs to a
-// transaction below N. A Snapshot says which transactions below its Xmax have ended. So once a
-// snapshot shows all below N as ended, every event up to S is visible in it, or was rolled back.
+// Events become visible in commit order, not seq order, so reading only past the last seq would
+// miss late commits. A Mark (S, N) guarantees that every event up to S belongs to a transaction
+// below N. Once a Snapshot shows that all those transactions have ended, every event up to S is
+// visible or was rolled back.
 //
-// If a few transactions last for long, the watermark moves on without them, and they are remembered
-// as open: when one ends, the relay reads again from the watermark of that time.
+// The watermark advances past a few long transactions and tracks them. When one ends, the relay
+// rereads from the earlier watermark.
 //
-// The snapshot's own Xmax would not do for N: it is the highest ended transaction plus one, and
-// transactions from there on may have enqueued already. Hence a Mark takes a transaction id.
+// A snapshot's Xmax cannot serve as N: it is one past the highest finished transaction, and later
+// ones may already have enqueued events. A Mark therefore takes its own transaction id.
 package xid
 
 import (
@@ -24,8 +22,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Snapshot is what a statement of the database can see: transactions from Xmax on, and those in
-// InProgress, had not ended.
+// Snapshot describes the transactions visible to a statement. Those in InProgress, or at or above
+// Xmax, had not ended.
 type Snapshot struct {
 	Xmax       uint64
 	InProgress []uint64 // ascending, each below Xmax
@@ -40,8 +38,8 @@ type Mark struct {
 
 // Source queries a database.
 type Source interface {
-	// Mark returns a bound that covers every event enqueued so far, committed or not: it reads the
-	// last seq first, and takes a transaction id then.
+	// Mark returns a bound on every event enqueued so far, committed or not. It must read the last
+	// seq before it takes a transaction id.
 	Mark(context.Context) (Mark, error)
 	// Snapshot returns which transactions are visible now, including all that an earlier read saw.
 	Snapshot(context.Context) (Snapshot, error)
