@@ -62,7 +62,7 @@ test-servers: sqlc testdeps ## run the long tests, and those on Apache Kafka (ne
 
 # A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
-test-faults: testdeps ## break whole installations at random, with a million events (RUN=TestFaults/NATS SEED=1 EVENTS=9000)
+test-faults: testdeps ## inject random faults while processing a million events (RUN=TestFaults/NATS SEED=1 EVENTS=9000)
 	@cd internal/integration && go test -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
@@ -76,7 +76,7 @@ versions: ## run the default tests on each PostgreSQL from 14 to 18, from conda-
 	done
 
 .PHONY: stress
-stress: testdeps ## run the default tests five times beside busy loops on every processor (ROUNDS=20 for more)
+stress: testdeps ## run the default tests five times under full CPU load (ROUNDS=20 for more)
 	@scripts/stress.sh $(or $(ROUNDS),5)
 
 # The default demo is a module of its own, which needs nothing but Go and compiles quickly: without optimisations
@@ -88,7 +88,7 @@ QUICKLY := -N -l -dwarf=false
 
 .PHONY: demo
 demo: $(if $(filter postgresql,$(DATABASE)),testdeps)
-demo: ## show what is lost without an outbox, and is not lost with one (DATABASE=postgresql BROKER=kafka)
+demo: ## show the failures that an outbox prevents (DATABASE=postgresql BROKER=kafka)
 	@cd $(DEMO) && DATABASE=$(DATABASE) BROKER=$(BROKER) \
 		go run -gcflags='github.com/ncruces/...=$(QUICKLY)' -gcflags='github.com/nats-io/...=$(QUICKLY)' .
 
@@ -103,7 +103,7 @@ bench: testdeps ## measure outboxgen and its alternatives, and write bench/resul
 	@$(BENCH) $(or $(BENCHFLAGS),-out results)
 
 .PHONY: bench-quick
-bench-quick: testdeps ## the same with fewer events, and only print it (BENCHFLAGS="-only drain")
+bench-quick: testdeps ## run shorter benchmarks and print the results (BENCHFLAGS="-only drain")
 	@$(BENCHDEPS)
 	@$(BENCH) -quick $(BENCHFLAGS)
 
@@ -112,7 +112,7 @@ generate: ## run go generate in every module
 	$(call each-module,go generate,go generate ./...)
 
 .PHONY: lint
-lint: gofmt vet staticcheck sqlc ## gofmt, go vet, staticcheck, and sqlc's generated code against its SQL
+lint: gofmt vet staticcheck sqlc ## run gofmt, go vet and staticcheck, and check sqlc's output
 
 .PHONY: gofmt
 gofmt:
@@ -132,7 +132,7 @@ sqlc:
 	@if [ -f sqlc.yaml ]; then echo "sqlc diff"; GOGC=400 $(TOOL) sqlc diff; fi
 
 .PHONY: testdeps
-testdeps: ## fetch a PostgreSQL for the tests, if the machine has none
+testdeps: ## install PostgreSQL for the tests if it is missing
 	@scripts/testdeps.sh --if-needed
 
 .PHONY: fuzz

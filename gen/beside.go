@@ -16,7 +16,7 @@ func (g *generator) checkEvents() error {
 			continue
 		}
 		err := g.checkBeside(i.Contract.Go.Dir, i.Name, func(string) string {
-			return "move this file: the directory is for the events of " + i.Name
+			return "move this file: the directory is reserved for the events of " + i.Name
 		})
 		if err != nil {
 			return err
@@ -24,7 +24,7 @@ func (g *generator) checkEvents() error {
 	}
 	return g.checkBeside(g.catalogue.Go.Dir, g.catalogue.Go.Package, func(name string) string {
 		if name == "main" {
-			return "choose a go.dir of its own: a command cannot be imported"
+			return "choose a separate go.dir: a command cannot be imported"
 		}
 		return fmt.Sprintf(
 			"choose another go.dir, or write package: %s under go, or move this file", name,
@@ -35,7 +35,10 @@ func (g *generator) checkEvents() error {
 // checkSQLC looks at files beside what sqlc has made.
 func (g *generator) checkSQLC() error {
 	return g.checkBeside(g.sqlDir(), sql.Package,
-		func(string) string { return "move this file: the directory is sqlc's" })
+		func(string) string {
+			return "move this file: the directory is reserved for sqlc's " +
+				"output"
+		})
 }
 
 func (g *generator) checkBeside(dir, name string, mend func(string) string) error {

@@ -66,9 +66,8 @@ func changesOf(i *catalogue.Import, was, is *catalogue.Text) []compat.Change {
 	return compat.OfImport(i.Name, changes)
 }
 
-// ImportChanges returns what other services have changed of what was copied of them, between an
-// earlier state of a catalogue and the next one. They have made these changes already, so that none
-// is worse than a warning.
+// ImportChanges returns the changes to imported events between two states of a catalogue. The other
+// services have already made them, so they are at most warnings.
 func ImportChanges(old, next *catalogue.Text) []compat.Change {
 	var all []compat.Change
 	for _, i := range next.Imports {
@@ -78,7 +77,7 @@ func ImportChanges(old, next *catalogue.Text) []compat.Change {
 	}
 	for n := range all {
 		all[n].Severity = max(all[n].Severity, diag.Warning)
-		all[n].Help = "read both until no event of the former kind is left"
+		all[n].Help = "read both until no old events remain"
 	}
 	return all
 }
@@ -139,10 +138,10 @@ func (in Input) fetch(
 	ctx context.Context, l catalogue.Location, timeout time.Duration,
 ) (*catalogue.Text, error) {
 	if in.Fetch == nil {
-		return nil, errors.New("this run fetches nothing")
+		return nil, errors.New("fetching is disabled in this run")
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
-		fmt.Errorf("no answer within %v", timeout))
+		fmt.Errorf("no response within %v", timeout))
 	defer cancel()
 	return in.Fetch(ctx, l)
 }
@@ -166,7 +165,7 @@ func cut(from *catalogue.Text, i *catalogue.Import) ([]byte, error) {
 	data, list := from.Cut(i.Events)
 	if data == nil {
 		first := list[0]
-		return nil, fmt.Errorf("it has mistakes: %s:%d: %s", first.Pos.File, first.Pos.Line,
+		return nil, fmt.Errorf("it has errors: %s:%d: %s", first.Pos.File, first.Pos.Line,
 			first.Message)
 	}
 	header := fmt.Sprintf("# %s\n%s\"outboxgen update %s\" brings it up to date.\n",
@@ -177,8 +176,7 @@ func cut(from *catalogue.Text, i *catalogue.Import) ([]byte, error) {
 	return append([]byte(header), data...), nil
 }
 
-// Behind returns a warning for each import of which the other service says something else today
-// than what was copied of it.
+// Behind returns a warning for each import whose copy is out of date.
 func (r *Result) Behind(ctx context.Context, in Input) diag.List {
 	var list diag.List
 	for _, i := range r.imports {
@@ -195,7 +193,7 @@ func (r *Result) Behind(ctx context.Context, in Input) diag.List {
 		}
 		today := catalogue.ReadCopy(i.CopyName(), data)
 		if changes := changesOf(i, i.Copy, today); len(changes) > 0 {
-			list.Add(diag.New(diag.ImportBehind, i.Pos, "%s has moved on: %s", i.From,
+			list.Add(diag.New(diag.ImportBehind, i.Pos, "%s has changed: %s", i.From,
 				inWords(changes)).WithHelp("run outboxgen update %s", i.Name))
 		}
 	}

@@ -22,9 +22,9 @@ events:
   order.made@1: {payload: {id: uuid}}
 `
 	for name, test := range map[string]struct{ copied, want string }{
-		"no copy": {"", "no answer within 5m0s"},
+		"no copy": {"", "no response within 5m0s"},
 		"a copy, which may be old": {"# From https://orders.example main:outbox.yaml: \n" + theirs,
-			"no answer within 15s"},
+			"no response within 15s"},
 	} {
 		in := input(whole+`imports: {orders: {git: "https://orders.example", ref: main}}
 consumers:

@@ -17,7 +17,7 @@ import (
 
 // Neighbour is another catalogue of the repository.
 type Neighbour struct {
-	Catalogue string // its file, as messages call it
+	Catalogue string // its file name, for messages
 	Lock      *lock.Lock
 	// Has reports whether the neighbour's directory theirs is the catalogue's directory ours. Each
 	// is relative to its own catalogue.
@@ -48,10 +48,10 @@ func (g *generator) checkNeighbours() error {
 			if i < 0 {
 				continue
 			}
-			d := diag.New(diag.OutputShared, g.catalogue.Go.Pos, "%s generates into %s, too",
+			d := diag.New(diag.OutputShared, g.catalogue.Go.Pos, "%s also generates into %s",
 				n.Catalogue, g.display(ours[i])).
-				WithHelp("choose another go.dir for one of the two; if it is %s that has moved "+
-					"away, generate it first", n.Catalogue)
+				WithHelp("choose another go.dir for one of them; if %s has moved, generate it "+
+					"first", n.Catalogue)
 			return &problems{list: diag.List{d}}
 		}
 	}
@@ -76,7 +76,7 @@ func (g *generator) checkStranger() error {
 	}
 	d := diag.New(diag.OutputShared, g.catalogue.Go.Pos, "%s was generated for another service, %s",
 		g.display(name), m[1]).
-		WithHelp("choose another go.dir; if it is this catalogue's of before, delete it")
+		WithHelp("choose another go.dir, or delete the file if this catalogue generated it")
 	return &problems{list: diag.List{d}}
 }
 

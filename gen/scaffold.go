@@ -18,7 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/templates"
 )
 
-// Scaffold is what the files to begin with depend on.
+// Scaffold holds the settings for starter files.
 type Scaffold struct {
 	Service string // the CloudEvents source, such as shop/orders
 	Package string // of the generated code
@@ -28,11 +28,11 @@ type Scaffold struct {
 	Format  string // of the migrations
 }
 
-// ScaffoldOf returns the values of a catalogue that exists.
+// ScaffoldOf returns the settings of an existing catalogue.
 func ScaffoldOf(text *catalogue.Text) (Scaffold, error) {
 	c, list := text.Parse()
 	if c == nil {
-		return Scaffold{}, fmt.Errorf("%s has mistakes, which outboxgen check lists: %s", text.Name,
+		return Scaffold{}, fmt.Errorf("%s has errors, which outboxgen check lists: %s", text.Name,
 			list[0].Message)
 	}
 	return Scaffold{
@@ -45,7 +45,7 @@ func (s Scaffold) Topic() string {
 	return cmp.Or(strings.Trim(notTopicWords.ReplaceAllString(s.Service, "."), "."), "events")
 }
 
-// ImportSpec returns how a program imports the package: with its name, unless the path ends in it.
+// ImportSpec returns the package's import spec, which includes its name unless the path ends in it.
 func (s Scaffold) ImportSpec() string {
 	if path.Base(s.Import) == s.Package {
 		return strconv.Quote(s.Import)
@@ -53,7 +53,7 @@ func (s Scaffold) ImportSpec() string {
 	return s.Package + " " + strconv.Quote(s.Import)
 }
 
-// Name returns what the example calls itself.
+// Name returns the name of the example program.
 func (s Scaffold) Name() string { return path.Base(s.Service) }
 
 // drivers are modules by which a go.mod tells the database engine.
@@ -65,8 +65,8 @@ var drivers = map[string]string{
 
 var sqlcEngine = regexp.MustCompile(`\bengine["']?\s*:\s*["']?(postgresql|sqlite)\b`)
 
-// EngineOf returns the database engine that a sqlc.yaml names or, if it names none, the one whose
-// driver a go.mod requires first. It returns "" if neither tells.
+// EngineOf returns the engine named in a sqlc.yaml, or else that of the first driver in a go.mod,
+// or "".
 func EngineOf(goMod, sqlcYAML []byte) string {
 	if m := sqlcEngine.FindSubmatch(sqlcYAML); m != nil {
 		return string(m[1])
@@ -99,7 +99,7 @@ var (
 	notTopicWords = regexp.MustCompile(`[^A-Za-z0-9]+`)
 )
 
-// Catalogue returns a catalogue. The error says which of the values cannot be.
+// Catalogue returns a starter catalogue, or an error that names the invalid setting.
 func (s Scaffold) Catalogue() ([]byte, error) {
 	data, err := s.render("outbox.yaml.tmpl")
 	if err != nil {
@@ -112,8 +112,7 @@ func (s Scaffold) Catalogue() ([]byte, error) {
 	return data, nil
 }
 
-// Example returns the files of a program for the catalogue, and of its tests, with the engine
-// sqlite and plain migrations.
+// Example returns an example program and its tests, which use SQLite and plain migrations.
 func (s Scaffold) Example() ([]output.Write, error) {
 	var files []output.Write
 	for _, name := range []string{"main.go", "main_test.go"} {

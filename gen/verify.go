@@ -43,14 +43,14 @@ func (g *generator) verify(
 // unchecked reports that sqlc's files were compared with the lock only, and why.
 func (g *generator) unchecked(err error) diag.Diagnostic {
 	reason, _, _ := strings.Cut(err.Error(), "\n")
-	help := "see to it that sqlc can be run: " + reason
+	help := "make sure that sqlc can run: " + reason
 	if errors.Is(err, sqlc.ErrMissing) {
 		help = "install sqlc (github.com/sqlc-dev/sqlc/cmd/sqlc@" + sqlc.TestedVersion +
-			"), or say where it is: --sqlc PATH"
+			"), or pass --sqlc PATH"
 	}
 	pos := diag.Pos{File: g.display(g.sqlDir())}
 	return diag.New(diag.OutputUnchecked, pos,
-		"the Go files were not compared with what sqlc makes of the SQL").WithHelp("%s", help)
+		"the Go files were not compared with sqlc's output").WithHelp("%s", help)
 }
 
 // seenAs returns the hash of the SQL and of what sqlc made of it.

@@ -13,19 +13,18 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-const againstUsage = "what to compare with: a `revision` of git, a directory or a file; without " +
-	"it, outboxgen.lock, which has the catalogue of the last generate"
+const againstUsage = "the baseline: a git `revision`, directory or file (default outboxgen.lock, " +
+	"which records the last generate)"
 
 const breakingHelp = `
-Finds out whether a change of the catalogue FILE (by default outbox.yaml) breaks anybody: readers
-that are deployed, events that are stored, code that uses the generated package, consumers, tables.
-The exit code is 1 if it does. In continuous integration, compare with the branch that the change is
-for:
+Reports changes to the catalogue FILE (default outbox.yaml) that break deployed readers, stored
+events, code that uses the generated package, consumers or tables. The exit code is 1 if there are
+any. In continuous integration, compare with the target branch:
 
   outboxgen breaking --against origin/main
 
-"outboxgen rules" lists the rules: json, source, topology and storage. If a change is right all the
-same, say so in the catalogue, under breaking.allow.
+"outboxgen rules" lists the json, source, topology and storage rules. To accept a breaking change,
+add it to breaking.allow in the catalogue.
 `
 
 func runBreaking(ctx context.Context, args []string, env Env) (int, error) {
@@ -80,8 +79,8 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		return comparison{}, err
 	}
 	if old == nil {
-		fmt.Fprintf(s.env.Stderr, "outboxgen: %s has no catalogue of %s: there is nothing to "+
-			"compare with\n", against, c.Service)
+		fmt.Fprintf(s.env.Stderr, "outboxgen: %s has no catalogue for %s; nothing to compare "+
+			"with\n", against, c.Service)
 		return result, nil
 	}
 	result.changes = compat.Compare(old.model, lock.Normalise(c))

@@ -13,21 +13,19 @@ import (
 )
 
 const checkHelp = `
-Compiles the catalogue FILE (by default outbox.yaml) and compares the result with what is on disk,
-for continuous integration. It writes nothing. The exit code is 1 if a generated file differs, is
-missing or is left over. It warns if another service has changed events that are imported.
+Checks that the files generated from the catalogue FILE (default outbox.yaml) are up to date,
+without writing anything. The exit code is 1 if a file differs, is missing or is left over. It also
+warns if another service has changed imported events.
 
-If sqlc is missing or fails, the files that it would make are compared with the sums in
-outboxgen.lock. The exit code is then 2 if nothing differs: files and sums may have been edited
-together.
+If sqlc is missing or fails, its files are compared with the hashes in outboxgen.lock. If they
+match, the exit code is 2, because the files and hashes could have been edited together.
 `
 
 func runCheck(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "check [FLAGS] [FILE]", checkHelp)
 	c := newCompile(env, f)
 	against := f.String("against", "",
-		"fail on changes that break somebody, too, compared with a `revision` of git, a directory "+
-			"or a file")
+		"also fail on breaking changes since this git `revision`, directory or file")
 	args, err := f.parse(args, 1)
 	if err != nil {
 		return exitFailed, err
@@ -67,7 +65,7 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 		return exitFailed, err
 	}
 	if stale && s.format.value == "text" {
-		fmt.Fprintf(s.env.Stderr, "Run \"outboxgen generate%s\" and commit what it changes.\n",
+		fmt.Fprintf(s.env.Stderr, "Run \"outboxgen generate%s\" and commit the changes.\n",
 			fileArgument(s.file))
 	}
 	if result.Diagnostics.HasErrors() {
@@ -91,7 +89,7 @@ func describe(r *gen.Result, changes *output.Changes, dir output.Dir, catalogue 
 		case w.Missing():
 			message, drift = "missing: %s generates it", diag.DriftMissing
 		case w.BySum():
-			message, drift = "differs from what was generated of %s the last time", diag.DriftEdited
+			message, drift = "differs from the last output generated from %s", diag.DriftEdited
 		case before != "" && output.Hash(w.Old) != before:
 			drift = diag.DriftEdited
 		}
@@ -101,12 +99,12 @@ func describe(r *gen.Result, changes *output.Changes, dir output.Dir, catalogue 
 	for _, name := range changes.Remove() {
 		pos := diag.Pos{File: dir.Display(name)}
 		add(diag.DriftLeftOver, diag.New(diag.OutputStale, pos,
-			"left over: %s does not generate it any more", catalogue))
+			"left over: %s no longer generates it", catalogue))
 	}
 	if dir.Interrupted() {
 		pos := diag.Pos{File: dir.Display(output.StageName)}
 		add(diag.DriftLeftOver, diag.New(diag.OutputStale, pos,
-			"left behind by a run that was interrupted: generate removes it"))
+			"left behind by an interrupted run: generate removes it"))
 	}
 	return len(r.Diagnostics) > before
 }

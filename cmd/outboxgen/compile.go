@@ -35,7 +35,7 @@ type compile struct {
 func newCompile(env Env, f flags) *compile {
 	c := newReader(env, f)
 	f.StringVar(&c.sqlc, "sqlc", "",
-		"the sqlc to run, a `path`; by default that on PATH, then that of the module's tools")
+		"the `path` of sqlc (default: search PATH, then the module's tools)")
 	return c
 }
 
@@ -43,7 +43,7 @@ func newCompile(env Env, f flags) *compile {
 func newReader(env Env, f flags) *compile {
 	c := &compile{env: env, format: newChoice("text", "json", "github", "sarif")}
 	f.Var(c.format, "format",
-		"the `format` of what is said about the catalogue: text, json, github or sarif")
+		"the `format` of diagnostics: text, json, github or sarif")
 	return c
 }
 
@@ -62,7 +62,7 @@ func (c *compile) open(ctx context.Context, args []string, writes bool) (*sessio
 		return nil, err
 	}
 	release, err := dir.Hold(ctx, writes, func() {
-		fmt.Fprintf(c.env.Stderr, "outboxgen: waiting for another run that is at work on %s\n",
+		fmt.Fprintf(c.env.Stderr, "outboxgen: waiting for another run to finish with %s\n",
 			c.file)
 	})
 	if err != nil {
@@ -86,17 +86,17 @@ func (c *compile) openDir(args []string) (output.Dir, error) {
 	info, err := os.Stat(c.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(args) == 0:
-		return output.Dir{}, fmt.Errorf("%s: no such file here: name the catalogue, or run "+
-			"\"outboxgen init\" to write one", c.file)
+		return output.Dir{}, fmt.Errorf("%s: no such file; specify the catalogue, or run "+
+			"\"outboxgen init\" to create one", c.file)
 	case errors.Is(err, fs.ErrNotExist):
 		return output.Dir{}, fmt.Errorf("%s: no such file", c.file)
 	case err != nil:
 		return output.Dir{}, err
 	case info.IsDir():
-		return output.Dir{}, fmt.Errorf("%s: a directory: name the catalogue in it", c.file)
+		return output.Dir{}, fmt.Errorf("%s: is a directory; specify the catalogue file", c.file)
 	case !info.Mode().IsRegular():
 		return output.Dir{},
-			fmt.Errorf("%s: %s, which is not read: name a file", c.file, output.Kind(info.Mode()))
+			fmt.Errorf("%s: is %s; specify a regular file", c.file, output.Kind(info.Mode()))
 	}
 	root, err := os.OpenRoot(filepath.Dir(c.path))
 	return output.Dir{Root: root, Name: path.Dir(c.file)}, err
@@ -133,7 +133,7 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 				return nil, err
 			}
 			if command.Instead != nil {
-				fmt.Fprintf(s.env.Stderr, "outboxgen: %v: %q runs instead\n",
+				fmt.Fprintf(s.env.Stderr, "outboxgen: %v: using %q instead\n",
 					command.Instead, command)
 			}
 			command.Notice = func() { fmt.Fprintf(s.env.Stderr, building, command) }
@@ -146,8 +146,8 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 	}, nil
 }
 
-const building = "outboxgen: %q: go downloads and builds sqlc, which takes a few minutes, " +
-	"and is done once. A released sqlc on PATH is used without that.\n"
+const building = "outboxgen: %q: downloading and building sqlc, which takes a few minutes the " +
+	"first time. To skip this, put a sqlc release on PATH.\n"
 
 // sqlcPath returns the flag's value. One with a separator is a file's path, relative to the
 // directory that the command runs in.
@@ -197,7 +197,7 @@ func packagePath(dir string) (string, error) {
 		if err == nil {
 			module := gomod.Parse(data).Module
 			if module == "" {
-				return "", fmt.Errorf("%s: it names no module", filepath.Join(root, "go.mod"))
+				return "", fmt.Errorf("%s: no module directive", filepath.Join(root, "go.mod"))
 			}
 			return path.Join(append([]string{module}, below...)...), nil
 		}
@@ -205,12 +205,12 @@ func packagePath(dir string) (string, error) {
 			return "", fmt.Errorf("%s: %w", filepath.ToSlash(filepath.Join(root, "go.mod")), err)
 		}
 		if root == filepath.Dir(root) {
-			return "", errors.New("there is no go.mod beside the catalogue or above it: run " +
+			return "", errors.New("no go.mod in the catalogue's directory or any parent: run " +
 				"\"go mod init\" first")
 		}
 		if help := gomod.ImportPathProblem(filepath.Base(root)); help != "" {
-			return "", fmt.Errorf("%s: the go command imports no package below a directory of "+
-				"this name: %s", filepath.ToSlash(root), help)
+			return "", fmt.Errorf("%s: the go command cannot import packages under a directory "+
+				"named %s", filepath.ToSlash(root), help)
 		}
 		below = append([]string{filepath.Base(root)}, below...)
 	}

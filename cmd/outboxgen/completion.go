@@ -14,8 +14,8 @@ import (
 )
 
 const completionHelp = `
-Prints a script by which SHELL, one of bash, zsh and fish, completes the commands of outboxgen, their
-flags, rules, events and imports. For this shell and the ones to come:
+Prints a script that completes commands, flags, rules, events and imports in SHELL, which is bash,
+zsh or fish. To install it:
 
   bash: echo 'source <(outboxgen completion bash)' >> ~/.bashrc
   zsh:  echo 'source <(outboxgen completion zsh)' >> ~/.zshrc
@@ -60,7 +60,7 @@ func runCompletion(_ context.Context, args []string, env Env) (int, error) {
 		return exitFailed, err
 	}
 	if len(args) == 0 || completionScripts[args[0]] == "" {
-		return exitFailed, errors.New("completion: name a shell: bash, zsh or fish")
+		return exitFailed, errors.New("completion: specify a shell: bash, zsh or fish")
 	}
 	_, err = fmt.Fprint(env.Stdout, completionScripts[args[0]])
 	return failedIf(err)

@@ -7,8 +7,8 @@ import (
 )
 
 const diffHelp = `
-Says in words what has changed in the catalogue FILE (by default outbox.yaml), and what it means for
-others: what breaks somebody comes first. For the description of a pull request:
+Describes the changes to the catalogue FILE (default outbox.yaml) and their effects, breaking
+changes first. For a pull request description:
 
   outboxgen diff --against origin/main --format markdown
 `

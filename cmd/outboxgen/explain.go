@@ -10,7 +10,7 @@ import (
 )
 
 const explainHelp = `
-Says what a rule demands, and shows an example of what is said if a catalogue does not keep to it.
+Describes a rule and shows an example diagnostic.
 `
 
 func runExplain(_ context.Context, args []string, env Env) (int, error) {
@@ -20,7 +20,7 @@ func runExplain(_ context.Context, args []string, env Env) (int, error) {
 		return exitFailed, err
 	}
 	if len(args) == 0 {
-		return exitFailed, errors.New("explain: which rule? \"outboxgen rules\" lists them")
+		return exitFailed, errors.New("explain: specify a rule; \"outboxgen rules\" lists them")
 	}
 	id := strings.ToUpper(strings.Trim(args[0], "[]"))
 	var known []string
@@ -34,5 +34,5 @@ func runExplain(_ context.Context, args []string, env Env) (int, error) {
 		}
 		known = append(known, r.ID)
 	}
-	return exitFailed, fmt.Errorf("there is no rule %s%s", id, didYouMean(id, known))
+	return exitFailed, fmt.Errorf("unknown rule %s%s", id, didYouMean(id, known))
 }

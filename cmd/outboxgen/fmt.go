@@ -11,17 +11,16 @@ import (
 )
 
 const fmtHelp = `
-Writes the catalogue FILE (by default outbox.yaml), and the files that it includes, in the form that
-all catalogues share: indented by two spaces, with one space after a colon or a comma, and at most
-one blank line in a row. Comments and the order of keys stay. If FILE is -, it reads standard input
-and writes standard output, as editors like it.
+Formats the catalogue FILE (default outbox.yaml) and the files it includes: two-space indentation,
+one space after a colon or comma, and no consecutive blank lines. Comments and key order are
+preserved. If FILE is -, it reads standard input and writes standard output.
 `
 
 func runFmt(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "fmt [FLAGS] [FILE]", fmtHelp)
 	check := f.Bool("check", false, "write nothing; exit with 1 if the file would change")
 	c := &compile{env: env, format: newChoice("text", "json", "github")}
-	f.Var(c.format, "format", "the `format` of what is said about the file: text, json or github")
+	f.Var(c.format, "format", "the `format` of diagnostics: text, json or github")
 	args, err := f.parse(args, 1)
 	if err != nil {
 		return exitFailed, err

@@ -12,16 +12,15 @@ import (
 )
 
 const generateHelp = `
-Compiles the catalogue FILE (by default outbox.yaml) and writes the files that differ from those on
-disk. It removes files of an earlier run that are no longer generated, and neither overwrites nor
-removes files that were not generated. If anything is wrong, it writes nothing. If a run is killed,
-the next one completes its work; two runs at once wait for each other.
+Compiles the catalogue FILE (default outbox.yaml), writes changed files and removes obsolete
+generated files. It never touches other files, and writes nothing if there is an error. If a run is
+killed, the next one completes its work. Concurrent runs take turns.
 
-Commit everything that it writes, outboxgen.lock included. It says what each change of the catalogue
-means for others, BREAKING ones first: those are for outboxgen breaking to refuse.
+Commit all of its output, including outboxgen.lock. It lists the catalogue's changes, BREAKING ones
+first, but does not reject them; use "outboxgen breaking" for that.
 
-sqlc compiles the SQL. It runs only if the SQL has changed, which events do not cause, or once on a
-machine on which it has not made the files that are there.
+sqlc compiles the SQL. It runs when the SQL changes, and once on each machine to verify the existing
+files. Editing events does not change the SQL.
 `
 
 func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
@@ -40,10 +39,9 @@ func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 }
 
 const updateHelp = `
-Fetches the events that consumers of the catalogue FILE (by default outbox.yaml) handle of another
-service anew, which IMPORT names under imports, and generates. If IMPORT is all, it fetches those of
-all services. outboxgen generate fetches only what it does not have, so that the result depends on
-nothing but what is committed.
+Fetches the events of IMPORT again, then generates. IMPORT is a name under imports in the catalogue
+FILE (default outbox.yaml), or all for every import. "outboxgen generate" fetches only missing
+events, so that its output depends only on committed files.
 `
 
 func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
@@ -54,7 +52,7 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 		return exitFailed, err
 	}
 	if len(args) == 0 {
-		return exitFailed, errors.New("update: name an import, or all")
+		return exitFailed, errors.New("update: specify an import, or all")
 	}
 	s, err := c.open(ctx, args[1:], true)
 	if err != nil {

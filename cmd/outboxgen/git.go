@@ -21,8 +21,8 @@ func (s *session) revision(ctx context.Context, ref, name, service string) (*rel
 	commit, err := here.Commit(ctx, ref)
 	switch {
 	case errors.Is(err, remote.ErrNoRepository), errors.Is(err, remote.ErrNoRevision):
-		return nil, fmt.Errorf("--against %s: neither a file nor a directory with a catalogue, "+
-			"and %w", ref, err)
+		return nil, fmt.Errorf("--against %s: not a file or a directory with a catalogue, and %w",
+			ref, err)
 	case err != nil:
 		return nil, fmt.Errorf("--against %s: %w", ref, err)
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 const initHelp = `
-Writes a starter catalogue to FILE (by default outbox.yaml) and prints the next steps. With
+Writes a starter catalogue to FILE (default outbox.yaml) and prints the next steps. With
 --example it also writes a program that places an order and handles its event, with tests. The
 example needs no database server or broker. Existing files are never overwritten.
 
@@ -29,7 +29,7 @@ func runInit(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "init [FLAGS] [FILE]", initHelp)
 	s := gen.Scaffold{Format: "goose"}
 	f.StringVar(&s.Service, "service", "",
-		"the `name` that events give as their source; by default from go.mod")
+		"the service `name`, used as the source of events (default from go.mod)")
 	f.StringVar(&s.Package, "package", "",
 		"the `name` of the generated package; by default the last part of --dir")
 	f.StringVar(&s.Dir, "dir", "internal/events",
@@ -190,7 +190,7 @@ func create(ctx context.Context, env Env, file string, files []output.Write) err
 	defer release()
 	err = dir.Create(ctx, files...)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%w, and is left as it is", err)
+		return fmt.Errorf("%w; not overwritten", err)
 	}
 	return err
 }

@@ -161,7 +161,7 @@ func TestTheNextRunCompletesOneThatWasKilled(t *testing.T) {
 		p.wantHidden(whole[from], whole[to])
 		if inMidst {
 			if said := p.run(exitProblems, "check"); !strings.Contains(said,
-				output.StageName+": error: left behind by a run that was interrupted") {
+				output.StageName+": error: left behind by an interrupted run") {
 				t.Errorf("check does not say that a run was interrupted:\n%s", said)
 			}
 		}

@@ -7,9 +7,9 @@ import (
 )
 
 const lintHelp = `
-Reads the catalogue FILE (by default outbox.yaml) and prints all that there is to say about it, hints
-included, which generate and check leave out. It generates nothing, and is quick enough for an editor
-to run at each save. The exit code is 1 if there is an error or a warning.
+Prints all diagnostics for the catalogue FILE (default outbox.yaml), including the hints that
+generate and check omit. It generates nothing and is fast enough to run on every save. The exit code
+is 1 if there are errors or warnings.
 `
 
 func runLint(ctx context.Context, args []string, env Env) (int, error) {

@@ -16,7 +16,7 @@ import (
 )
 
 const listHelp = `
-Lists the events, types, consumers, queues, jobs and endpoints of the catalogue FILE (by default
+Lists the events, types, consumers, queues, jobs and endpoints of the catalogue FILE (default
 outbox.yaml), and the imported events that it handles. With --format json, it prints the contract.
 `
 

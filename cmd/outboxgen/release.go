@@ -35,7 +35,7 @@ func (s *session) earlier(ctx context.Context, against, service string) (*releas
 	if against == "" {
 		r, err := place{files: s.FS()}.lockOnly()
 		if err == nil && r == nil {
-			err = fmt.Errorf("%s: there is none: say what to compare with: --against main",
+			err = fmt.Errorf("%s not found; choose a baseline, such as --against main",
 				lock.Name)
 		}
 		return r, err
@@ -83,7 +83,7 @@ func (p place) release(name string) (*release, error) {
 		m.Removed = r.model.Removed
 		r.model = m
 	case locked == nil:
-		return nil, fmt.Errorf("%s cannot be compared with, since it has mistakes: line %d: %s",
+		return nil, fmt.Errorf("cannot compare with %s, which has errors: line %d: %s",
 			r.text.Name, list[0].Pos.Line, list[0].Message)
 	}
 	return r, nil

@@ -18,10 +18,9 @@ import (
 )
 
 const retireHelp = `
-Lists what keeps EVENT, such as order.placed@1, from being removed from the catalogue FILE (by
-default outbox.yaml): who writes and reads it, as far as the catalogues of the repository say. The
-exit code is 1 if there is anything. What the database still has of it, the service's own command
-says, which has those of operators:
+Lists the obstacles to removing EVENT, such as order.placed@1, from the catalogue FILE (default
+outbox.yaml), including its producers and consumers in the repository's catalogues. The exit code is
+1 if there are any. To include stored events, pass the output of the service's verify command:
 
   outbox verify --json | outboxgen retire --stored - order.placed@1
 `
@@ -29,14 +28,13 @@ says, which has those of operators:
 func runRetire(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "retire [FLAGS] EVENT [FILE]", retireHelp)
 	storedFile := f.String("stored", "",
-		"the `file` with what the command verify of an operator prints with --json; - for standard "+
-			"input")
+		"a `file` with the output of the service's verify --json, or - for standard input")
 	args, err := f.parse(args, 2)
 	if err != nil {
 		return exitFailed, err
 	}
 	if len(args) == 0 {
-		return exitFailed, errors.New("retire: name an event, such as order.placed@1")
+		return exitFailed, errors.New("retire: specify an event, such as order.placed@1")
 	}
 	c := &compile{env: env, format: newChoice("text")}
 	s, err := c.open(ctx, args[1:], false)
@@ -94,11 +92,12 @@ func readStored(env Env, file string) ([]compat.Stored, error) {
 		err := lines.Decode(&line)
 		switch {
 		case errors.Is(err, io.EOF) && !isWhole:
-			return nil, errors.New("not all that verify --json prints: see what it says itself")
+			return nil, errors.New("incomplete output from verify --json; check that command for " +
+				"errors")
 		case errors.Is(err, io.EOF):
 			return all, nil
 		case err != nil:
-			return nil, fmt.Errorf("not what verify --json prints: %w", err)
+			return nil, fmt.Errorf("not the output of verify --json: %w", err)
 		}
 		all = append(all, line.Stored)
 		isWhole = isWhole || line.Check == "payloads"
@@ -152,9 +151,9 @@ func (r retirement) print(env Env, file string, m lock.Model) (int, error) {
 	}
 	obstacles := append(compat.Obstacles(m, event), r.obstacles...)
 	if len(obstacles) == 0 {
-		fmt.Fprintf(env.Stdout, "Nothing in %s keeps %s from being removed.\n", file, event)
+		fmt.Fprintf(env.Stdout, "Nothing in %s prevents removing %s.\n", file, event)
 	} else {
-		fmt.Fprintf(env.Stdout, "What keeps %s from being removed:\n", event)
+		fmt.Fprintf(env.Stdout, "Obstacles to removing %s:\n", event)
 	}
 	for _, o := range obstacles {
 		fmt.Fprintf(env.Stdout, "- %s: %s\n", o.Text, o.Help)

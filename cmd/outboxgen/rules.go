@@ -11,7 +11,7 @@ import (
 )
 
 const rulesHelp = `
-Lists every rule that can be reported: its ID, its category, how grave it is, and what it demands.
+Lists every rule with its ID, category, severity and description.
 `
 
 func runRules(_ context.Context, args []string, env Env) (int, error) {

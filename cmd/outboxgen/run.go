@@ -19,9 +19,9 @@ const (
 
 // After a signal, the exit code is 128 and its number: 130 for an interrupt, 143 for SIGTERM.
 
-// Env is what a command gets from its process.
+// Env is the process environment of a command.
 type Env struct {
-	Dir            string // of relative paths; "" for the process's own
+	Dir            string // the base of relative paths; "" for the working directory
 	Stdin          io.Reader
 	Stdout, Stderr io.Writer
 
@@ -80,7 +80,7 @@ func failedIf(err error) (int, error) {
 func interrupted(env Env, signal interruption, err error) int {
 	done := ": nothing was changed"
 	if err == nil {
-		done = ", when all was done"
+		done = " after the work was complete"
 	} else if !errors.Is(err, signal) {
 		fmt.Fprintf(env.Stderr, "outboxgen: %v\n", err)
 		done = ""
@@ -98,22 +98,22 @@ type command struct {
 
 func commands() []command {
 	return []command{
-		{"init", "write a catalogue to begin with", runInit},
-		{"generate", "compile a catalogue and write what differs", runGenerate},
-		{"check", "find out whether what generate wrote is up to date", runCheck},
-		{"update", "fetch what consumers handle of other services anew", runUpdate},
-		{"watch", "generate at every save, and show mistakes at once", runWatch},
-		{"lint", "print all that there is to say about a catalogue", runLint},
-		{"fmt", "write a catalogue in the form that all share", runFmt},
-		{"breaking", "find out whether a change of the catalogue breaks anybody", runBreaking},
-		{"diff", "say in words what has changed in the catalogue", runDiff},
-		{"retire", "list what keeps an event from being removed", runRetire},
+		{"init", "create a starter catalogue", runInit},
+		{"generate", "generate code and migrations from a catalogue", runGenerate},
+		{"check", "check that generated files are up to date", runCheck},
+		{"update", "fetch imported events again", runUpdate},
+		{"watch", "regenerate whenever the catalogue changes", runWatch},
+		{"lint", "print all errors, warnings and hints", runLint},
+		{"fmt", "format a catalogue", runFmt},
+		{"breaking", "check for breaking changes", runBreaking},
+		{"diff", "describe the changes to a catalogue", runDiff},
+		{"retire", "list the obstacles to removing an event", runRetire},
 		{"list", "list the events, types and consumers", runList},
-		{"rules", "list the rules that catalogues are checked by", runRules},
-		{"explain", "say what a rule demands, with an example", runExplain},
-		{"schema", "print the language as a JSON Schema, for editors", runSchema},
-		{"sqlc-config", "print what a sqlc.yaml of your own needs", runSQLCConfig},
-		{"completion", "print a script by which a shell completes commands", runCompletion},
+		{"rules", "list the rules that catalogues must follow", runRules},
+		{"explain", "describe a rule, with an example", runExplain},
+		{"schema", "print the catalogue's JSON Schema, for editors", runSchema},
+		{"sqlc-config", "print a sqlc.yaml for your own queries", runSQLCConfig},
+		{"completion", "print a shell completion script", runCompletion},
 		{"version", "print the version", runVersion},
 	}
 }
@@ -137,8 +137,8 @@ func find(name string) (command, bool) {
 
 func usage() string {
 	var b strings.Builder
-	b.WriteString(`outboxgen compiles a catalogue of events (outbox.yaml) to what a transactional
-outbox and idempotent consumers need: Go types and functions, SQL, and migrations.
+	b.WriteString(`outboxgen compiles an event catalogue (outbox.yaml) into the Go code, SQL and
+migrations for a transactional outbox and idempotent consumers.
 
 Usage: outboxgen COMMAND [FLAGS] [FILE]
 
@@ -149,9 +149,11 @@ Usage: outboxgen COMMAND [FLAGS] [FILE]
 	b.WriteString(`
 Run "outboxgen help COMMAND" for a command's flags.
 
-Exit codes: 0, success; 1, the catalogue has problems, check found a difference, breaking a change
-that breaks somebody, or retire a reason to wait; 2, the command could not do its work; 128 plus the
-signal's number, a signal ended it (130 for Ctrl-C).
+Exit codes:
+  0      success
+  1      the catalogue has problems, or check, breaking or retire found one
+  2      the command could not run
+  128+N  interrupted by signal N (130 for Ctrl-C)
 `)
 	return b.String()
 }

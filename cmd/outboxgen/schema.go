@@ -11,9 +11,9 @@ import (
 const schemaName = "outbox.schema.json"
 
 const schemaHelp = `
-Prints the language of catalogues as a JSON Schema, by which editors complete keys and explain them.
-outboxgen init writes it beside the catalogue, and names it in the first line, where the YAML
-extensions of editors find it. After an update of outboxgen:
+Prints the catalogue's JSON Schema, which editors use for completion and help. "outboxgen init"
+writes it next to the catalogue and refers to it in the catalogue's first line. After upgrading
+outboxgen, run:
 
   outboxgen schema > outbox.schema.json
 `

@@ -11,9 +11,9 @@ import (
 )
 
 const sqlcConfigHelp = `
-Prints a sqlc.yaml for the statements of your service's own, beside those of the catalogue FILE (by
-default outbox.yaml): sqlc finds the tables of both, and your package has only what your statements
-need. Outboxgen runs sqlc for its own by itself.
+Prints a sqlc.yaml for your service's own queries. They can use your tables and those of the
+catalogue FILE (default outbox.yaml), and your package contains only the types they need. outboxgen
+compiles its own queries separately.
 `
 
 func runSQLCConfig(ctx context.Context, args []string, env Env) (int, error) {
@@ -47,13 +47,13 @@ func sqlcConfig(c *catalogue.Catalogue) string {
 	driver, batch := "", ""
 	if c.Database.Engine == "postgresql" {
 		driver = "        sql_package: pgx/v5\n"
-		batch = "        # for a pgx.Batch with your statements beside what Queue… adds\n" +
-			"        emit_exported_queries: true\n"
+		batch = "        # lets your statements share a pgx.Batch with the Queue… methods\n      " +
+			"  emit_exported_queries: true\n"
 	}
 	return fmt.Sprintf(`version: "2"
 sql:
   - engine: %s
-    schema: %s # the tables of your service and of outboxgen
+    schema: %s # your tables and outboxgen's
     queries:
       - db/queries.sql # your own
       # - %s/queries.sql # outboxgen's, if you call them yourself
@@ -61,7 +61,7 @@ sql:
       go:
         package: db
         out: internal/db
-%s        # or the package has a struct for each of outboxgen's tables
+%s        # leaves out the structs for outboxgen's tables
         omit_unused_structs: true
 %s`, c.Database.Engine, schema, ours, driver, batch)
 }

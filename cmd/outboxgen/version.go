@@ -9,8 +9,7 @@ import (
 )
 
 const versionHelp = `
-Prints the versions of outboxgen, of the catalogue language that it reads, and of the Go that it was
-built with.
+Prints the versions of outboxgen, the catalogue language and the Go toolchain that built it.
 `
 
 func runVersion(_ context.Context, args []string, env Env) (int, error) {

@@ -60,7 +60,7 @@ func TestOneIsToldThatGoBuildsSQLC(t *testing.T) {
 		os.Getenv("PATH"))
 	lines := start(t, cmd)
 	said(t, lines,
-		`"go tool sqlc": go downloads and builds sqlc, which takes a few minutes`)
+		`"go tool sqlc": downloading and building sqlc, which takes a few minutes`)
 	if err := os.WriteFile(pipe, []byte("v1.20.0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -80,8 +80,8 @@ func TestRunsOnOneCatalogueWaitForEachOther(t *testing.T) {
 	held := p.hold(true)
 	writes, reads := p.command("generate"), p.command("check")
 	writesSay, readsSay := start(t, writes), start(t, reads)
-	said(t, writesSay, "waiting for another run that is at work on outbox.yaml")
-	said(t, readsSay, "waiting for another run that is at work on outbox.yaml")
+	said(t, writesSay, "waiting for another run to finish with outbox.yaml")
+	said(t, readsSay, "waiting for another run to finish with outbox.yaml")
 	p.run(exitOK, "generate", "--sqlc", realSQLC, "other/outbox.yaml")
 	held()
 	for _, cmd := range []*exec.Cmd{writes, reads} {
@@ -107,7 +107,7 @@ func TestRunsOnOneCatalogueWaitForEachOther(t *testing.T) {
 	p.wantFiles(want)
 }
 
-// hold is another run that is at work on the project's catalogue until it is called.
+// hold is another run to finish with the project's catalogue until it is called.
 func (p *project) hold(exclusive bool) func() {
 	p.t.Helper()
 	root, err := os.OpenRoot(p.dir)

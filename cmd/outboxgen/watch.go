@@ -16,8 +16,8 @@ import (
 )
 
 const watchHelp = `
-Generates whenever the catalogue FILE (by default outbox.yaml) or a file that it includes is saved,
-until it is interrupted. Mistakes are shown at once; what is on disk stays as it is then.
+Regenerates whenever the catalogue FILE (default outbox.yaml) or an included file changes, until
+interrupted. If there are errors, it prints them and leaves the generated files unchanged.
 `
 
 // watchInterval is how often watch looks at the files. A look at twenty takes less than a

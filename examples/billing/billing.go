@@ -1,6 +1,5 @@
-// Package billing writes invoices for the orders of another service. It knows that service by its
-// catalogue alone, from which it imports the events that it handles (outbox.yaml), and has a
-// database of its own, of another engine.
+// Package billing creates invoices for another service's orders. It imports that service's events
+// (see outbox.yaml) and has its own database, on a different engine.
 package billing
 
 import (
@@ -28,16 +27,15 @@ func Migrations() fs.FS {
 	return dir
 }
 
-// NewInvoices returns the consumer that writes invoices into db, for a subscriber to hand messages
-// to.
+// NewInvoices returns the consumer that writes invoices to db. Pass it to a subscriber.
 func NewInvoices(db *sql.DB) *inbox.Inbox[*sql.Tx] {
 	return events.NewInvoices(events.NewStore(db), invoices{})
 }
 
-// invoices has an invoice for each order.
+// invoices keeps one invoice per order.
 type invoices struct{}
 
-// HandleOrderPlacedV1 writes an invoice, and says so to whoever wants to know.
+// HandleOrderPlacedV1 creates an invoice and emits an event for it.
 func (invoices) HandleOrderPlacedV1(
 	ctx context.Context, tx events.InvoicesTx, e orders.OrderPlacedV1,
 ) error {

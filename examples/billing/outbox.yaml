@@ -1,4 +1,4 @@
-# The catalogue of a service that writes invoices for the orders of another one, whose events it imports.
+# A billing service that imports another service's order events and creates invoices.
 outboxgen: 1
 service: shop/billing
 

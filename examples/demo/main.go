@@ -1,6 +1,6 @@
-// Command demo shows what is lost without an outbox and is not lost with one, on SQLite and a NATS
-// JetStream in this process: it needs nothing but Go. It checks every claim, and exits with 1 if
-// one does not hold. examples/orders/cmd/demo plays the same acts on other databases and brokers.
+// Command demo shows the failures that an outbox prevents. It uses SQLite and an embedded NATS
+// JetStream server, so it needs only Go. It checks each claim and exits with 1 if one fails. For
+// other databases and brokers, see examples/orders/cmd/demo.
 package main
 
 import (

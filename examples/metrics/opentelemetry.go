@@ -9,14 +9,14 @@ import (
 	"go.opentelemetry.io/otel/metric"
 )
 
-// OpenTelemetry is an Observer with the instruments of a meter.
+// OpenTelemetry is an Observer that records to an OpenTelemetry meter.
 type OpenTelemetry struct {
 	counters   map[string]metric.Float64Counter
 	gauges     map[string]metric.Float64Gauge
 	histograms map[string]metric.Float64Histogram
 }
 
-// NewOpenTelemetry makes the instruments, under the names that docs/metrics.md has.
+// NewOpenTelemetry creates the instruments listed in docs/metrics.md.
 func NewOpenTelemetry(meter metric.Meter) (*OpenTelemetry, error) {
 	o := &OpenTelemetry{
 		counters:   map[string]metric.Float64Counter{},

@@ -1,5 +1,5 @@
-// Package metrics passes what relays and consumers measure to Prometheus or to OpenTelemetry. Copy
-// the file that you need.
+// Package metrics exports relay and consumer metrics to Prometheus or OpenTelemetry. Copy the file
+// that you need.
 package metrics
 
 import (
@@ -7,14 +7,14 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Prometheus is an Observer with the metrics of github.com/prometheus/client_golang.
+// Prometheus is an Observer that uses github.com/prometheus/client_golang.
 type Prometheus struct {
 	counters   map[string]*prometheus.CounterVec
 	gauges     map[string]*prometheus.GaugeVec
 	histograms map[string]*prometheus.HistogramVec
 }
 
-// NewPrometheus registers the metrics. Make one for a process.
+// NewPrometheus registers the metrics. Call it once per process.
 func NewPrometheus(registerer prometheus.Registerer) *Prometheus {
 	p := &Prometheus{
 		counters:   map[string]*prometheus.CounterVec{},

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/shopdb"
 )
 
-// ErrOutOfStock says that there is less of an article than was ordered.
+// ErrOutOfStock indicates that an order exceeds the available stock.
 var ErrOutOfStock = errors.New("out of stock")
 
 // Inventory reserves stock for accepted orders.
@@ -19,9 +19,8 @@ type Inventory struct{}
 
 var _ events.InventoryConsumer = Inventory{}
 
-// HandleOrderPlacedV1 reduces the stock and emits an event that says so, both in tx. It need not
-// look for duplicates, since it is not called for them. If it fails, the event is delivered again,
-// until there is enough in stock.
+// HandleOrderPlacedV1 reduces the stock and emits stock.reserved, both in tx. It is never called
+// for duplicates. If it fails, the event is redelivered until there is enough stock.
 func (Inventory) HandleOrderPlacedV1(
 	ctx context.Context, tx events.InventoryTx, e events.OrderPlacedV1,
 ) error {

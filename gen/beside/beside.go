@@ -120,7 +120,7 @@ func (c *checker) file(u user) {
 	for _, d := range declarations(u.syntax, false) {
 		if file, ok := c.declared[d.name]; ok {
 			c.report(u, d.ident, "%s is declared here and in %s", d.name, file).
-				help("rename it, or what the catalogue calls so; or move this file elsewhere")
+				help("rename it here or in the catalogue, or move this file")
 		} else if file, ok := c.imported[d.name]; ok {
 			c.report(u, d.ident, "%s is declared here, and %s imports a package of that name",
 				d.name, file).
@@ -141,8 +141,8 @@ func (c *checker) otherPackage(u user) {
 	if !c.strange {
 		c.strange = true
 		c.report(u, u.syntax.Name,
-			"this file is of package %s, and the files that are generated beside it are of "+
-				"package %s",
+			"this file is in package %s, but the generated files in its directory are in package "+
+				"%s",
 			u.syntax.Name.Name, c.Name).help(c.OtherPackage(u.syntax.Name.Name))
 	}
 }

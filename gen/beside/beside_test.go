@@ -57,10 +57,10 @@ func check(name, text string) diag.List {
 func TestWhatDoesNotCompileBesideGeneratedCodeIsSaid(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"package mine": "1:9-13 this file is of package mine, and the files that are generated " +
-			"beside it are of package events",
-		"// Package main runs.\npackage main": "2:9-13 this file is of package main, and the " +
-			"files that are generated beside it are of package events",
+		"package mine": "1:9-13 this file is in package mine, but the generated files in its " +
+			"directory are in package events",
+		"// Package main runs.\npackage main": "2:9-13 this file is in package main, but the " +
+			"generated files in its directory are in package events",
 		"package events\ntype Store int": "2:6-11 Store is declared here and in " +
 			"svc/events/store.gen.go",
 		"package events\ntype Store = int": "2:6-11 Store is declared here and in " +
@@ -85,8 +85,8 @@ func TestWhatDoesNotCompileBesideGeneratedCodeIsSaid(t *testing.T) {
 			"and declared in svc/events/store.gen.go",
 		"package events\nimport Store \"example.org/x\"": "2:8-13 Store is imported here, " +
 			"and declared in svc/events/store.gen.go",
-		"//go:build linux\n\npackage mine": "3:9-13 this file is of package " +
-			"mine, and the files that are generated beside it are of package events",
+		"//go:build linux\n\npackage mine": "3:9-13 this file is in package mine, but the " +
+			"generated files in its directory are in package events",
 		"//go:build !windows\n\npackage events\ntype Store int": "4:6-11 Store is declared here " +
 			"and in svc/events/store.gen.go",
 		"package events\ntype Store int\nfunc broken( {": "2:6-11 Store is declared here " +

@@ -235,7 +235,8 @@ func (k *checker) resolve(x *typeExpr) *Ref {
 		}
 		if x.elem.nullable {
 			ref.Elem.Optional, ref.Elem.Nullable = true, false
-			k.add(diag.New(diag.TypeSyntax, x.elem.pos, "an element that may be null is optional").
+			k.add(diag.New(diag.TypeSyntax, x.elem.pos, "a nullable element must be declared "+
+				"optional").
 				WithHelp("write %q", ref.Elem))
 			return nil
 		}
@@ -269,14 +270,14 @@ func (k *checker) enums() {
 			v := &t.Enum.Values[i]
 			switch pos, twice := first[v.Value]; {
 			case twice:
-				k.add(diag.New(diag.EnumDuplicate, v.Pos, "%q is in %s a second time", v.Value,
+				k.add(diag.New(diag.EnumDuplicate, v.Pos, "%q appears twice in %s", v.Value,
 					t.Name).
-					WithHelp("remove it").WithRelated(pos, "the first one"))
+					WithHelp("remove it").WithRelated(pos, "first declared here"))
 			case v.GoName != "":
 			case !enumPattern.MatchString(v.Value) || len(v.Value) > maxName:
-				k.add(diag.New(diag.EnumValue, v.Pos, "%q cannot be made the name of a constant",
+				k.add(diag.New(diag.EnumValue, v.Pos, "cannot derive a constant name from %q",
 					v.Value).
-					WithHelp("write a name before it: {Other: %s}", enumText(t.Enum, v.Value)))
+					WithHelp("give it a name: {Other: %s}", enumText(t.Enum, v.Value)))
 			default:
 				v.GoName = enumGoName(t.GoName, v.Value)
 			}
@@ -326,7 +327,7 @@ func (k *checker) policies() {
 			e.Ordering = OrderingNone
 		case e.Ordering != OrderingNone && !e.keyWord.isSet():
 			k.add(diag.New(diag.EventOrdering, e.orderingWord.pos,
-				"events without a key have no order to keep").
+				"ordering requires a key").
 				WithHelp("add key: to %s, or remove the ordering", e.TypeName()))
 		}
 	}
@@ -335,7 +336,7 @@ func (k *checker) policies() {
 // migrationTool checks that the tool for migrations knows the database.
 func (k *checker) migrationTool() {
 	if k.Migrations.Format == tern && k.Database.Engine == "sqlite" {
-		k.add(diag.New(diag.ValueUnknown, k.Migrations.Pos, "tern migrates PostgreSQL only").
+		k.add(diag.New(diag.ValueUnknown, k.Migrations.Pos, "tern supports only PostgreSQL").
 			WithHelp("for SQLite, choose another format"))
 	}
 }

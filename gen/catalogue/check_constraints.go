@@ -35,7 +35,7 @@ func takers(constraint string) string {
 	return strings.Join(names[:last], ", ") + " and " + names[last]
 }
 
-// Formats are what a string can be declared to be, as format does.
+// Formats lists the values of a string's format key.
 var Formats = []string{"email", "hostname", "ipv4", "ipv6", "uri"}
 
 // constraints checks that the constraints of every field and named scalar fit its type and one
@@ -70,21 +70,21 @@ func (k *checker) constrain(r Ref, drafts []constraintDraft, into *Constraints) 
 func (k *checker) encoding(f *fieldDraft) {
 	base := f.Type.Base()
 	if f.Encode != "" && base != Int32 && base != Int64 {
-		k.add(diag.New(diag.ConstraintType, f.encodeWord.pos, "encode does not fit type %s",
+		k.add(diag.New(diag.ConstraintType, f.encodeWord.pos, "encode does not apply to type %s",
 			f.Type).
-			WithHelp("it is for int32 and int64"))
+			WithHelp("it applies to int32 and int64"))
 	}
 }
 
 // constraint checks one constraint and puts it into the others of its type or field.
 func (k *checker) constraint(r Ref, c constraintDraft, into *Constraints) bool {
 	if !r.takes(c.name) {
-		k.add(diag.New(diag.ConstraintType, c.keyPos, "%s does not fit type %s", c.name, r).
-			WithHelp("it is for %s", takers(c.name)))
+		k.add(diag.New(diag.ConstraintType, c.keyPos, "%s does not apply to type %s", c.name, r).
+			WithHelp("it applies to %s", takers(c.name)))
 		return false
 	}
 	if r.Go != nil && r.Go.IsText || r.Named != nil && r.Named.Go != nil {
-		k.add(diag.New(diag.GoType, c.keyPos, "%s does not fit %s, which has a Go type of its own",
+		k.add(diag.New(diag.GoType, c.keyPos, "%s does not apply to %s, which has a custom Go type",
 			c.name, r).WithHelp("remove it, and check the value in that type"))
 		return false
 	}
@@ -118,7 +118,8 @@ func (k *checker) count(c constraintDraft, into **int) bool {
 	}
 	n, err := strconv.ParseInt(c.text, 10, 32)
 	if err != nil || n < int64(lowest) {
-		k.add(diag.New(diag.ConstraintRange, c.pos, "%s is from %d to %d, not %s", c.name, lowest,
+		k.add(diag.New(diag.ConstraintRange, c.pos, "%s must be from %d to %d, not %s",
+			c.name, lowest,
 			math.MaxInt32, c.text))
 		return false
 	}
@@ -146,7 +147,8 @@ func (k *checker) divisor(c constraintDraft, s Scalar, into **string) bool {
 	}
 	if compareNumbers(c.text, "0") <= 0 {
 		*into = nil
-		k.add(diag.New(diag.ConstraintRange, c.pos, "%s is above 0, not %s", c.name, c.text))
+		k.add(diag.New(diag.ConstraintRange, c.pos, "%s must be greater than 0, not %s",
+			c.name, c.text))
 		return false
 	}
 	return true
@@ -162,7 +164,7 @@ func (k *checker) format(c constraintDraft, into *string) bool {
 	if near := k.nearest(c.text, Formats); near != "" {
 		k.add(d.WithHelp("did you mean %q?", near))
 	} else {
-		k.add(d.WithHelp("it can be %s; anything else is a pattern", listed(Formats, ", ")))
+		k.add(d.WithHelp("use %s, or a pattern", listed(Formats, ", ")))
 	}
 	return false
 }
@@ -176,10 +178,10 @@ func integerLimit(bits int) func(text string) (literal, help string) {
 		case err == nil:
 			return strconv.FormatInt(n, 10), ""
 		case !integerPattern.MatchString(text):
-			return "", "write it without a fraction and an exponent"
+			return "", "write it without a fraction or exponent"
 		default:
 			most := int64(1)<<(bits-1) - 1
-			return "", fmt.Sprintf("it is from %d to %d: remove the key for no limit", -most-1,
+			return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1,
 				most)
 		}
 	}
@@ -193,11 +195,11 @@ func floatLimit(text string) (literal, help string) {
 	mantissa, _, _ := strings.Cut(strings.ToLower(text), "e")
 	switch {
 	case err != nil:
-		return "", "the greatest is 1.7976931348623157e+308: remove the key for no limit"
+		return "", "the maximum is 1.7976931348623157e+308; remove the key for no limit"
 	case x == 0 && strings.ContainsAny(mantissa, "123456789"):
-		return "", "it would become 0: the least above 0 is 5e-324"
+		return "", "it rounds to 0; the smallest positive value is 5e-324"
 	case x != 0 && !isNumberOf(text, x, nearest):
-		return "", "it would become " + nearest + ": write that"
+		return "", "it rounds to " + nearest + "; use that value"
 	default:
 		return text, ""
 	}
@@ -214,9 +216,9 @@ func isNumberOf(text string, x float64, shortest string) bool {
 func (k *checker) pattern(c constraintDraft, into *string) bool {
 	if _, err := regexp.Compile(c.text); err != nil {
 		reason := strings.TrimPrefix(err.Error(), "error parsing regexp: ")
-		k.add(diag.New(diag.ConstraintPattern, c.pos, "this is not a regular expression: %s",
+		k.add(diag.New(diag.ConstraintPattern, c.pos, "invalid regular expression: %s",
 			reason).
-			WithHelp("the syntax is RE2's: https://github.com/google/re2/wiki/Syntax"))
+			WithHelp("use RE2 syntax: https://github.com/google/re2/wiki/Syntax"))
 		return false
 	}
 	*into = c.text
@@ -230,7 +232,8 @@ func (k *checker) constraintPair(said map[string]constraintDraft, lower, upper s
 	if !ok || !ok2 || compareNumbers(low.text, high.text) <= 0 {
 		return
 	}
-	k.add(diag.New(diag.ConstraintRange, high.pos, "%s %s is below %s %s: no value fits", upper,
+	k.add(diag.New(diag.ConstraintRange, high.pos, "%s %s is less than %s %s, so no value is valid",
+		upper,
 		high.text, lower, low.text).
 		WithRelated(low.pos, "%s", lower))
 }

@@ -18,7 +18,7 @@ func (k *checker) fieldNames() {
 }
 
 func (k *checker) structNames(fields []*fieldDraft, personal bool) {
-	goNames, jsonNames := newScope("Go"), newScope("JSON, where case does not count")
+	goNames, jsonNames := newScope("Go"), newScope("JSON, ignoring case")
 	for _, f := range fields {
 		if !f.valid {
 			continue
@@ -31,11 +31,12 @@ func (k *checker) structNames(fields []*fieldDraft, personal bool) {
 		case f.constant != nil:
 		case slices.Contains(methodNames, f.GoName):
 			k.add(diag.New(diag.NameReserved, pos,
-				"%s is called %s in Go, as is a method of generated structs", what, f.GoName).
+				"%s has the Go name %s, which conflicts with a generated method", what, f.GoName).
 				WithHelp("give it a go_name"))
 		case personal && slices.Contains(personalMethodNames, f.GoName):
 			k.add(diag.New(diag.NameReserved, pos,
-				"%s is called %s in Go, as is a method of structs that hold personal data", what,
+				"%s has the Go name %s, which conflicts with a method of structs that hold "+
+					"personal data", what,
 				f.GoName).
 				WithHelp("give it a go_name"))
 		default:
@@ -65,14 +66,16 @@ func (k *checker) rests() {
 				WithHelp("write {type: {string: json}, rest: true}"))
 		}
 		if f.Type.Kind != KindMap || f.Type.MayLack() {
-			report(f.restKey.pos, "rest does not fit type %s", f.Type)
+			report(f.restKey.pos, "rest does not apply to type %s", f.Type)
 		}
 		if f.jsonNameWord.isSet() {
-			report(f.jsonNameWord.pos, "json_name does not fit the rest, which has no name in JSON")
+			report(f.jsonNameWord.pos, "json_name does not apply to a rest field, which has no "+
+				"JSON name")
 		}
 		if len(f.constraintDrafts) > 0 {
 			c := f.constraintDrafts[0]
-			report(c.keyPos, "%s does not fit the rest, which others extend", c.name)
+			report(c.keyPos, "%s does not apply to a rest field, which other producers can extend",
+				c.name)
 		}
 		f.Rest, f.JSONName = true, ""
 	})

@@ -99,11 +99,11 @@ func (k *checker) former(
 		inGo := goName(w.text)
 		switch {
 		case inGo == "" || len(w.text) > maxName:
-			k.add(diag.New(rule, w.pos, "%q was never the name of %s", w.text, what).
-				WithHelp("write it as it stood in the catalogue"))
+			k.add(diag.New(rule, w.pos, "%q cannot be a previous name of %s", w.text, what).
+				WithHelp("write it as it appeared in the catalogue"))
 		case exists(w.text):
 			k.add(diag.New(diag.NameCollision, w.pos,
-				"%q is not a previous name of %s: there is %s of this name", w.text, now, what).
+				"%q cannot be a previous name of %s: %s still has that name", w.text, now, what).
 				WithHelp("remove it"))
 		default:
 			names = append(names, Former{Name: w.text, GoName: inGo})

@@ -101,7 +101,7 @@ func (k *checker) emitted(owner string, words []word) (_ []*Event, jobs []*Job) 
 		case e == nil && slices.ContainsFunc(k.jobDrafts, hasName):
 			k.unknownJob(diag.ConsumerEvent, w)
 		case e != nil && e.Import != nil:
-			k.add(diag.New(diag.ConsumerEvent, w.pos, "%s emits %q, which is for %s to enqueue",
+			k.add(diag.New(diag.ConsumerEvent, w.pos, "%s emits %q, which only %s can enqueue",
 				owner, w.text, e.Import.Contract.Service).
 				WithHelp("emit an event of this catalogue"))
 		default:

@@ -22,7 +22,7 @@ func (k *checker) lifts(c *consumerDraft) {
 			(slices.Contains(c.Handles, to) || slices.Contains(lifted, to))
 		switch {
 		case slices.Contains(c.Handles, from):
-			k.add(diag.New(diag.ConsumerLift, pos, "%s handles %s, and lifts it, too", c.Name,
+			k.add(diag.New(diag.ConsumerLift, pos, "%s both handles and lifts %s", c.Name,
 				from.Reference()).WithHelp("remove it from one of the lists"))
 		case !reached:
 			k.add(diag.New(diag.ConsumerLift, pos, "%s lifts %s to %s, which it does not handle",

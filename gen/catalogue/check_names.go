@@ -45,7 +45,7 @@ var wordsOfGo = strings.Fields(`
 	sort sql storage strconv strings subscribe sync time uuid
 	all internal testdata vendor`)
 
-// IsWordOfGo reports whether an import cannot have a name since generated code needs it.
+// IsWordOfGo reports whether generated code reserves a name, so that an import cannot use it.
 func IsWordOfGo(name string) bool { return slices.Contains(wordsOfGo, name) }
 
 // scope holds the names that are taken in one place, such as a package or a struct, and by what.
@@ -87,7 +87,7 @@ func (k *checker) packageNames() {
 			name := fmt.Sprintf(pattern, goName)
 			if slices.Contains(fixedNames, name) {
 				k.add(diag.New(diag.NameReserved, pos,
-					"%s is called %s in Go, as is something in every generated package", what,
+					"%s has the Go name %s, which is reserved in generated packages", what,
 					name).
 					WithHelp("choose another name"))
 				continue

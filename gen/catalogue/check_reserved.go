@@ -31,7 +31,8 @@ func (k *checker) previous(fields []*fieldDraft) {
 		for _, w := range f.previousWords {
 			if other := findField(fields, w.text); other != nil {
 				k.add(diag.New(diag.NameCollision, w.pos,
-					"%q is not a previous name of %s: a field has it", w.text, f.Name).
+					"%q cannot be a previous name of %s: a field still has that name",
+					w.text, f.Name).
 					WithHelp("remove it").WithRelated(other.Pos, "field %s", other.Name))
 			}
 			f.PreviousNames = append(f.PreviousNames, w.text)
@@ -52,9 +53,10 @@ func (k *checker) reserve(words []word, what string, has map[string]diag.Pos) []
 	var names []string
 	for _, w := range words {
 		if pos, ok := has[w.text]; ok {
-			k.add(diag.New(diag.NameReserved, pos, "%s has %q again, which is reserved", what,
+			k.add(diag.New(diag.NameReserved, pos, "%s reuses the reserved name %q", what,
 				w.text).
-				WithHelp("choose another name: old events may have this one with another meaning").
+				WithHelp("choose another name: old events may use this one with a different "+
+					"meaning").
 				WithRelated(w.pos, "reserved here"))
 		}
 		names = append(names, w.text)
@@ -75,7 +77,8 @@ func (k *checker) eventMethods() {
 			if f.GoName == idMethod && len(e.idWords) > 0 ||
 				f.GoName == headersMethod && len(e.Headers) > 0 {
 				k.add(diag.New(diag.NameReserved, f.Pos,
-					"field %s is called %s in Go, as is a method of %s", f.Name, f.GoName,
+					"field %s has the Go name %s, which conflicts with a method of %s",
+					f.Name, f.GoName,
 					e.GoName).
 					WithHelp("give it a go_name"))
 			}

@@ -134,7 +134,7 @@ func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 	isStruct := f.Type.Kind == KindNamed && f.Type.Named.IsStruct()
 	switch {
 	case f.Type.MayLack():
-		k.add(report(diag.EventKeyType, "%s %q is optional at %s, and an event always has its %s",
+		k.add(report(diag.EventKeyType, "%s %q is optional at %s, but every event needs its %s",
 			r.what, r.text, f.Name, r.what).
 			WithHelp("make the field required, or choose another %s", r.what))
 	case f.Const != nil:
@@ -143,14 +143,14 @@ func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 			WithHelp("choose %s", r.instead))
 	case f.PII:
 		k.add(report(diag.EventKeyPII,
-			"%s %q is personal data, and %s reaches headers and logs", r.what, r.text, r.aWhat).
+			"%s %q is personal data, but %s appears in headers and logs", r.what, r.text, r.aWhat).
 			WithHelp("choose %s", r.instead))
 	case last && isStruct:
 		k.add(report(diag.EventKeyType, "%s %q is a struct", r.what, r.text).
 			WithHelp("choose one of its fields: %s.…", r.text))
 	case last && !f.Type.Base().IsKey():
 		k.add(report(diag.EventKeyType, "%s cannot be of type %s", r.aWhat, f.Type).
-			WithHelp("it can be %s", strings.Join(scalarsThat(Scalar.IsKey), ", ")))
+			WithHelp("use %s", strings.Join(scalarsThat(Scalar.IsKey), ", ")))
 	case !last && !isStruct:
 		k.add(report(diag.EventKeyField, "%q in %s %q is of type %s and has no fields", f.Name,
 			r.what, r.text, f.Type))
@@ -194,9 +194,9 @@ func (k *checker) services(c *consumerDraft) {
 		for _, name := range names {
 			if before := first[name]; before != nil && before != e {
 				k.add(diag.New(diag.ConsumerDuplicate, c.Pos,
-					"%s handles %s and %s, which have one name", c.Name, before.Reference(),
+					"%s handles %s and %s, which have the same name", c.Name, before.Reference(),
 					e.Reference()).
-					WithHelp("make a consumer for each service"))
+					WithHelp("declare a consumer for each service"))
 			}
 			first[name] = e
 		}
@@ -209,8 +209,8 @@ func (k *checker) services(c *consumerDraft) {
 		for _, service := range services {
 			if !slices.Contains(c.Sources, service) {
 				k.add(diag.New(diag.ConsumerEvent, c.Pos,
-					"%s handles events of %s, which its sources lack", c.Name, service).
-					WithHelp("remove sources: they follow from imports"))
+					"%s handles events from %s, which is not in its sources", c.Name, service).
+					WithHelp("remove sources to derive them from imports"))
 			}
 		}
 	}
@@ -225,7 +225,7 @@ func (k *checker) eventList(words []word, what string) []*Event {
 		switch {
 		case twice:
 			k.add(diag.New(diag.ConsumerDuplicate, w.pos, "%s %q twice", what, w.text).
-				WithHelp("remove it").WithRelated(pos, "the first one"))
+				WithHelp("remove it").WithRelated(pos, "first declared here"))
 			continue
 		case e == nil:
 			k.unknownEvent(w, what)
@@ -251,7 +251,7 @@ func (k *checker) unknownEvent(w word, what string) {
 			versions = append(versions, e)
 		}
 	}
-	d := diag.New(diag.ConsumerEvent, w.pos, "%s %q, and there is no such event", what, w.text)
+	d := diag.New(diag.ConsumerEvent, w.pos, "%s unknown event %q", what, w.text)
 	near := ""
 	if wanted := w.text; len(versions) == 0 {
 		if !versioned {
@@ -262,7 +262,8 @@ func (k *checker) unknownEvent(w word, what string) {
 	}
 	switch now := k.calledNow(w.text); {
 	case now != "":
-		d = d.WithHelp("it is called %s now, which messages of the former name reach, too", now)
+		d = d.WithHelp("it was renamed to %s, whose handler also receives messages with the old "+
+			"name", now)
 	case len(versions) > 0 && !versioned:
 		d = d.WithHelp("add the version: %s", listed(versions, " or "))
 	case len(versions) > 0:
@@ -270,7 +271,7 @@ func (k *checker) unknownEvent(w word, what string) {
 	case near != "":
 		d = d.WithHelp("did you mean %q?", near)
 	case isForeign:
-		d = d.WithHelp("name an event that %s has", service)
+		d = d.WithHelp("choose an event that %s declares", service)
 	default:
 		d = d.WithHelp("declare it under events")
 	}
@@ -304,11 +305,11 @@ func (k *checker) knowsImport(w word, name string) bool {
 	if slices.Contains(k.refusedImports, name) {
 		return false
 	}
-	d := diag.New(diag.ImportUnknown, w.pos, "%q is not among the imports", name)
+	d := diag.New(diag.ImportUnknown, w.pos, "unknown import %q", name)
 	if near := k.nearest(name, names); near != "" {
 		d = d.WithHelp("did you mean %q?", near)
 	} else {
-		d = d.WithHelp("say where its catalogue is: imports: {%s: ../%s/outbox.yaml}", name, name)
+		d = d.WithHelp("add its catalogue: imports: {%s: ../%s/outbox.yaml}", name, name)
 	}
 	k.add(d)
 	return false

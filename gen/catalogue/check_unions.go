@@ -37,17 +37,17 @@ func (k *checker) memberType(x *typeExpr) *Type {
 	case ref == nil:
 		return nil
 	case ref.Kind != KindNamed || ref.MayLack():
-		k.add(diag.New(diag.UnionType, x.pos, "a union is of named types, not of %s", ref).
+		k.add(diag.New(diag.UnionType, x.pos, "a union member must be a named type, not %s", ref).
 			WithHelp("give it a name under types, as in Text: {type: string}"))
 		return nil
 	case ref.Named.form() == "":
-		k.add(diag.New(diag.UnionType, x.pos, "a union cannot have the type %s", ref).
-			WithHelp("it can have structs, enums, and named scalars of type %s",
+		k.add(diag.New(diag.UnionType, x.pos, "a union cannot contain type %s", ref).
+			WithHelp("use structs, enums, or named scalars of type %s",
 				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().form != "" }), ", ")))
 		return nil
 	case ref.Named.Go != nil:
 		k.add(diag.New(diag.UnionType, x.pos,
-			"a union cannot have the type %s, which has a Go type of its own", ref).
+			"a union cannot contain %s, which has a custom Go type", ref).
 			WithHelp("make it a field of a struct"))
 		return nil
 	}
@@ -75,17 +75,17 @@ func (k *checker) isApart(t *typeDraft, before []UnionMember, m UnionMember) boo
 	i := slices.IndexFunc(before, same)
 	switch {
 	case i >= 0 && before[i].Type == m.Type:
-		k.add(diag.New(diag.UnionType, m.Pos, "%s has the type %s a second time", t.Name,
+		k.add(diag.New(diag.UnionType, m.Pos, "%s contains type %s twice", t.Name,
 			m.Type.Name).
-			WithHelp("declare a type for each").WithRelated(before[i].Pos, "the first one"))
+			WithHelp("declare a type for each").WithRelated(before[i].Pos, "first declared here"))
 	case i >= 0:
 		k.add(diag.New(diag.UnionType, m.Pos,
-			"a reader cannot tell %s from %s: both are of the form %s in JSON", m.Type.Name,
+			"readers cannot distinguish %s from %s: both have the JSON type %s", m.Type.Name,
 			before[i].Type.Name, m.Value).
 			WithHelp("add a tag: {tag: kind, of: {…}}").
 			WithRelated(before[i].Pos, "%s", before[i].Type.Name))
 	case t.tagWord.isSet() && !m.Type.IsStruct():
-		k.add(diag.New(diag.UnionType, m.Pos, "%s is no struct, and has no room for the tag %s",
+		k.add(diag.New(diag.UnionType, m.Pos, "%s is not a struct, so it cannot hold the tag %s",
 			m.Type.Name, t.tagWord.text).
 			WithHelp("make it a struct, or remove the tag"))
 	default:
@@ -129,7 +129,8 @@ func (k *checker) endless() {
 	}
 	for _, t := range k.typeDrafts {
 		if t.Union != nil && len(t.Union.Members) > 0 && !ends[t.Type] {
-			k.add(diag.New(diag.TypeRecursive, t.Pos, "every type of %s contains %s itself", t.Name,
+			k.add(diag.New(diag.TypeRecursive, t.Pos, "every member of %s contains %s itself",
+				t.Name,
 				t.Name).WithHelp("make one of them optional, a list or a map"))
 		}
 	}

@@ -39,8 +39,8 @@ func (k *checker) example(f *fieldDraft) *string {
 	form, isText := textForms[t.Base()]
 	switch {
 	case !isEnum && !isText && !t.Base().row().hasValues:
-		k.add(diag.New(diag.ConstraintType, n.Pos, "example does not fit type %s", f.Type).
-			WithHelp("say it in doc, or give an example of its fields"))
+		k.add(diag.New(diag.ConstraintType, n.Pos, "example does not apply to type %s", f.Type).
+			WithHelp("put the example in doc, or on its fields"))
 		return nil
 	case !isText:
 		element := *f
@@ -50,7 +50,7 @@ func (k *checker) example(f *fieldDraft) *string {
 		}
 		return k.value(&element, "example", n)
 	case !form.MatchString(n.Text) || !isThere(t.Base(), n.Text):
-		k.add(diag.New(diag.ValueKind, n.Pos, "%s is not what type %s is like in JSON", shown(n),
+		k.add(diag.New(diag.ValueKind, n.Pos, "%s is not a valid JSON value of type %s", shown(n),
 			t.Base()))
 		return nil
 	}
@@ -85,8 +85,8 @@ var textForms = map[Scalar]*regexp.Regexp{
 // onlyConstant checks that nothing is said of a constant that holds for variable fields only.
 func (k *checker) onlyConstant(f *fieldDraft) {
 	report := func(name string, pos diag.Pos) {
-		k.add(diag.New(diag.ConstraintType, pos, "%s does not fit a constant", name).
-			WithHelp("remove it: the field has one value, and is in JSON only"))
+		k.add(diag.New(diag.ConstraintType, pos, "%s does not apply to a constant", name).
+			WithHelp("remove it: a constant has one value and appears only in JSON"))
 	}
 	if len(f.constraintDrafts) > 0 {
 		report(f.constraintDrafts[0].name, f.constraintDrafts[0].keyPos)
@@ -107,12 +107,12 @@ func (k *checker) value(f *fieldDraft, key string, n *source.Node) *string {
 	base, isEnum := f.Type.Base(), f.Type.Kind == KindNamed && f.Type.Named.Enum != nil
 	switch {
 	case f.Type.MayLack():
-		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not fit type %s", key, f.Type).
-			WithHelp("write the type alone: the field always has a value"))
+		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
+			WithHelp("use the plain type: the field always has a value"))
 		return nil
 	case !isEnum && !base.row().hasValues:
-		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not fit type %s", key, f.Type).
-			WithHelp("it is for enums, %s",
+		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
+			WithHelp("it applies to enums, %s",
 				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().hasValues }), ", ")))
 		return nil
 	case isEnum && !k.enumValue(f.Type.Named, n), !isEnum && !k.scalarValue(base, key, n):
@@ -124,12 +124,12 @@ func (k *checker) value(f *fieldDraft, key string, n *source.Node) *string {
 	}
 	for _, c := range limits {
 		if c.Format != "" && key != "example" {
-			k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not fit format", key).
+			k.add(diag.New(diag.ConstraintType, n.Pos, "%s cannot be combined with format", key).
 				WithHelp("a format is checked at run time only: use a pattern"))
 			return nil
 		}
 		if broken := c.brokenBy(n.Text); broken != "" {
-			k.add(diag.New(diag.ConstraintRange, n.Pos, "%s %s does not keep %s", key, shown(n),
+			k.add(diag.New(diag.ConstraintRange, n.Pos, "%s %s violates %s", key, shown(n),
 				broken))
 			return nil
 		}

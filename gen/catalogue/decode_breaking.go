@@ -14,7 +14,8 @@ var breakingTable = table[[]Exception]{what: "breaking", keys: []key[[]Exception
 		func(d *decoder, p source.Pair, all *[]Exception) {
 			for _, item := range p.Value.Items {
 				if item.Kind != source.Mapping {
-					d.add(diag.New(diag.ValueKind, item.Pos, "an item of %q is a mapping, not %s",
+					d.add(diag.New(diag.ValueKind, item.Pos, "an item of %q must be a mapping, "+
+						"not %s",
 						p.Key.Text, item.Kind).
 						WithHelp("write {rule: FIELD_SAME_TYPE, subject: order.placed@1.total, " +
 							"reason: …}"))
@@ -32,15 +33,15 @@ var exceptionTable = table[Exception]{what: "an exception", keys: []key[Exceptio
 		func(d *decoder, p source.Pair, x *Exception) {
 			x.Rule = d.comparingRule(p.Value)
 		}},
-	{"subject", kindText, true, "what has changed, such as order.placed@1.total",
+	{"subject", kindText, true, "the item that changed, such as order.placed@1.total",
 		func(_ *decoder, p source.Pair, x *Exception) {
 			x.Subject, x.Pos = text(p.Value), p.Value.Pos
 		}},
-	{"reason", kindText, true, "why that is right, in sentences",
+	{"reason", kindText, true, "the reason for accepting the change",
 		func(_ *decoder, p source.Pair, x *Exception) {
 			x.Reason = text(p.Value)
 		}},
-	{"until", kindDate, false, "the last day on which it holds, such as 2026-11-30",
+	{"until", kindDate, false, "the last day on which the exception applies, such as 2026-11-30",
 		func(_ *decoder, p source.Pair, x *Exception) {
 			x.Until, _ = time.Parse(time.DateOnly, p.Value.Text)
 		}},
@@ -57,7 +58,7 @@ func (d *decoder) comparingRule(v *source.Node) string {
 	if slices.Contains(ids, v.Text) {
 		return v.Text
 	}
-	x := diag.New(diag.ValueUnknown, v.Pos, "%q is no rule that a change can break", v.Text)
+	x := diag.New(diag.ValueUnknown, v.Pos, "%q is not a compatibility rule", v.Text)
 	if near := diag.Nearest(strings.ToUpper(v.Text), ids); near != "" {
 		x = x.WithHelp("did you mean %q?", near)
 	} else {

@@ -13,7 +13,7 @@ func (d *decoder) enum(p source.Pair, typeName string) *Enum {
 	e := &Enum{}
 	if len(p.Value.Items) == 0 {
 		d.add(diag.New(diag.ValueEmpty, p.Value.Pos, "the list %q is empty", p.Key.Text).
-			WithHelp("name something, or remove the key"))
+			WithHelp("add an item, or remove the key"))
 	}
 	for i, item := range p.Value.Items {
 		name, value := d.enumItem(item)
@@ -46,11 +46,11 @@ func (d *decoder) enumItem(item *source.Node) (name, value *source.Node) {
 	case value.Kind == source.Invalid:
 	case value.IsEmpty():
 		d.add(diag.New(diag.ValueEmpty, item.Pos, "an item of \"enum\" is empty").
-			WithHelp("remove it, or quote it if text is meant"))
+			WithHelp("remove it, or quote it to make it a string"))
 	case value.Kind != source.Scalar:
-		d.add(diag.New(diag.ValueKind, item.Pos, "a value of an enum is a text or a whole number, "+
+		d.add(diag.New(diag.ValueKind, item.Pos, "an enum value must be a string or an integer, "+
 			"not %s", value.Kind).
-			WithHelp("write it as it is in JSON, or as Name: value with the name of its constant"))
+			WithHelp("write the JSON value, or Name: value to name its constant"))
 	default:
 		return name, value
 	}
@@ -60,7 +60,7 @@ func (d *decoder) enumItem(item *source.Node) (name, value *source.Node) {
 // constantName checks what follows the type's name in the name of a constant.
 func (d *decoder) constantName(n *source.Node) {
 	d.named(diag.GoName, wordOf(n), exportedPattern.MatchString(n.Text), "a constant",
-		"begin with a capital letter, and use letters and digits")
+		"start with a capital letter, and use only letters and digits")
 }
 
 // enumInteger reads a whole number of 64 bits.
@@ -70,8 +70,8 @@ func (d *decoder) enumInteger(v *source.Node, into *string) bool {
 	}
 	n, err := strconv.ParseInt(v.Text, 10, 64)
 	if err != nil {
-		d.add(diag.New(diag.ValueRange, v.Pos, "%s has more than 64 bits", v.Text).
-			WithHelp("make it an enum of texts"))
+		d.add(diag.New(diag.ValueRange, v.Pos, "%s does not fit in 64 bits", v.Text).
+			WithHelp("use string values"))
 		return false
 	}
 	*into = strconv.FormatInt(n, 10)

@@ -13,16 +13,16 @@ import (
 )
 
 var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
-	{"doc", kindText, false, "what has happened, in sentences",
+	{"doc", kindText, false, "a description of the event",
 		func(_ *decoder, p source.Pair, e *eventDraft) {
 			e.Doc = text(p.Value)
 		}},
-	{"topic", kindText, false, "where it is published; without it, the topic under defaults",
+	{"topic", kindText, false, "the topic to publish to; default defaults.topic",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			d.topic(p.Value)
 			e.topicWord = wordOf(p.Value)
 		}},
-	{"key", kindText, false, "the field whose events keep their order, or a dotted path to one",
+	{"key", kindText, false, "the field, or dotted path, that holds the ordering key",
 		func(_ *decoder, p source.Pair, e *eventDraft) {
 			e.keyWord = wordOf(p.Value)
 		}},
@@ -34,29 +34,29 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 		func(_ *decoder, p source.Pair, e *eventDraft) {
 			e.Deprecated = text(p.Value)
 		}},
-	{"ordering", kindText, false, "what events of one key wait for: none, key or strict",
+	{"ordering", kindText, false, "the ordering of events with the same key: none, key or strict",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			d.choose(p, orderings, &e.Ordering)
 			e.orderingWord = wordOf(p.Value)
 		}},
-	{"retry", kindMapping, false, "how often it is tried; without it, retry under defaults",
+	{"retry", kindMapping, false, "the retry policy; default defaults.retry",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			retryTable.decode(d, p.Value, p.Key.Pos, &e.Retry)
 		}},
-	{"max_bytes", kindInteger, false, "how large the payload may be, as it is stored",
+	{"max_bytes", kindInteger, false, "the maximum size of the stored payload, in bytes",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			d.integer(p, 1, maxPayload, &e.MaxBytes)
 		}},
 	{"id", kindList, false,
-		"the fields that the id is derived from, such as [order_id]; without it, it is random",
+		"the fields that the id is derived from, such as [order_id]; by default the id is random",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.idWords = d.texts(p)
 		}},
-	{"headers", kindMapping, false, "headers that every event has, such as {tenant: shop}",
+	{"headers", kindMapping, false, "headers added to every event, such as {tenant: shop}",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.Headers, e.headerPairs = d.headers(p.Value), p.Value.Pairs
 		}},
-	{"reserved", kindList, false, "names of former fields, which no field may have again",
+	{"reserved", kindList, false, "former field names, which cannot be reused",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.reservedWords = d.texts(p)
 		}},
@@ -65,7 +65,7 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 			d.choose(p, offered([]string{"experimental"}), &e.Stability)
 		}},
 	{"previous_names", kindList, false,
-		"what it was called, such as [order.created@1]: consumers handle such messages, too",
+		"former names that consumers still accept, such as [order.created@1]",
 		func(d *decoder, p source.Pair, e *eventDraft) {
 			e.previousWords = d.texts(p)
 		}},
@@ -106,13 +106,14 @@ func (d *decoder) headers(n *source.Node) map[string]string {
 		case !d.fits(p, kindText):
 		case !headerPattern.MatchString(name) || strings.HasPrefix(strings.ToLower(name), "ce-") ||
 			slices.Contains(traceHeaders, strings.ToLower(name)):
-			d.add(diag.New(diag.ValueUnknown, p.Key.Pos, "%q cannot be a header of an event", name).
-				WithHelp("use letters, digits and -; ce-… belongs to CloudEvents, and %s to traces",
+			d.add(diag.New(diag.ValueUnknown, p.Key.Pos, "invalid event header name %q", name).
+				WithHelp("use letters, digits and -; ce-… is reserved for CloudEvents, and %s "+
+					"for tracing",
 					strings.Join(traceHeaders, ", ")))
 		case len(value) > maxTopic || value != strings.TrimSpace(value) ||
 			strings.ContainsFunc(value, unicode.IsControl):
 			d.add(diag.New(diag.ValueRange, p.Value.Pos,
-				"a header's value is one line of at most %d bytes, without blanks around it",
+				"a header value must be one line of at most %d bytes, without surrounding spaces",
 				maxTopic))
 		default:
 			headers[name] = value
@@ -143,7 +144,7 @@ func (d *decoder) events(p source.Pair, c *draft) {
 }
 
 var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consumerDraft]{
-	{"doc", kindText, false, "what it does, in sentences",
+	{"doc", kindText, false, "a description of the consumer",
 		func(_ *decoder, p source.Pair, c *consumerDraft) {
 			c.Doc = text(p.Value)
 		}},
@@ -152,7 +153,7 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			c.handledNames = d.texts(p)
 		}},
 	{"lifts", kindList, false,
-		"a list of older versions, which are converted to the one that it handles",
+		"a list of older versions to convert to the handled version",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			c.liftedNames = d.texts(p)
 		}},
@@ -161,33 +162,32 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			c.emittedNames = d.texts(p)
 		}},
 	{"max_attempts", kindInteger, false,
-		"how often it may fail on a message, from 1 to 1000; without it, there is no limit",
+		"the maximum attempts per message, from 1 to 1000; default unlimited",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.integer(p, 1, MaxConsumerAttempts, &c.MaxAttempts)
 		}},
 	{"on_failure", kindText, false,
-		"what becomes of a message that it gives up on: park, the default, or block",
+		"the policy for a message that keeps failing: park (the default) or block",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.choose(p, offered([]string{"park", "block"}), &c.OnFailure)
 		}},
 	{"unknown", kindText, false,
-		"what becomes of a message in a version that it does not know: wait, the default, ignore " +
-			"or park",
+		"the policy for unknown versions: wait (the default), ignore or park",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.choose(p, offered([]string{"wait", "ignore", "park"}), &c.Unknown)
 		}},
 	{"sources", kindList, false,
-		"the services whose events it handles, such as [shop/orders]; without it, any",
+		"the services whose events it accepts, such as [shop/orders]; default any",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			c.Sources = d.services(p)
 		}},
 	{"retention", kindSpan, false,
-		"how long it remembers which events it has handled, at least 1h; without it, for ever",
+		"how long handled events are remembered, at least 1h; default unlimited",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.consumerRetention(p, c)
 		}},
 	{"batch", kindInteger, false,
-		"how many messages it may handle in one transaction, from 1 to 1000; default 1",
+		"the maximum messages per transaction, from 1 to 1000; default 1",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.integer(p, 1, MaxBatch, &c.Batch)
 		}},
@@ -196,7 +196,7 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			c.Deprecated = text(p.Value)
 		}},
 	{"previous_names", kindList, false,
-		"what it was called, the first name first, by which the inbox goes on knowing it",
+		"former names, oldest first; the inbox keeps using the oldest",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			c.previousWords = d.texts(p)
 		}},
@@ -220,7 +220,8 @@ func (d *decoder) consumerRetention(p source.Pair, c *consumerDraft) {
 	c.retentionPos, c.Retention = p.Value.Pos, time.Hour
 	d.span(p, MaxRetention, &c.Retention)
 	if c.Retention < time.Hour {
-		d.add(diag.New(diag.ValueRange, p.Value.Pos, "key %q is at least 1h, not %s", p.Key.Text,
+		d.add(diag.New(diag.ValueRange, p.Value.Pos, "key %q must be at least 1h, not %s",
+			p.Key.Text,
 			p.Value.Text).WithHelp("remove the key to remember events for ever"))
 	}
 }

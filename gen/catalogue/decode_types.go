@@ -9,7 +9,7 @@ import (
 )
 
 var typeTable = table[typeDraft]{what: "a type", keys: append([]key[typeDraft]{
-	{"doc", kindText, false, "what it is, in sentences",
+	{"doc", kindText, false, "a description",
 		func(_ *decoder, p source.Pair, t *typeDraft) {
 			t.Doc = text(p.Value)
 		}},
@@ -29,18 +29,18 @@ var typeTable = table[typeDraft]{what: "a type", keys: append([]key[typeDraft]{
 		func(d *decoder, p source.Pair, t *typeDraft) {
 			t.Scalar = d.scalar(p.Value)
 		}},
-	{"open", kindBool, false, "true: a reader keeps a value or a type that it does not know",
+	{"open", kindBool, false, "true: readers preserve unknown values or types",
 		func(_ *decoder, p source.Pair, t *typeDraft) {
 			if p.Value.Text == "true" {
 				t.openKey = wordOf(p.Key)
 			}
 		}},
-	{"union", kindType, false, "the types that a value can be of, as {tag: kind, of: {card: Card}}",
+	{"union", kindType, false, "the member types of a union, such as {tag: kind, of: {card: Card}}",
 		func(d *decoder, p source.Pair, t *typeDraft) {
 			t.Union = &Union{}
 			d.union(p, t)
 		}},
-	{"reserved", kindList, false, "former names of fields, values or tags, which may not come back",
+	{"reserved", kindList, false, "former field names, values or tags, which cannot be reused",
 		func(d *decoder, p source.Pair, t *typeDraft) {
 			t.reservedWords = d.texts(p)
 		}},
@@ -48,7 +48,7 @@ var typeTable = table[typeDraft]{what: "a type", keys: append([]key[typeDraft]{
 		func(_ *decoder, p source.Pair, t *typeDraft) {
 			t.Deprecated = text(p.Value)
 		}},
-	{"previous_names", kindList, false, "what it was called, which code may go on to use",
+	{"previous_names", kindList, false, "former names, which remain available in Go",
 		func(d *decoder, p source.Pair, t *typeDraft) {
 			t.previousWords = d.texts(p)
 		}},
@@ -80,13 +80,13 @@ func (d *decoder) typeShape(t *typeDraft, n *source.Node) {
 	}
 	switch {
 	case len(said) == 0:
-		d.add(diag.New(diag.TypeShape, t.Pos, "type %s does not say what it is", t.Name).
+		d.add(diag.New(diag.TypeShape, t.Pos, "type %s has no definition", t.Name).
 			WithHelp("add fields: for a struct, enum: for a list of values, type: for a scalar " +
 				"with constraints, or union: for one of several types"))
 	case len(said) > 1:
 		d.add(diag.New(diag.TypeShape, said[1].Key.Pos, "type %s has both %s and %s", t.Name,
 			said[0].Key.Text, said[1].Key.Text).
-			WithHelp("make two types of it").
+			WithHelp("split it into two types").
 			WithRelated(said[0].Key.Pos, "%s", said[0].Key.Text))
 	case t.Enum != nil:
 		t.Enum.Open = t.openKey.isSet()
@@ -94,7 +94,7 @@ func (d *decoder) typeShape(t *typeDraft, n *source.Node) {
 		t.Union.Open = t.openKey.isSet()
 	case t.openKey.isSet() && said[0].Key.Text != "enum" && said[0].Key.Text != "union":
 		d.add(diag.New(diag.TypeShape, t.openKey.pos,
-			"type %s has %s, and only an enum or a union can be open", t.Name, said[0].Key.Text).
+			"type %s has %s, but only an enum or a union can be open", t.Name, said[0].Key.Text).
 			WithHelp("remove open"))
 	}
 }
@@ -105,16 +105,17 @@ func (d *decoder) scalar(n *source.Node) Scalar {
 	if x == nil || x.kind == KindScalar && !x.optional && !x.nullable {
 		return scalarOf(x)
 	}
-	report := diag.New(diag.TypeShape, x.pos, "a named type is a built-in type with constraints")
+	report := diag.New(diag.TypeShape, x.pos, "a named scalar must be a built-in type with "+
+		"constraints")
 	switch other := scalarCalled(x.name); {
 	case x.optional || x.nullable:
-		report = report.WithHelp("say that there may be none where it is used")
+		report = report.WithHelp("make it optional where it is used")
 	case x.kind != KindNamed:
 		report = report.WithHelp("write lists and maps where they are used")
 	case other != "":
 		report = report.WithHelp("did you mean %q?", other)
 	default:
-		report = report.WithHelp("it can be %s", strings.Join(scalarsThat(anyScalar), ", "))
+		report = report.WithHelp("use %s", strings.Join(scalarsThat(anyScalar), ", "))
 	}
 	d.add(report)
 	return ""
@@ -125,7 +126,7 @@ var fieldTable = table[fieldDraft]{what: "a field", keys: append([]key[fieldDraf
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.typeNode = p.Value
 		}},
-	{"doc", kindText, false, "what it is, in sentences",
+	{"doc", kindText, false, "a description",
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.Doc = text(p.Value)
 		}},
@@ -144,34 +145,35 @@ var fieldTable = table[fieldDraft]{what: "a field", keys: append([]key[fieldDraf
 	{"go_name", kindText, false, "its name in Go", func(_ *decoder, p source.Pair, f *fieldDraft) {
 		f.goNameWord = wordOf(p.Value)
 	}},
-	{"encode", kindText, false, "string: a number is in quotes in JSON, for readers that round it",
+	{"encode", kindText, false, "string: encode the number as a JSON string, for readers that " +
+		"would round it",
 		func(d *decoder, p source.Pair, f *fieldDraft) {
 			d.choose(p, offered([]string{"string"}), &f.Encode)
 			f.encodeWord = wordOf(p.Value)
 		}},
-	flagKey("optional", "true: the same as ? behind a type, for one in brackets",
+	flagKey("optional", "true: equivalent to the ? suffix, for types in brackets",
 		func(f *fieldDraft) *word { return &f.optionalKey }),
-	flagKey("nullable", "true: the same as |null behind a type, for one in brackets",
+	flagKey("nullable", "true: equivalent to the |null suffix, for types in brackets",
 		func(f *fieldDraft) *word { return &f.nullableKey }),
-	flagKey("rest", "true: a map of all members that are not declared",
+	flagKey("rest", "true: this map collects all undeclared members",
 		func(f *fieldDraft) *word { return &f.restKey }),
-	{"const", kindValue, false, "the one value that it has, in every event",
+	{"const", kindValue, false, "the field's fixed value",
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.constant = p.Value
 		}},
-	{"default", kindValue, false, "what a reader gets if it is absent",
+	{"default", kindValue, false, "the value that readers use if the field is absent",
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.fallback = p.Value
 		}},
-	{"previous_names", kindList, false, "what it was called in earlier versions of the event",
+	{"previous_names", kindList, false, "the field's names in earlier versions of the event",
 		func(d *decoder, p source.Pair, f *fieldDraft) {
 			f.previousWords = d.texts(p)
 		}},
-	{"example", kindValue, false, "a value that shows what it is like; of a list, one element",
+	{"example", kindValue, false, "an example value; for a list, one element",
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.exampleNode = p.Value
 		}},
-	{name: "renamed_from", doc: "write previous_names, with a list"},
+	{name: "renamed_from", doc: "use previous_names, which takes a list"},
 }, constraintKeys(func(f *fieldDraft) *[]constraintDraft { return &f.constraintDrafts })...)}
 
 // flagKey is a key of fields that is remembered if it is true.
@@ -194,15 +196,17 @@ func constraintKeys[T any](drafts func(*T) *[]constraintDraft) []key[T] {
 		}}
 	}
 	return []key[T]{
-		constraint("min_length", kindInteger, "the least characters of a string, or bytes"),
-		constraint("max_length", kindInteger, "the most characters of a string, or bytes"),
-		constraint("pattern", kindText, "an RE2 expression that a string matches"),
-		constraint("format", kindText, "what a string is: "+strings.Join(Formats, ", ")),
-		constraint("min", kindNumber, "the least number"),
-		constraint("max", kindNumber, "the greatest number"),
-		constraint("multiple_of", kindNumber, "a number that divides it without a rest"),
-		constraint("min_items", kindInteger, "the fewest items of a list or entries of a map"),
-		constraint("max_items", kindInteger, "the most items of a list or entries of a map"),
+		constraint("min_length", kindInteger, "the minimum length, in characters for a string or "+
+			"else in bytes"),
+		constraint("max_length", kindInteger, "the maximum length, in characters for a string or "+
+			"else in bytes"),
+		constraint("pattern", kindText, "an RE2 expression that the string must match"),
+		constraint("format", kindText, "the string's format: "+strings.Join(Formats, ", ")),
+		constraint("min", kindNumber, "the minimum value"),
+		constraint("max", kindNumber, "the maximum value"),
+		constraint("multiple_of", kindNumber, "a number that the value must be a multiple of"),
+		constraint("min_items", kindInteger, "the minimum size of a list or map"),
+		constraint("max_items", kindInteger, "the maximum size of a list or map"),
 	}
 }
 
@@ -233,11 +237,11 @@ func (d *decoder) longForm(entry source.Pair, f *fieldDraft) {
 	isKey := func(p source.Pair) bool { return fieldTable.find(p.Key.Text) != nil }
 	switch {
 	case n.Get("string") != nil && n.Get("type") == nil:
-		d.add(diag.New(diag.TypeSyntax, n.Pos, "this is not a type").
-			WithHelp("%s; with further keys, a field is {type: {string: T}, …}", typeForms))
+		d.add(diag.New(diag.TypeSyntax, n.Pos, "invalid type").
+			WithHelp("%s; to add other keys, write {type: {string: T}, …}", typeForms))
 		return
 	case len(n.Pairs) > 0 && !slices.ContainsFunc(n.Pairs, isKey):
-		d.add(diag.New(diag.TypeSyntax, n.Pos, "the fields of an object stand under type").
+		d.add(diag.New(diag.TypeSyntax, n.Pos, "an object's fields belong under type").
 			WithHelp("write %s: {type: {%s: …}}", entry.Key.Text, n.Pairs[0].Key.Text))
 		return
 	}
@@ -277,7 +281,7 @@ func (d *decoder) mark(f *fieldDraft, key word, sign string, into *bool) {
 		return
 	}
 	if n := f.typeNode; n != nil && n.Kind == source.Scalar {
-		d.add(diag.New(diag.TypeSyntax, key.pos, "%s is for types in brackets", key.text).
+		d.add(diag.New(diag.TypeSyntax, key.pos, "%s applies only to types in brackets", key.text).
 			WithHelp("write %q, without %s", strings.TrimSuffix(n.Text, sign)+sign, key.text))
 	}
 	*into = true

@@ -34,7 +34,7 @@ func (d *decoder) union(p source.Pair, t *typeDraft) {
 		d.someTypes(p.Value, len(p.Value.Items))
 	default:
 		d.add(diag.New(diag.ValueKind, p.Value.Pos,
-			"a union is a list of types, or a mapping with tag and of, not %s", p.Value.Kind))
+			"a union must be a list of types, or a mapping with tag and of, not %s", p.Value.Kind))
 	}
 }
 
@@ -59,7 +59,7 @@ func (d *decoder) memberType(p source.Pair) *typeExpr {
 	case p.Value.Kind != source.Mapping:
 		return d.typeExpr(p.Value)
 	case !enumPattern.MatchString(p.Key.Text):
-		d.add(diag.New(diag.TypeName, p.Key.Pos, "%q makes no name for a type", p.Key.Text).
+		d.add(diag.New(diag.TypeName, p.Key.Pos, "cannot derive a type name from %q", p.Key.Text).
 			WithHelp("declare the object under types, and write its name here"))
 		return nil
 	}

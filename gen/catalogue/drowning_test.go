@@ -48,7 +48,7 @@ func TestConsumersThatAllCauseOneAnotherGetOneWarning(t *testing.T) {
 			names("order.placed_%d@1", n))
 	}
 	got, others := ofRule(yaml+consumers, diag.LintConsumerLoop)
-	want := "events go round in a circle: c0 emits order.placed_0@1, which c0 handles"
+	want := "events form a cycle: c0 emits order.placed_0@1, which c0 handles"
 	if len(got) != 1 || got[0] != want || others != 0 {
 		t.Errorf("got %q and %d others, want only %q", got, others, want)
 	}

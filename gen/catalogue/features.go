@@ -2,8 +2,7 @@ package catalogue
 
 import "slices"
 
-// Feature is a part of the tables that a catalogue uses or does without. Each has migrations of its
-// own.
+// Feature is a group of tables with its own migrations.
 type Feature string
 
 // The features.
@@ -16,7 +15,7 @@ const (
 	FeatureIdempotency Feature = "idempotency" // endpoints
 )
 
-// Features returns all features, in the order in which their tables are made.
+// Features returns all features, in the order in which their tables are created.
 func Features() []Feature {
 	return []Feature{FeatureOutbox, FeatureInbox, FeatureRetention, FeatureJobs}
 }
@@ -39,7 +38,7 @@ func (c *Catalogue) features() []Feature {
 // Has reports whether the database has the tables of a feature.
 func (d *Database) Has(f Feature) bool { return slices.Contains(d.Features, f) }
 
-// Keep adds a feature that the catalogue does not use any more, and whose tables are there.
+// Keep adds a feature that the catalogue no longer uses but whose tables still exist.
 func (d *Database) Keep(kept Feature) {
 	d.Features = slices.DeleteFunc(Features(), func(f Feature) bool {
 		return f != kept && !d.Has(f)

@@ -20,7 +20,7 @@ func (d *decoder) goTypes(n *source.Node, g *Go) {
 		}
 		m := goTypePattern.FindStringSubmatch(p.Value.Text)
 		if m == nil {
-			d.add(diag.New(diag.GoType, p.Value.Pos, "%q is not a type of Go", p.Value.Text).
+			d.add(diag.New(diag.GoType, p.Value.Pos, "%q is not a Go type", p.Value.Text).
 				WithHelp("write its import path and its name, such as " +
 					"github.com/shopspring/decimal.Decimal"))
 			continue
@@ -53,12 +53,12 @@ func (k *checker) goTypes() {
 			}
 			k.add(d)
 		case row.scalar == "" || scalar == Bytes || scalar == JSON || t == nil && scalar == String:
-			k.add(diag.New(diag.GoType, g.Pos, "%s cannot have a Go type of its own", name).
-				WithHelp("it can be %s, or a named scalar: types: {Email: {type: string}}",
+			k.add(diag.New(diag.GoType, g.Pos, "%s cannot have a custom Go type", name).
+				WithHelp("use %s, or a named scalar: types: {Email: {type: string}}",
 					strings.Join(scalarsThat(hasGoType), ", ")))
 		case used[g.String()] != "" && used[g.String()] != scalar:
-			k.add(diag.New(diag.GoType, g.Pos, "%s stands for %s, too", g, used[g.String()]).
-				WithHelp("write a type for each"))
+			k.add(diag.New(diag.GoType, g.Pos, "%s is already used for %s", g, used[g.String()]).
+				WithHelp("use a separate type for each"))
 		case t != nil:
 			t.Go = g
 		}

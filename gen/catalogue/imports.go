@@ -13,37 +13,36 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// Import is another service, of whose events consumers handle some.
+// Import is another service whose events this catalogue's consumers handle.
 type Import struct {
-	Name string // also of the Go package that has its events
+	Name string // also the name of its generated Go package
 	From Location
 	// Events are those that consumers handle or lift, sorted: payment.settled@1.
 	Events []string
-	// Copy is what the catalogue relies on: these events and their types, as they were when they
-	// were fetched. It is nil if they were not.
+	// Copy holds these events and their types as last fetched, or is nil if they have not been
+	// fetched.
 	Copy *Text
-	// Contract is the same, resolved and checked. Text.Parse sets it.
+	// Contract is Copy, resolved and checked. Text.Parse sets it.
 	Contract *Catalogue
 	Pos      diag.Pos // of the name
 
 	// What became of fetching it, if that was tried.
 
 	Offers  []string          // the events that the service has
-	Renamed map[string]string // what they are called, by their former names
-	Err     error             // why there is no copy, or no new one
+	Renamed map[string]string // current names, keyed by former name
+	Err     error             // why fetching failed
 }
 
-// Location is where the catalogue of another service is. One of File alone, Module and Ref is set.
+// Location locates another service's catalogue, by Module, by Ref or by File alone.
 type Location struct {
-	// File is the path of the catalogue: from this one, or from the root of the module or of the
-	// repository.
+	// File is the catalogue's path, relative to this catalogue or to the module or repository root.
 	File   string
 	Module string // as PATH@VERSION, or ""
 	Git    string // the URL of a repository, or "" for this one
 	Ref    string // a branch, tag or commit of the repository
 }
 
-// String says where it is, for messages.
+// String describes the location for messages.
 func (l Location) String() string {
 	switch {
 	case l.Module != "":
@@ -64,13 +63,13 @@ func (i *Import) CopyName() string { return path.Join("outboxgen.imports", i.Nam
 const defaultCatalogue = "outbox.yaml"
 
 var importTable = table[Location]{what: "an import", keys: []key[Location]{
-	{"file", kindText, false, "the path of its catalogue, from the root; default outbox.yaml",
+	{"file", kindText, false, "the catalogue's path from the root; default outbox.yaml",
 		func(_ *decoder, p source.Pair, l *Location) { l.File = p.Value.Text }},
 	{"module", kindText, false, "a Go module and its version: github.com/acme/payments@v1.4.0",
 		func(d *decoder, p source.Pair, l *Location) {
 			l.Module = d.matching(p, modulePattern, "github.com/acme/payments@v1.4.0")
 		}},
-	{"git", kindText, false, "the URL of a git repository; without it, this one",
+	{"git", kindText, false, "the URL of a git repository; default this repository",
 		func(d *decoder, p source.Pair, l *Location) {
 			l.Git = d.matching(p, gitPattern, "https://git.example/acme/payments.git")
 		}},
@@ -111,7 +110,7 @@ func (t *Text) imports() []*Import {
 		ok := d.importName(entry.Key) && d.location(entry, &i.From)
 		if ok && i.From == (Location{File: path.Base(t.Name)}) {
 			d.add(diag.New(diag.ImportPlace, entry.Value.Pos, "%q is this catalogue itself",
-				i.From.File).WithHelp("handle its events without an import, by their names"))
+				i.From.File).WithHelp("remove the import and refer to the events by name"))
 			ok = false
 		}
 		if ok {
@@ -136,7 +135,7 @@ func (d *decoder) location(entry source.Pair, l *Location) bool {
 		importTable.decode(d, entry.Value, entry.Key.Pos, l)
 		if l.Module != "" && l.Ref+l.Git != "" || l.Module+l.Ref == "" && len(d.list) == before {
 			d.add(diag.New(diag.ImportPlace, entry.Value.Pos,
-				"an import is from a module, or from a ref of a git repository").
+				"an import needs either a module or a git ref").
 				WithHelp("write {module: …@v1.4.0}, {git: …, ref: main}, or the path of a file"))
 		}
 		l.File = cmp.Or(l.File, defaultCatalogue)
@@ -154,11 +153,11 @@ func (d *decoder) importFile(pos diag.Pos, l Location) {
 	case strings.Contains(l.File, "://") || strings.Contains(l.File, "@"):
 		help = "write {git: URL, ref: main} or {module: PATH@v1.4.0}"
 	case strings.Contains(l.File, `\`):
-		help = "separate with slashes, on Windows too"
+		help = "use forward slashes, even on Windows"
 	case path.IsAbs(l.File) || path.Clean(l.File) != l.File:
 		help = "write a clean relative path, such as ../payments/outbox.yaml"
 	case isRemote && !fs.ValidPath(l.File):
-		help = "write it from the root of the module or repository"
+		help = "make it relative to the module or repository root"
 	case path.Ext(l.File) != ".yaml" && path.Ext(l.File) != ".yml":
 		help = "name the file: " + path.Join(l.File, defaultCatalogue)
 	default:
@@ -192,7 +191,7 @@ func (t *Text) eventsOf(name string) []string {
 	return slices.Compact(events)
 }
 
-// ReadCopy reads what Cut has returned.
+// ReadCopy reads the output of Cut.
 func ReadCopy(name string, data []byte) *Text {
 	t := &Text{Name: name, Files: map[string][]byte{}, isCopy: true}
 	t.root = t.load(name, data)
@@ -205,10 +204,10 @@ func (d *decoder) contracts(c *draft) {
 		switch {
 		case i.Err != nil:
 			d.add(diag.New(diag.ImportCopy, i.Pos, "%s cannot be fetched from %s: %v", i.Name,
-				i.From, i.Err).WithHelp("see whether its catalogue is there"))
+				i.From, i.Err).WithHelp("check the location of its catalogue"))
 			continue
 		case i.Copy == nil && len(i.Events) > 0:
-			d.add(diag.New(diag.ImportCopy, i.Pos, "%s was not fetched yet from %s", i.Name,
+			d.add(diag.New(diag.ImportCopy, i.Pos, "%s has not been fetched from %s", i.Name,
 				i.From).WithHelp("run outboxgen generate"))
 			continue
 		case i.Copy == nil:
@@ -281,7 +280,7 @@ func (t *Text) Offered() []string {
 	return slices.Compact(names)
 }
 
-// Renamed returns the names of events by those that they had before.
+// Renamed maps former event names to current ones.
 func (t *Text) Renamed() map[string]string {
 	names := map[string]string{}
 	if t.root == nil {
@@ -312,9 +311,8 @@ func only(pairs []source.Pair, keys []string) []source.Pair {
 	})
 }
 
-// Cut returns a catalogue of some events only, and of the types that they use, in a form that does
-// not depend on how the text is written. Events that there are not are left out. The list has what
-// is wrong with the catalogue.
+// Cut returns a canonical catalogue containing only the named events and the types that they use,
+// with the catalogue's diagnostics. It skips unknown events.
 func (t *Text) Cut(events []string) ([]byte, diag.List) {
 	whole := t.contract()
 	c, list := whole.Parse()

@@ -31,45 +31,45 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		func(d *decoder, p source.Pair, c *draft) {
 			d.service(p.Value, &c.Service)
 		}},
-	{"go", kindMapping, true, "where generated code goes",
+	{"go", kindMapping, true, "settings for the generated Go code",
 		func(d *decoder, p source.Pair, c *draft) {
 			goTable.decode(d, p.Value, p.Key.Pos, &c.Go)
 		}},
-	{"database", kindMapping, true, "the database that the outbox lives in",
+	{"database", kindMapping, true, "the database that holds the outbox",
 		func(d *decoder, p source.Pair, c *draft) {
 			c.Database.Pos = p.Key.Pos
 			databaseTable.decode(d, p.Value, p.Key.Pos, &c.Database)
 			d.databaseNames(c.Database)
 		}},
-	{"migrations", kindMapping, false, "where migrations go, and for which tool",
+	{"migrations", kindMapping, false, "the directory and format of migrations",
 		func(d *decoder, p source.Pair, c *draft) {
 			c.Migrations.Pos = p.Key.Pos
 			migrationsTable.decode(d, p.Value, p.Key.Pos, &c.Migrations)
 		}},
-	{"relay", kindMapping, false, "what the relay and the enqueue functions agree on",
+	{"relay", kindMapping, false, "settings shared by the relay and the enqueue functions",
 		func(d *decoder, p source.Pair, c *draft) {
 			relayTable.decode(d, p.Value, p.Key.Pos, &c.Relay)
 		}},
-	{"defaults", kindMapping, false, "what holds for every event that does not say otherwise",
+	{"defaults", kindMapping, false, "default settings for events",
 		func(d *decoder, p source.Pair, c *draft) {
 			defaultsTable.decode(d, p.Value, p.Key.Pos, c)
 		}},
-	{"json", kindMapping, false, "what payloads look like in JSON",
+	{"json", kindMapping, false, "JSON encoding settings",
 		func(d *decoder, p source.Pair, c *draft) {
 			jsonTable.decode(d, p.Value, p.Key.Pos, c)
 		}},
 	{"types", kindMapping, false, "named types", (*decoder).types},
 	{"events", kindMapping, false, "events by name and version", (*decoder).events},
 	{"consumers", kindMapping, false, "consumers by name", (*decoder).consumers},
-	{"breaking", kindMapping, false, "changes that break somebody, and are agreed on",
+	{"breaking", kindMapping, false, "accepted breaking changes",
 		func(d *decoder, p source.Pair, c *draft) {
 			breakingTable.decode(d, p.Value, p.Key.Pos, &c.Exceptions)
 		}},
 	{"include", kindList, false,
-		"further files with declarations, such as [events/*.yaml]",
+		"additional files with declarations, such as [events/*.yaml]",
 		func(*decoder, source.Pair, *draft) {}}, // Read has done it
 	{"imports", kindMapping, false,
-		"other services whose events are handled, and where their catalogues are",
+		"the catalogues of other services whose events are handled",
 		func(*decoder, source.Pair, *draft) {}}, // as before
 	{"queues", kindMapping, false, "job queues by name", (*decoder).queues},
 	{"jobs", kindMapping, false, "jobs by name and version", (*decoder).jobs},
@@ -98,27 +98,27 @@ var goTable = table[Go]{what: "go", keys: []key[Go]{
 			d.goDir(p, &g.Dir)
 		}},
 	{"examples", kindBool, false,
-		"true: the package has an example of each payload, which go test runs",
+		"true: generate a testable example for each payload",
 		func(_ *decoder, p source.Pair, g *Go) {
 			g.Examples = p.Value.Text == "true"
 		}},
 	{"types", kindMapping, false,
-		"types of your own for scalars: {decimal: github.com/shopspring/decimal.Decimal}",
+		"custom Go types for scalars: {decimal: github.com/shopspring/decimal.Decimal}",
 		func(d *decoder, p source.Pair, g *Go) {
 			d.goTypes(p.Value, g)
 		}},
 }}
 
 var databaseTable = table[Database]{what: "database", keys: []key[Database]{
-	{"engine", kindText, true, "the database's kind: " + strings.Join(dialect.Engines(), " or "),
+	{"engine", kindText, true, "the database engine: " + strings.Join(dialect.Engines(), " or "),
 		func(d *decoder, p source.Pair, b *Database) {
 			d.choose(p, engines, &b.Engine)
 		}},
-	{"schema", kindText, false, "the schema of the tables; without it, the connection's own",
+	{"schema", kindText, false, "the schema of the tables; default the connection's schema",
 		func(_ *decoder, p source.Pair, b *Database) {
 			b.Schema, b.SchemaPos = p.Value.Text, p.Value.Pos
 		}},
-	{"prefix", kindOptionalText, false, "what stands before every table's name",
+	{"prefix", kindOptionalText, false, "a prefix for every table name",
 		func(_ *decoder, p source.Pair, b *Database) {
 			b.Prefix, b.PrefixPos = p.Value.Text, p.Value.Pos
 		}},
@@ -146,18 +146,17 @@ var migrationFormats = []choice{
 // tern migrates PostgreSQL only.
 const tern = "tern"
 
-// Engines returns the database engines that a catalogue can choose, MigrationFormats the formats of
-// migrations.
+// Engines returns the supported database engines.
 func Engines() []string          { return choiceNames(engines) }
 func MigrationFormats() []string { return choiceNames(migrationFormats) }
 
 var relayTable = table[Relay]{what: "relay", keys: []key[Relay]{
 	{"shards", kindInteger, false,
-		"how many parts the outbox is divided into, from 1 to 1024; default 64",
+		"the number of outbox shards, from 1 to 1024; default 64",
 		func(d *decoder, p source.Pair, r *Relay) {
 			d.integer(p, 1, MaxShards, &r.Shards)
 		}},
-	{"retention", kindSpan, false, "how long published events stay readable; default 0, none",
+	{"retention", kindSpan, false, "how long published events are kept; default 0, not at all",
 		func(d *decoder, p source.Pair, r *Relay) {
 			d.span(p, MaxRetention, &r.Retention)
 		}},
@@ -168,19 +167,19 @@ var relayTable = table[Relay]{what: "relay", keys: []key[Relay]{
 }}
 
 var defaultsTable = table[draft]{what: "defaults", keys: []key[draft]{
-	{"topic", kindText, false, "the topic of every event that names none",
+	{"topic", kindText, false, "the default topic for events",
 		func(d *decoder, p source.Pair, c *draft) {
 			d.topic(p.Value)
 			c.defaultTopic = p.Value.Text
 		}},
-	{"retry", kindMapping, false, "how often events are tried, and when, that do not say it",
+	{"retry", kindMapping, false, "the default retry policy for events",
 		func(d *decoder, p source.Pair, c *draft) {
 			retryTable.decode(d, p.Value, p.Key.Pos, &c.defaultRetry)
 		}},
 }}
 
 var jsonTable = table[draft]{what: "json", keys: []key[draft]{
-	{"case", kindText, false, "how members are called that have no json_name; default snake_case",
+	{"case", kindText, false, "the naming style of members without a json_name; default snake_case",
 		func(d *decoder, p source.Pair, c *draft) {
 			d.choose(p, jsonCases, &c.jsonCase)
 		}},
@@ -197,10 +196,11 @@ func (d *decoder) catalogue(t *Text) *draft {
 		return nil
 	case root.IsEmpty():
 		d.add(diag.New(diag.ValueEmpty, diag.Pos{File: file}, "the catalogue is empty").
-			WithHelp("begin with: outboxgen: %d", LanguageVersion))
+			WithHelp("start with: outboxgen: %d", LanguageVersion))
 		return nil
 	case root.Kind != source.Mapping:
-		d.add(diag.New(diag.ValueKind, root.Pos, "a catalogue is a mapping, not %s", root.Kind))
+		d.add(diag.New(diag.ValueKind, root.Pos, "a catalogue must be a mapping, not %s",
+			root.Kind))
 		return nil
 	}
 	if !d.readsVersion(root) {

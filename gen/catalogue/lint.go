@@ -38,7 +38,7 @@ func (l *linter) docs() {
 	for _, e := range l.eventDrafts {
 		if e.Doc == "" {
 			l.list.Add(diag.New(diag.LintEventDoc, e.Pos, "%s has no doc", e.TypeName()).
-				WithHelp("write what has happened, for those who handle it"))
+				WithHelp("describe the event for its consumers"))
 		}
 	}
 }
@@ -90,7 +90,7 @@ func (l *linter) tense() {
 		}
 		if !slices.ContainsFunc(strings.Split(last, "_"), past) {
 			l.list.Add(diag.New(diag.LintEventTense, e.Pos,
-				"%s does not say that something has happened", e.TypeName()).
+				"%s is not named in the past tense", e.TypeName()).
 				WithHelp("end its name with a past participle, as order.placed does"))
 		}
 	}
@@ -128,7 +128,7 @@ func (l *linter) money() {
 		if innermost(f.Type).Scalar == Float64 && slices.ContainsFunc(strings.Split(f.Name, "_"),
 			looksLike) {
 			l.list.Add(diag.New(diag.LintFloatMoney, f.expr.pos,
-				"%s looks like money, and a float64 rounds it", f.Name).
+				"%s looks like money, which a float64 would round", f.Name).
 				WithHelp("use decimal, or int64 in the smallest unit"))
 		}
 	})
@@ -140,9 +140,9 @@ func (l *linter) forgotten() {
 	for _, c := range l.consumerDrafts {
 		if c.Retention > 0 && c.Retention < l.Relay.Retention {
 			l.list.Add(diag.New(diag.LintConsumerRetention, c.retentionPos,
-				"%s forgets events before relay.retention ends: one that is published again from "+
-					"there would be handled twice", c.Name).
-				WithHelp("remember them for at least as long"))
+				"%s has a shorter retention than relay.retention, so a republished event could "+
+					"be applied twice", c.Name).
+				WithHelp("raise it to at least relay.retention"))
 		}
 	}
 }
@@ -191,7 +191,7 @@ func (l *linter) unused() {
 	}
 	for _, i := range l.Imports {
 		if len(i.Events) == 0 {
-			l.list.Add(diag.New(diag.LintImportUnused, i.Pos, "no consumer handles an event of %s",
+			l.list.Add(diag.New(diag.LintImportUnused, i.Pos, "no consumer handles events from %s",
 				i.Name).WithHelp("remove it, or handle one: handles: [%s:…]", i.Name))
 		}
 	}

@@ -27,7 +27,7 @@ func (d *decoder) ignored(directives []source.Directive) []ignored {
 			d.add(diag.New(diag.KeyUnknown, c.Pos, "unknown comment %q", words[0]).
 				WithHelp(ignoreHelp))
 		case len(words) < 3:
-			d.add(diag.New(diag.ValueEmpty, c.Pos, "the comment lacks a rule or the reason").
+			d.add(diag.New(diag.ValueEmpty, c.Pos, "the comment needs a rule and a reason").
 				WithHelp(ignoreHelp))
 		case !slices.Contains(lintRules(), words[1]):
 			d.add(ruleUnknown(words[1], c.Pos))
@@ -50,7 +50,7 @@ func lintRules() []string {
 }
 
 func ruleUnknown(rule string, pos diag.Pos) diag.Diagnostic {
-	x := diag.New(diag.ValueUnknown, pos, "%q is no lint rule, and only these can be ignored", rule)
+	x := diag.New(diag.ValueUnknown, pos, "%q is not a lint rule, so it cannot be ignored", rule)
 	if near := diag.Nearest(rule, lintRules()); near != "" {
 		return x.WithHelp("did you mean %s?", near)
 	}
@@ -65,7 +65,8 @@ func (l *linter) silence() {
 			return d.Rule == c.rule && d.Pos.File == c.pos.File && d.Pos.Line == c.line
 		})
 		if len(*l.list) == before {
-			l.list.Add(diag.New(diag.LintIgnoreUnused, c.pos, "%s finds nothing on line %d", c.rule,
+			l.list.Add(diag.New(diag.LintIgnoreUnused, c.pos, "%s reports nothing on line %d",
+				c.rule,
 				c.line).WithHelp("remove the comment"))
 		}
 	}

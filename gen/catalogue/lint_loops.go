@@ -39,6 +39,6 @@ func (l *linter) loop(circle []arrow[*Event]) {
 		}
 	}
 	message := fmt.Sprintf("%s, which %s handles", listed(steps, ", "), first.Name)
-	d := diag.New(diag.LintConsumerLoop, first.Pos, "events go round in a circle: %s", message)
-	l.list.Add(d.WithHelp("make sure that one of the handlers stops emitting, or break the circle"))
+	d := diag.New(diag.LintConsumerLoop, first.Pos, "events form a cycle: %s", message)
+	l.list.Add(d.WithHelp("make sure that one of the handlers stops emitting, or break the cycle"))
 }

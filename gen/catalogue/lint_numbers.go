@@ -17,12 +17,13 @@ func (l *linter) numbers() {
 		last := strings.TrimSuffix(words[len(words)-1], "s")
 		switch scalar := innermost(f.Type).Scalar; {
 		case scalar == Int32 && last == "id":
-			l.list.Add(diag.New(diag.LintIntID, f.expr.pos, "%s is an int32, which ids outgrow",
-				f.Name).WithHelp("use int64: to change it later breaks readers"))
+			l.list.Add(diag.New(diag.LintIntID, f.expr.pos, "%s is an int32, which may be too "+
+				"small for ids",
+				f.Name).WithHelp("use int64: changing it later breaks readers"))
 		case scalar == Float64 && slices.Contains(countWords, last):
 			l.list.Add(diag.New(diag.LintFloatCount, f.expr.pos,
-				"%s looks like a whole number, and is a float64", f.Name).
-				WithHelp("use int64: to change it later breaks readers"))
+				"%s looks like an integer, but is a float64", f.Name).
+				WithHelp("use int64: changing it later breaks readers"))
 		}
 	})
 }
@@ -33,8 +34,8 @@ func (l *linter) keys() {
 		if len(e.Key) > 0 && e.Ordering != OrderingNone &&
 			slices.Contains([]string{"event_id", "message_id"}, e.Key[len(e.Key)-1].Name) {
 			l.list.Add(diag.New(diag.LintKeyEventID, e.keyWord.pos,
-				"each event has a key of its own, so that no two keep their order").
-				WithHelp("choose what events are about, such as order_id, or remove the key"))
+				"each event has a unique key, so no events are ordered").
+				WithHelp("use the id of the entity, such as order_id, or remove the key"))
 		}
 	}
 }

@@ -1,8 +1,7 @@
-// Package catalogue holds the resolved model of an event catalogue, and the rules that check it.
+// Package catalogue parses and checks event catalogues, and defines their resolved model.
 //
-// Every name that generated code uses is decided here, so that a collision is a diagnostic with two
-// positions instead of an error of the Go compiler. Emitters write down what the model says, and
-// decide nothing about the catalogue.
+// It chooses every name in the generated code, so a collision is reported with both positions
+// instead of as a Go compile error. Emitters only render the model.
 package catalogue
 
 import (
@@ -14,10 +13,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// Catalogue is what a catalogue's file says, resolved and checked. Slices are in the order of the
-// file.
+// Catalogue is a resolved and checked catalogue. Slices are in file order.
 type Catalogue struct {
-	File       string // as diagnostics call it
+	File       string // the name used in diagnostics
 	Service    string // the CloudEvents source
 	Go         Go
 	Database   Database
@@ -26,10 +24,10 @@ type Catalogue struct {
 	Types      []*Type
 	Events     []*Event
 	Consumers  []*Consumer
-	Imports    []*Import // those of whose events consumers handle some
+	Imports    []*Import // only those that consumers use
 	Exceptions []Exception
-	// FormerEvents are the names of events that the service had once, sorted. They are not in the
-	// file: lock.Lock remembers them.
+	// FormerEvents lists the names of removed events, sorted. They come from lock.Lock, not from
+	// the file.
 	FormerEvents []string
 
 	Queues    []*Queue // includes the implicit queue "default"
@@ -37,10 +35,10 @@ type Catalogue struct {
 	Endpoints []*Endpoint
 }
 
-// Exception lets a change through that breaks a rule, since the team has agreed on it.
+// Exception accepts a breaking change.
 type Exception struct {
 	Rule    string
-	Subject string // what has changed: order.placed@1.note
+	Subject string // the changed item, such as order.placed@1.note
 	Reason  string
 	Until   time.Time // the last day, in UTC; the zero Time for no end
 	Pos     diag.Pos
@@ -51,47 +49,47 @@ func (x Exception) String() string {
 	return x.Rule + " " + x.Subject + ": " + strings.Join(strings.Fields(x.Reason), " ")
 }
 
-// Go says where generated code goes.
+// Go holds the settings for generated code.
 type Go struct {
 	Package string
 	Dir     string   // relative to the catalogue, with slashes
 	Pos     diag.Pos // of dir
-	// Examples says that the package has an example of each payload, which go test runs.
+	// Examples enables a testable example for each payload.
 	Examples bool
-	// Types are the team's own types, by the scalar or the named scalar that they stand for.
+	// Types maps scalars and named scalars to custom Go types.
 	Types map[string]*GoType
 }
 
-// GoType is a type that the team has written.
+// GoType is a user-defined Go type.
 type GoType struct {
 	Path, Name string // its package and its name there
-	// IsText says that it is written by its method MarshalText. If not, it is a number or a bool.
+	// IsText reports whether the type is encoded with MarshalText, rather than as a number or bool.
 	IsText bool
 	Pos    diag.Pos
 }
 
-// String returns what the catalogue says: github.com/shopspring/decimal.Decimal.
+// String returns the qualified name, such as github.com/shopspring/decimal.Decimal.
 func (t *GoType) String() string { return t.Path + "." + t.Name }
 
-// Database says which database the outbox lives in, and what its tables are called.
+// Database specifies the engine and the naming of tables.
 type Database struct {
 	Engine string // postgresql
 	Schema string // "" for the first schema of the connection's search path
 	Prefix string // before every table's name
-	// Features are the tables that the catalogue uses, and those that were made before: Keep.
+	// Features lists the features in use and those added by Keep.
 	Features []Feature
 
 	Pos, SchemaPos, PrefixPos diag.Pos // the zero Pos for a key that the catalogue lacks
 }
 
-// Migrations says where migrations go. Dir is "" if the catalogue wants none.
+// Migrations holds the migration settings. Dir is "" if no migrations are generated.
 type Migrations struct {
 	Dir    string
 	Format string // goose or plain
 	Pos    diag.Pos
 }
 
-// Relay holds what the relay and the enqueue functions must agree on.
+// Relay holds the settings shared by the relay and the enqueue functions.
 type Relay struct {
 	Shards    int           // default 64
 	Retention time.Duration // how long published events stay readable; default 0, none
@@ -108,16 +106,16 @@ type Type struct {
 	Enum        *Enum
 	Union       *Union
 	Scalar      Scalar  // "" if it is not a named scalar
-	Go          *GoType // the team's own type for the scalar, or nil
+	Go          *GoType // the scalar's custom Go type, or nil
 	Constraints Constraints
 	Reserved    []string // names, values or tags that the type may not have
 	Deprecated  string   // what to use instead, or ""
-	// PreviousNames are those that code may still use.
+	// PreviousNames lists former names that remain available in Go.
 	PreviousNames []Former
-	// Event is the one whose payload declares the type in place, or nil. Types that are declared in
-	// place, there or in another type, are called after their path: OrderPlacedV1Buyer.
+	// Event is the event whose payload declares the type inline, or nil. Inline types are named
+	// after their path, as in OrderPlacedV1Buyer.
 	Event *Event
-	// Personal says that a value may hold personal data, in its fields or in what they contain.
+	// Personal reports whether a value can hold personal data at any depth.
 	Personal bool
 	Pos      diag.Pos
 	// Owner is the job (with its version) or endpoint that declares the type in place, or "".
@@ -126,7 +124,7 @@ type Type struct {
 	Role string
 }
 
-// Former is a name that something had before it was renamed.
+// Former is a previous name of a declaration.
 type Former struct {
 	Name   string // in the catalogue
 	GoName string
@@ -138,26 +136,25 @@ func (t *Type) IsStruct() bool { return t.Enum == nil && t.Union == nil && t.Sca
 // Enum is a type with a list of values.
 type Enum struct {
 	Values  []EnumValue
-	Integer bool // the values are whole numbers of 64 bits, and not texts
-	Open    bool // readers keep a value that they do not know, instead of refusing it
+	Integer bool // the values are 64-bit integers, not strings
+	Open    bool // readers preserve unknown values
 }
 
 // EnumValue is one value of an enum.
 type EnumValue struct {
-	Value  string // a text, or a whole number in decimal digits
+	Value  string // a string or a decimal integer
 	GoName string // of its constant: the type's name, then the value's
-	// PreviousGoNames are those that the constant had while the type had another name.
+	// PreviousGoNames lists the constant's names under the type's previous names.
 	PreviousGoNames []string
 	Pos             diag.Pos
 }
 
 // Union is a type whose values are of one of several types.
 type Union struct {
-	// Tag is the member in JSON whose value names the type. It is "" if the form of a value tells
-	// what it is.
+	// Tag is the JSON member that identifies the type, or "" if the value's JSON type does.
 	Tag     string
 	Members []UnionMember
-	Open    bool // readers keep a value whose type they do not know, instead of refusing it
+	Open    bool // readers preserve values of unknown types
 }
 
 // UnionMember is one of the types of a union.
@@ -170,7 +167,7 @@ type UnionMember struct {
 // Field is a field of a struct or of an event's payload.
 type Field struct {
 	Name        string // as in the catalogue
-	JSONName    string // "" if it is the rest
+	JSONName    string // "" for a rest field
 	GoName      string // _ for a constant, which is in JSON only
 	Doc         string
 	Type        Ref
@@ -179,16 +176,15 @@ type Field struct {
 	Encode      string // string for a number that is a string in JSON, or ""
 	Deprecated  string // what to use instead, or ""
 	Constraints Constraints
-	// Const is the one value of a constant, and Default what a reader gets if the member is absent.
-	// Both are nil for none, and as the catalogue writes them without quotes.
+	// Const is the field's fixed value, and Default its value when absent. Each is the unquoted
+	// catalogue text, or nil.
 	Const, Default *string
 	Example        *string  // in the same form, or nil
 	PreviousNames  []string // in earlier versions of the event
 	Pos            diag.Pos
 }
 
-// Constraints limit a field's value. A nil pointer and an empty pattern are no limit. All fit the
-// type of their field.
+// Constraints limit a field's value. Nil pointers and an empty pattern impose no limit.
 type Constraints struct {
 	MinLength, MaxLength *int    // in characters, or in bytes if the type is bytes
 	Pattern              string  // in the syntax of RE2, not anchored
@@ -198,7 +194,7 @@ type Constraints struct {
 	MinItems, MaxItems   *int    // of a list or map
 }
 
-// Any reports whether there is a constraint at all.
+// Any reports whether any constraint is set.
 func (c Constraints) Any() bool { return c != Constraints{} }
 
 func (c Constraints) equal(other Constraints) bool { return reflect.DeepEqual(c, other) }
@@ -221,13 +217,12 @@ type Ref struct {
 	Named    *Type
 	Elem     *Ref
 	Optional bool // T?: absent if there is none; null if it is an element
-	Nullable bool // T|null: null tells more than that the member is absent
-	// Go is the team's own type for the scalar or named scalar, or nil.
+	Nullable bool // T|null: null is distinct from absent
+	// Go is the custom Go type of the scalar or named scalar, or nil.
 	Go *GoType
 }
 
-// Base returns the built-in type that a value has in the end: that of a scalar or of a named
-// scalar, and "" for all others.
+// Base returns the underlying built-in type of a scalar or named scalar, and "" otherwise.
 func (r Ref) Base() Scalar {
 	if r.Named != nil {
 		return r.Named.Scalar
@@ -235,7 +230,7 @@ func (r Ref) Base() Scalar {
 	return r.Scalar
 }
 
-// MayLack reports whether there may be no value, since it is absent or null.
+// MayLack reports whether the value can be absent or null.
 func (r Ref) MayLack() bool { return r.Optional || r.Nullable }
 
 // String writes a reference as the catalogue does: T, T?, T|null, [T] or {string: T}.
@@ -270,29 +265,28 @@ type Event struct {
 	// ID has the paths to the fields that the event's id is derived from. It is empty for random
 	// ids.
 	ID [][]*Field
-	// Headers are those of every event, by name.
+	// Headers are added to every event.
 	Headers    map[string]string
 	Reserved   []string // names that no field may have
 	Ordering   string   // none, key or strict; none without a key
 	Retry      Retry
 	MaxBytes   int // of the payload; 0 for no limit
 	Fields     []*Field
-	Personal   bool   // the payload may hold personal data, in its fields or in what they contain
+	Personal   bool   // the payload can hold personal data at any depth
 	Deprecated string // what to use instead, or ""
-	Stability  string // experimental, or "" for an event that keeps its promises
-	// PreviousNames are those that messages may still have: order.created@1.
+	Stability  string // experimental, or "" for a stable event
+	// PreviousNames lists former names that messages may still carry, such as order.created@1.
 	PreviousNames []Former
 	GoName        string // OrderPlacedV1
 	FileName      string // order_placed_v1.gen.go
-	// Import is the service that the event is of, or nil for the catalogue's own.
+	// Import is the service that owns the event, or nil for this catalogue.
 	Import *Import
 	Pos    diag.Pos
 
 	Reconcile *Reconcile // nil for none
 }
 
-// Retry says how often an event is tried, and when. The zero value of a field leaves it to the
-// relay's configuration.
+// Retry is a retry policy. Zero fields default to the runtime's configuration.
 type Retry struct {
 	MaxAttempts        int
 	MinDelay, MaxDelay time.Duration // both or neither
@@ -301,7 +295,8 @@ type Retry struct {
 // TypeName is the event's name on the wire: order.placed@1.
 func (e *Event) TypeName() string { return e.Name + "@" + strconv.Itoa(e.Version) }
 
-// Reference is what a consumer calls the event: order.placed@1, or payments:payment.settled@1.
+// Reference returns the name that consumers use, such as order.placed@1 or
+// payments:payment.settled@1.
 func (e *Event) Reference() string {
 	if e.Import != nil {
 		return e.Import.Name + ":" + e.TypeName()
@@ -309,7 +304,7 @@ func (e *Event) Reference() string {
 	return e.TypeName()
 }
 
-// Consumer is a handler of events with effects of its own.
+// Consumer is a named set of event handlers with its own inbox.
 type Consumer struct {
 	Name     string
 	Doc      string
@@ -321,8 +316,7 @@ type Consumer struct {
 	Pos      diag.Pos
 
 	Deprecated string // what to use instead, or ""
-	// PreviousNames begins with the name that the consumer had first. The inbox and brokers go on
-	// knowing it by that: see Identity.
+	// PreviousNames lists former names, oldest first. See Identity.
 	PreviousNames []Former
 
 	// What follows is zero or empty for the default.
@@ -337,8 +331,8 @@ type Consumer struct {
 	Enqueues []*Job // the jobs listed under emits
 }
 
-// Identity is the name by which the inbox, brokers and operators know the consumer. It never
-// changes, or what is delivered again would be handled again.
+// Identity returns the consumer's original name, which the inbox, brokers and operators use.
+// Changing it would cause redelivered events to be applied again.
 func (c *Consumer) Identity() string {
 	if len(c.PreviousNames) > 0 {
 		return c.PreviousNames[0].Name
@@ -346,16 +340,15 @@ func (c *Consumer) Identity() string {
 	return c.Name
 }
 
-// Lift is the conversion of an event to its next version, for a consumer that handles that one, or
-// lifts it in turn.
+// Lift converts an event to its next version, which the consumer handles or lifts again.
 type Lift struct {
 	From, To *Event
-	// Copied are the fields whose values are copied. It is nil if the conversion is up to the
-	// consumer: To has a field that From has not, or has in another form, and that is required.
+	// Copied lists the fields to copy. It is nil if the consumer must convert the event itself,
+	// because a required field of To is missing or different in From.
 	Copied []Copy
-	// Filled are the fields of To that From has not, and that get their default.
+	// Filled lists the new fields of To that take their default.
 	Filled []*Field
 }
 
-// Copy is a field of an event's version, and what it is in the next one.
+// Copy pairs a field with its counterpart in the next version.
 type Copy struct{ From, To *Field }

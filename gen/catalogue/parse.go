@@ -6,16 +6,14 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// Parse reads a catalogue of one file and checks it. Diagnostics call it file; nothing is read from
-// disk. The results are those of Text.Parse.
+// Parse is like Text.Parse for a single-file catalogue. It reads nothing from disk, and uses file
+// only in diagnostics.
 func Parse(file string, data []byte) (*Catalogue, diag.List) {
 	return Read(file, data, nil).Parse()
 }
 
-// Parse checks a catalogue.
-//
-// The list is sorted. It holds every error of the catalogue, or, if there are none, what the lint
-// rules find. The catalogue is nil if the list has errors.
+// Parse checks a catalogue. If there are errors, it returns nil and all of them; otherwise it
+// returns the catalogue and any lint diagnostics. The list is sorted.
 func (t *Text) Parse() (*Catalogue, diag.List) {
 	d := &decoder{list: append(diag.List(nil), t.problems...)}
 	draft := d.catalogue(t)

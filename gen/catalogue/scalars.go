@@ -80,7 +80,7 @@ func (s Scalar) row() scalarRow {
 // IsKey reports whether an event's key can be of type s.
 func (s Scalar) IsKey() bool { return s.row().isKey }
 
-// Takes reports whether a constraint, by its name in the catalogue, fits fields of type s.
+// Takes reports whether the named constraint applies to type s.
 func (s Scalar) Takes(constraint string) bool {
 	switch row := s.row(); constraint {
 	case "min_length", "max_length":

@@ -8,9 +8,8 @@ import (
 // schema is a part of a JSON Schema.
 type schema map[string]any
 
-// Schema returns the language as a JSON Schema (draft 7), by which editors complete and explain
-// keys and underline what cannot be. It is made of the tables that Parse reads by, and refuses
-// nothing that Parse takes.
+// Schema returns a JSON Schema (draft 7) for catalogues, for completion and validation in editors.
+// It is built from the parser's tables and accepts everything that Parse does.
 func Schema() []byte {
 	root := catalogueTable.schema(map[string]schema{
 		"outboxgen": {"const": LanguageVersion},

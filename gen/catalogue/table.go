@@ -44,7 +44,7 @@ const (
 var kindNames = map[kind]string{
 	kindText: "text", kindOptionalText: "text", kindInteger: "a whole number",
 	kindNumber: "a number", kindBool: "true or false",
-	kindSpan: "a duration such as 72h or 30d", kindDate: "a day such as 2026-11-30",
+	kindSpan: "a duration such as 72h or 30d", kindDate: "a date such as 2026-11-30",
 	kindList: "a list", kindMapping: "a mapping", kindType: "a type", kindValue: "a value",
 }
 
@@ -108,7 +108,7 @@ func (t table[T]) names() []string {
 }
 
 func (d *decoder) unknownKey(n *source.Node, what string, known []string) {
-	x := diag.New(diag.KeyUnknown, n.Pos, "unknown key %q of %s", n.Text, what)
+	x := diag.New(diag.KeyUnknown, n.Pos, "unknown key %q in %s", n.Text, what)
 	if near := diag.Nearest(n.Text, known); near != "" {
 		x = x.WithHelp("did you mean %q?", near)
 	} else {
@@ -137,7 +137,7 @@ func (d *decoder) fits(p source.Pair, k kind) bool {
 		return false
 	case v.IsEmpty():
 		d.add(diag.New(diag.ValueEmpty, p.Key.Pos, "key %q has no value", p.Key.Text).
-			WithHelp("give it one, or remove the key"))
+			WithHelp("add a value, or remove the key"))
 		return false
 	}
 	want := source.Scalar
@@ -165,13 +165,13 @@ func (d *decoder) reads(v *source.Node, k kind) bool {
 	case (k == kindText || k == kindOptionalText) && v.Reading != source.Text:
 		d.quote(v)
 	case k == kindText && strings.TrimSpace(v.Text) == "":
-		d.add(diag.New(diag.ValueEmpty, v.Pos, "the text is empty").
-			WithHelp("write something, or remove the key"))
+		d.add(diag.New(diag.ValueEmpty, v.Pos, "the string is empty").
+			WithHelp("add a value, or remove the key"))
 	case k == kindInteger && !isInteger(v), k == kindNumber && !isNumber(v):
 		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not %s", shown(v), kindNames[k]).WithHelp("%s",
 			numberHelp(v, k)))
 	case k == kindDate && !isDate(v):
-		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not a day", shown(v)).
+		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not a date", shown(v)).
 			WithHelp("write year, month and day, such as 2026-11-30"))
 	case k == kindBool && !isBool(v):
 		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not true or false", shown(v)).WithHelp("%s",
@@ -192,7 +192,7 @@ func numberHelp(v *source.Node, k kind) string {
 	case v.Reading == source.Text && pattern.MatchString(v.Text):
 		return "remove the quotes"
 	case unsigned == ".inf" || unsigned == ".nan":
-		return "a number is finite: remove the key for no limit"
+		return "the number must be finite; remove the key for no limit"
 	default:
 		return "write decimal digits, such as " + example
 	}
@@ -206,7 +206,7 @@ func boolHelp(v *source.Node) string {
 }
 
 func (d *decoder) quote(v *source.Node) {
-	d.add(diag.New(diag.YAMLQuote, v.Pos, "%s is %s, and text is expected", v.Text, v.Reading).
+	d.add(diag.New(diag.YAMLQuote, v.Pos, "%s is %s; expected a string", v.Text, v.Reading).
 		WithHelp("quote it: %q", v.Text))
 }
 
@@ -226,9 +226,10 @@ func (d *decoder) texts(p source.Pair) []word {
 		case item.Kind == source.Invalid:
 		case item.IsEmpty():
 			d.add(diag.New(diag.ValueEmpty, item.Pos, "an item of %q is empty", p.Key.Text).
-				WithHelp("remove it, or quote it if text is meant"))
+				WithHelp("remove it, or quote it to make it a string"))
 		case item.Kind != source.Scalar:
-			d.add(diag.New(diag.ValueKind, item.Pos, "an item of %q is text, not %s", p.Key.Text,
+			d.add(diag.New(diag.ValueKind, item.Pos, "an item of %q must be a string, not %s",
+				p.Key.Text,
 				item.Kind))
 		case item.Reading != source.Text:
 			d.quote(item)
@@ -238,7 +239,7 @@ func (d *decoder) texts(p source.Pair) []word {
 	}
 	if len(p.Value.Items) == 0 {
 		d.add(diag.New(diag.ValueEmpty, p.Value.Pos, "the list %q is empty", p.Key.Text).
-			WithHelp("name something, or remove the key"))
+			WithHelp("add an item, or remove the key"))
 	}
 	return words
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// Text is a catalogue before it is understood: its file, and the files that it includes.
+// Text is the source of a catalogue: its file and the files that it includes.
 type Text struct {
-	Name  string            // of the file, as diagnostics call it
-	Files map[string][]byte // all that was read, by name
+	Name  string            // the file name used in diagnostics
+	Files map[string][]byte // the contents of each file, by name
 	// Included are the paths of the files that it includes, from its directory.
 	Included []string
-	// Imports are the services of whose events consumers handle some.
+	// Imports lists the services whose events consumers handle.
 	Imports []*Import
 
 	dir        fs.FS        // of the file, or nil
@@ -34,8 +34,8 @@ type Text struct {
 // sections are the keys that an included file can have.
 var sections = []string{"types", "events", "consumers", "queues", "jobs", "endpoints"}
 
-// Read reads a catalogue's file, which diagnostics call name, and those that it includes from its
-// directory, in which the copies of what it imports are, too. If dir is nil, there are none.
+// Read reads a catalogue's source, using name in diagnostics. It loads included files and copies of
+// imports from dir, which may be nil.
 func Read(name string, data []byte, dir fs.FS) *Text {
 	t := &Text{Name: name, Files: map[string][]byte{}, dir: dir, places: map[string]diag.Pos{}}
 	t.root = t.load(name, data)
@@ -145,19 +145,19 @@ func reason(err error) error {
 // matches returns the files that a pattern stands for, such as events/*.yaml.
 func (t *Text) matches(d *decoder, w word) []string {
 	report := func(help string) []string {
-		d.add(diag.New(diag.FileMissing, w.pos, "%q is no file that can be included", w.text).
+		d.add(diag.New(diag.FileMissing, w.pos, "cannot include %q", w.text).
 			WithHelp("%s", help))
 		return nil
 	}
 	switch {
 	case strings.Contains(w.text, `\`):
-		return report("separate with slashes, on Windows too")
+		return report("use forward slashes, even on Windows")
 	case strings.Contains(w.text, "**"):
-		return report("a * stands for names in one directory: write a pattern for each, such as " +
+		return report("* matches within one directory; add a pattern for each level, such as " +
 			"events/*.yaml and events/*/*.yaml")
 	case !fs.ValidPath(w.text):
-		return report("write the path of a file beside the catalogue or below it, such as " +
-			"events/*.yaml; events of another service stand under imports")
+		return report("use a path inside the catalogue's directory, such as events/*.yaml; use " +
+			"imports for another service's events")
 	case w.text == t.base():
 		return report("it is the catalogue itself")
 	case t.dir == nil:
@@ -166,9 +166,9 @@ func (t *Text) matches(d *decoder, w word) []string {
 	names, err := fs.Glob(t.dir, w.text)
 	switch {
 	case err != nil:
-		return report("the pattern is broken: [ needs a ]")
+		return report("invalid pattern: [ without ]")
 	case len(names) == 0:
-		return report("there is none, seen from " + t.base())
+		return report("no such file relative to " + t.base())
 	}
 	return names
 }
@@ -177,7 +177,7 @@ func (t *Text) matches(d *decoder, w word) []string {
 func (t *Text) merge(d *decoder, root *source.Node) {
 	if root.Kind != source.Mapping {
 		if !root.IsEmpty() && root.Kind != source.Invalid {
-			d.add(diag.New(diag.ValueKind, root.Pos, "an included file is a mapping, not %s",
+			d.add(diag.New(diag.ValueKind, root.Pos, "an included file must be a mapping, not %s",
 				root.Kind))
 		}
 		return
@@ -185,9 +185,9 @@ func (t *Text) merge(d *decoder, root *source.Node) {
 	for _, p := range root.Pairs {
 		switch {
 		case !slices.Contains(sections, p.Key.Text):
-			d.add(diag.New(diag.KeyUnknown, p.Key.Pos, "an included file has no key %q",
+			d.add(diag.New(diag.KeyUnknown, p.Key.Pos, "key %q is not allowed in an included file",
 				p.Key.Text).
-				WithHelp("its keys are %s; all others stand in %s", strings.Join(sections, ", "),
+				WithHelp("it can contain %s; other keys belong in %s", strings.Join(sections, ", "),
 					t.base()))
 		case d.fits(p, kindMapping):
 			t.mergeSection(d, p)
@@ -205,10 +205,10 @@ func (t *Text) mergeSection(d *decoder, p source.Pair) {
 	}
 	for _, entry := range p.Value.Pairs {
 		if first, twice := t.places[p.Key.Text+" "+entry.Key.Text]; twice {
-			d.add(diag.New(diag.YAMLDuplicateKey, entry.Key.Pos, "key %q is here a second time",
+			d.add(diag.New(diag.YAMLDuplicateKey, entry.Key.Pos, "duplicate key %q",
 				entry.Key.Text).
-				WithHelp("remove one of the two, or rename it").
-				WithRelated(first, "the first one"))
+				WithHelp("remove or rename one of them").
+				WithRelated(first, "first declared here"))
 			continue
 		}
 		into.Value.Pairs = append(into.Value.Pairs, entry)
@@ -216,9 +216,9 @@ func (t *Text) mergeSection(d *decoder, p source.Pair) {
 	t.note(p.Key.Text, p.Value)
 }
 
-// Find returns the place to which keys lead from the root, or the nearest above it. It reports
-// whether it has found all but the last key, which may be one that has a default. A type that is
-// declared in place is found as if it stood under types. A nil Text has no places.
+// Find returns the position of the node at the path keys, or of its nearest ancestor. It reports
+// whether it found every key but the last, which may have a default. Inline types are found under
+// types. A nil Text has no positions.
 func (t *Text) Find(keys []string) (diag.Pos, bool) {
 	if t == nil {
 		return diag.Pos{}, false

@@ -38,7 +38,7 @@ func (d *decoder) badType(pos diag.Pos, format string, args ...any) {
 
 func (d *decoder) listExpr(n *source.Node) *typeExpr {
 	if len(n.Items) != 1 {
-		d.badType(n.Pos, "a list is of one type, not of %d", len(n.Items))
+		d.badType(n.Pos, "a list must have one element type, not %d", len(n.Items))
 		return nil
 	}
 	elem := d.typeExpr(n.Items[0])
@@ -51,15 +51,15 @@ func (d *decoder) listExpr(n *source.Node) *typeExpr {
 func (d *decoder) mapExpr(n *source.Node) *typeExpr {
 	switch {
 	case len(n.Pairs) == 0:
-		d.badType(n.Pos, "this is not a type")
+		d.badType(n.Pos, "invalid type")
 		return nil
 	case !isMap(n):
 		return d.objectExpr(n)
 	case n.Get("string") == nil:
 		name := n.Pairs[0].Key.Text
 		d.add(diag.New(diag.TypeSyntax, n.Pairs[0].Key.Pos,
-			"the keys of a map are of type string, not %s", name).
-			WithHelp("%s; an object whose only field is called %s has a name under types",
+			"map keys must be of type string, not %s", name).
+			WithHelp("%s; an object whose only field is called %s must be declared under types",
 				typeForms, name))
 		return nil
 	}
@@ -87,7 +87,7 @@ func (d *decoder) textExpr(n *source.Node) *typeExpr {
 	t := p.parse(0)
 	p.space()
 	if p.problem == "" && p.at < len(p.text) {
-		p.fail("%q is not expected here", p.text[p.at:])
+		p.fail("unexpected %q", p.text[p.at:])
 	}
 	if p.problem != "" {
 		d.badType(p.problemPos, "%s", p.problem)

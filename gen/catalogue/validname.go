@@ -40,7 +40,7 @@ var (
 func (d *decoder) named(rule string, w word, ok bool, what, help string) bool {
 	switch {
 	case len(w.text) > maxName:
-		d.add(diag.New(rule, w.pos, "the name of %s has %d characters, and %d are the limit", what,
+		d.add(diag.New(rule, w.pos, "the name of %s has %d characters; the limit is %d", what,
 			len(w.text), maxName))
 		return false
 	case !ok:
@@ -52,7 +52,7 @@ func (d *decoder) named(rule string, w word, ok bool, what, help string) bool {
 }
 
 func (d *decoder) typeName(n *source.Node) bool {
-	help := "begin with a capital letter, and use letters and digits"
+	help := "start with a capital letter, and use only letters and digits"
 	if s := camel(n.Text); exportedPattern.MatchString(s) && s != n.Text {
 		help = "call it " + s
 	}
@@ -85,8 +85,7 @@ func snakeHelp(name string) string {
 	if s := snake(name); snakePattern.MatchString(s) {
 		return "call it " + s
 	}
-	return "write lower-case words of letters and digits, joined by _, the first of which begins " +
-		"with a letter"
+	return "use lower-case words of letters and digits joined by _, starting with a letter"
 }
 
 func snake(name string) string {
@@ -98,12 +97,12 @@ func snake(name string) string {
 func (d *decoder) jsonName(w word) bool {
 	isTag := strings.HasSuffix(w.text, ",omitempty") // by habit
 	return d.named(diag.JSONName, w, !isTag && !strings.ContainsFunc(w.text, unicode.IsControl),
-		"a field in JSON", "write nothing but the name, without control characters")
+		"a field in JSON", "write only the name, without control characters")
 }
 
 func (d *decoder) goName(w word) bool {
 	return d.named(diag.GoName, w, exportedPattern.MatchString(w.text), "a field in Go",
-		"begin with a capital letter, and use letters and digits")
+		"start with a capital letter, and use only letters and digits")
 }
 
 // eventName reads name@version.
@@ -148,7 +147,7 @@ func eventHelp(name string) string {
 		return "write noun.past_participle@version, such as order.placed@1: lower-case words of " +
 			"letters, digits and _"
 	case foreign:
-		return "a word between points begins with a letter: call it " + proposal +
+		return "each dot-separated word must start with a letter: call it " + proposal +
 			"@1; events of another system, whose type is not name@version, cannot be handled yet"
 	default:
 		return "call it " + proposal + "@1"
@@ -175,20 +174,19 @@ func (d *decoder) goPackage(v *source.Node, into *string) {
 	case name == "main":
 		reason = "main cannot be imported; call it events, for example"
 	case token.IsKeyword(name):
-		reason = "it is a keyword of Go; call it events, for example"
+		reason = "it is a Go keyword; call it events, for example"
 	case types.Universe.Lookup(name) != nil:
-		reason = "it would hide a predeclared name of Go; call it events, for example"
+		reason = "it would shadow a predeclared Go identifier; call it events, for example"
 	case name == "documentation":
-		reason = "the go command ignores the files of a package of this name; call it events, " +
-			"for example"
+		reason = "the go command ignores packages with this name; call it events, for example"
 	case name == "init":
-		reason = "a file that imports it would have to give it another name; call it events, for " +
-			"example"
+		reason = "importers would have to rename it; call it events, for example"
 	case strings.HasSuffix(name, "_test"):
 		reason = "packages that end in _test are for tests; call it events, for example"
 	}
 	if reason != "" {
-		d.add(diag.New(diag.GoPackage, v.Pos, "%q cannot be the generated package", v.Text).
+		d.add(diag.New(diag.GoPackage, v.Pos, "%q cannot be the name of the generated package",
+			v.Text).
 			WithHelp("%s", reason))
 		return
 	}
@@ -203,7 +201,7 @@ func (d *decoder) importName(n *source.Node) bool {
 	}
 	if IsWordOfGo(name) {
 		d.add(diag.New(diag.NameReserved, n.Pos,
-			"%q cannot be an import, since generated code calls something else so", name).
+			"%q cannot be an import name, because generated code uses it", name).
 			WithHelp("choose another name, such as %sevents", name))
 		return false
 	}
@@ -215,11 +213,11 @@ func (d *decoder) dir(p source.Pair, into *string) bool {
 	dir, help := p.Value.Text, ""
 	switch {
 	case strings.Contains(dir, `\`):
-		help = "separate with slashes, on Windows too"
+		help = "use forward slashes, even on Windows"
 	case strings.HasPrefix(dir, "/") || strings.Contains(dir, ":"):
 		help = "write it relative to the catalogue"
 	case strings.Contains("/"+dir+"/", "/../"):
-		help = "it must lie below the catalogue: move the catalogue up"
+		help = "it must be inside the catalogue's directory; move the catalogue up"
 	case dir != "" && path.Clean(dir) != dir:
 		help = "write " + path.Clean(dir)
 	case !dirPattern.MatchString(dir) || len(dir) > maxTopic:
@@ -228,7 +226,7 @@ func (d *decoder) dir(p source.Pair, into *string) bool {
 		*into = dir
 		return true
 	}
-	d.add(diag.New(diag.DirPath, p.Value.Pos, "%q is not a directory that can be generated into",
+	d.add(diag.New(diag.DirPath, p.Value.Pos, "%q is not a valid output directory",
 		dir).WithHelp("%s", help))
 	return false
 }
@@ -248,7 +246,7 @@ func (d *decoder) goDir(p source.Pair, into *string) {
 		case help == "":
 			continue
 		}
-		d.add(diag.New(diag.DirPath, p.Value.Pos, "the go command finds no package in %q",
+		d.add(diag.New(diag.DirPath, p.Value.Pos, "the go command ignores packages in %q",
 			p.Value.Text).WithHelp("%s", help))
 		return
 	}
@@ -260,12 +258,11 @@ func (d *decoder) topic(v *source.Node) {
 	case len(v.Text) > maxTopic:
 		help = "use at most " + strconv.Itoa(maxTopic) + " characters"
 	case !topicPattern.MatchString(v.Text):
-		help = "use letters, digits and _ / - in words that are joined by points, such as " +
-			"shop.orders"
+		help = "use dot-separated words of letters, digits and _ / -, such as shop.orders"
 	default:
 		return
 	}
-	d.add(diag.New(diag.TopicName, v.Pos, "%q is not a topic that every broker takes", v.Text).
+	d.add(diag.New(diag.TopicName, v.Pos, "topic %q is not valid on every broker", v.Text).
 		WithHelp("%s", help))
 }
 
@@ -285,13 +282,13 @@ func (d *decoder) databaseNames(db Database) {
 			WithHelp(sqlHelp))
 	case engine != nil && engine.IsSystemTable(prefix):
 		d.add(diag.New(diag.DatabaseName, db.PrefixPos, "%q cannot be a prefix", prefix).
-			WithHelp("%s keeps tables whose names begin with %s for itself", engine.Name,
+			WithHelp("%s reserves table names that start with %s", engine.Name,
 				engine.SystemPrefix))
 	case engine != nil && len(prefix) > engine.MaxPrefix:
 		d.add(diag.New(diag.DatabaseName, db.PrefixPos,
-			"the prefix has %d characters, and %d are the limit", len(prefix), engine.MaxPrefix).
-			WithHelp("a name in %s has at most %d bytes, and those of indexes and partitions "+
-				"need the rest", engine.Name, engine.MaxIdentifier))
+			"the prefix has %d characters; the limit is %d", len(prefix), engine.MaxPrefix).
+			WithHelp("%s limits names to %d bytes, and index and partition names need the rest",
+				engine.Name, engine.MaxIdentifier))
 	}
 }
 
@@ -309,9 +306,9 @@ func schemaHelp(name string, engine *dialect.Dialect) string {
 	case len(name) > engine.MaxIdentifier:
 		return fmt.Sprintf("use at most %d characters", engine.MaxIdentifier)
 	case engine.IsSystem(name):
-		return engine.Name + " keeps it for itself; call it messaging, for example"
+		return engine.Name + " reserves it; call it messaging, for example"
 	case engine.Reserved[name]:
-		return "it is a keyword of SQL; call it messaging, for example"
+		return "it is an SQL keyword; call it messaging, for example"
 	default:
 		return ""
 	}

@@ -48,7 +48,8 @@ func text(v *source.Node) string { return strings.TrimSpace(v.Text) }
 func (d *decoder) integer(p source.Pair, lowest, highest int, into *int) {
 	n, err := strconv.Atoi(p.Value.Text)
 	if err != nil || n < lowest || n > highest {
-		d.add(diag.New(diag.ValueRange, p.Value.Pos, "key %q is from %d to %d, not %s", p.Key.Text,
+		d.add(diag.New(diag.ValueRange, p.Value.Pos, "key %q must be from %d to %d, not %s",
+			p.Key.Text,
 			lowest, highest, p.Value.Text))
 		return
 	}
@@ -65,7 +66,7 @@ func (d *decoder) span(p source.Pair, highest time.Duration, into *time.Duration
 			WithHelp("write days, hours, minutes and seconds in this order, such as 72h or " +
 				"1d12h, or 0"))
 	case value > highest:
-		d.add(diag.New(diag.ValueRange, v.Pos, "key %q is at most %s, not %s", p.Key.Text,
+		d.add(diag.New(diag.ValueRange, v.Pos, "key %q must be at most %s, not %s", p.Key.Text,
 			formatDays(highest), v.Text))
 	default:
 		*into = value
@@ -83,7 +84,7 @@ func (d *decoder) duration(p source.Pair, lowest, highest time.Duration, into *t
 		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not a duration", shown(v)).
 			WithHelp("write whole numbers with units, such as 500ms, 10s or 1d12h"))
 	case value < lowest || value > highest:
-		d.add(diag.New(diag.ValueRange, v.Pos, "key %q is from %s to %s, not %s", p.Key.Text,
+		d.add(diag.New(diag.ValueRange, v.Pos, "key %q must be from %s to %s, not %s", p.Key.Text,
 			lowest, limit, v.Text))
 	default:
 		*into = value
@@ -99,12 +100,12 @@ func (d *decoder) spanRange(p source.Pair, highest time.Duration, low, high *tim
 	switch {
 	case !both || err != nil || other != nil:
 		d.add(diag.New(diag.ValueKind, v.Pos, "%s is not a range of durations", shown(v)).
-			WithHelp("write the shortest and the longest one, such as 100ms..15m"))
+			WithHelp("write the minimum and maximum, such as 100ms..15m"))
 	case shortest == 0 || shortest > longest:
-		d.add(diag.New(diag.ValueRange, v.Pos, "%s does not go from a shorter to a longer duration",
-			shown(v)).WithHelp("write the shorter one first, and at least 1ms"))
+		d.add(diag.New(diag.ValueRange, v.Pos, "%s is not an ascending range of positive durations",
+			shown(v)).WithHelp("put the shorter duration first, and make it at least 1ms"))
 	case longest > highest:
-		d.add(diag.New(diag.ValueRange, v.Pos, "key %q is at most %s, not %s", p.Key.Text,
+		d.add(diag.New(diag.ValueRange, v.Pos, "key %q must be at most %s, not %s", p.Key.Text,
 			formatDays(highest), to))
 	default:
 		*low, *high = shortest, longest
@@ -150,7 +151,7 @@ func (d *decoder) choose(p source.Pair, choices []choice, into *string) {
 		case c.value == p.Value.Text && c.notYet:
 			d.add(diag.New(diag.NotSupportedYet, p.Value.Pos, "%s %q is not supported yet",
 				p.Key.Text, c.value).
-				WithHelp("today it can be %s", offeredNames(choices)))
+				WithHelp("use %s", offeredNames(choices)))
 			return
 		case c.value == p.Value.Text:
 			*into = c.value
@@ -162,7 +163,7 @@ func (d *decoder) choose(p source.Pair, choices []choice, into *string) {
 		d.add(x.WithHelp("did you mean %q?", near))
 		return
 	}
-	d.add(x.WithHelp("it can be %s", offeredNames(choices)))
+	d.add(x.WithHelp("use %s", offeredNames(choices)))
 }
 
 // offered makes choices of values that can be chosen today.

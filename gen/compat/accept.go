@@ -27,9 +27,9 @@ func Accept(changes []Change, exceptions []catalogue.Exception, today time.Time)
 		// The last day counts, wherever on earth it ends.
 		if !x.Until.IsZero() && today.After(x.Until.AddDate(0, 0, 1)) {
 			list.Add(diag.New(diag.ExceptionExpired, x.Pos,
-				"the exception for %s has expired on %s", x.Subject,
+				"the exception for %s expired on %s", x.Subject,
 				x.Until.Format(time.DateOnly)).
-				WithHelp("remove it, or agree on another day"))
+				WithHelp("remove it, or extend the date"))
 			continue
 		}
 		used, key := false, x.String()
@@ -46,7 +46,7 @@ func Accept(changes []Change, exceptions []catalogue.Exception, today time.Time)
 			c.Help = "its exception belongs to an earlier change: give a new reason to allow it"
 		}
 		if !used {
-			list.Add(diag.New(diag.ExceptionUnused, x.Pos, "nothing breaks %s at %s any more",
+			list.Add(diag.New(diag.ExceptionUnused, x.Pos, "no change breaks %s at %s",
 				x.Rule, x.Subject).WithHelp("remove the exception"))
 		}
 	}

@@ -22,8 +22,8 @@ func TestAnAttributeWithoutARuleBreaksReaders(t *testing.T) {
 	next := part{Type: "int32", Encode: "string", Union: &union{Tag: "type"}}
 	c.others(owner{}, nil, "Payment", old, next, "type")
 	want := map[string]string{
-		"encode of Payment is string, and was not set":               diag.FieldSameType,
-		`union of Payment is {"tag":"type"}, and was {"tag":"kind"}`: diag.FieldSameType,
+		"encode of Payment is string, but was not set":               diag.FieldSameType,
+		`union of Payment is {"tag":"type"}, but was {"tag":"kind"}`: diag.FieldSameType,
 	}
 	if len(c.changes) != len(want) {
 		t.Errorf("got %d changes, want %d", len(c.changes), len(want))

@@ -1,8 +1,8 @@
-// Package compat says what a change of a catalogue means for those who depend on it: readers that
-// are deployed, events that are stored, code that uses the generated package, tables.
+// Package compat reports how a catalogue change affects deployed readers, stored events, code that
+// uses the generated package, and tables.
 //
-// It compares two normalised models, as outboxgen.lock has them. Within one version of an event,
-// readers of either release must be able to read the events of both.
+// It compares two normalised models, as stored in outboxgen.lock. Within one version of an event,
+// each release must be able to read the other's events.
 package compat
 
 import (
@@ -18,15 +18,15 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// Breaks is the set of those that a change breaks.
+// Breaks is the set of dependants that a change breaks.
 type Breaks uint8
 
-// Whom a change can break.
+// The dependants that a change can break.
 const (
-	OldReaders Breaks = 1 << iota // readers that are deployed, when they meet new events
-	NewReaders                    // the next release, when it meets events that are stored
-	Source                        // Go code that uses the generated package: it does not compile
-	Topology                      // the way from producers to consumers
+	OldReaders Breaks = 1 << iota // deployed readers of new events
+	NewReaders                    // the next release, reading stored events
+	Source                        // Go code that uses the generated package
+	Topology                      // the routing from producers to consumers
 	Storage                       // the tables
 )
 
@@ -35,7 +35,7 @@ const wire = OldReaders | NewReaders
 
 var breaksNames = []string{"old readers", "new readers", "source", "topology", "storage"}
 
-// Names returns the members in words, such as "old readers".
+// Names returns the names of the members, such as "old readers".
 func (b Breaks) Names() []string {
 	var names []string
 	for i, name := range breaksNames {
@@ -48,17 +48,16 @@ func (b Breaks) Names() []string {
 
 // Change is one difference between two catalogues.
 type Change struct {
-	// Subject is what has changed, by its names in the catalogue: order.placed@1,
-	// order.placed@1.note, Money.amount, relay.shards.
+	// Subject names the changed item, such as order.placed@1.note, Money.amount or relay.shards.
 	Subject string
-	Text    string // in words, on one line
-	Rule    string // the rule of package diag that it breaks, or "" if it breaks nobody
+	Text    string // a one-line description
+	Rule    string // the diag rule that it violates, or ""
 	// Severity is that of the rule. Only an Error is breaking.
 	Severity diag.Severity
 	Breaks   Breaks
-	Help     string // the way out, or ""
-	Reaches  string // for a type that events share: which ones, with their topics and consumers
-	// Accepted is the exception in the catalogue that lets the change through, or nil.
+	Help     string // a suggested fix, or ""
+	Reaches  string // for a shared type, the affected events, topics and consumers
+	// Accepted is the exception that allows the change, or nil.
 	Accepted *catalogue.Exception
 
 	// The keys that lead to it in the new and in the old catalogue. A nil was is the same as at.
@@ -72,13 +71,13 @@ type Change struct {
 // nowhere is the place in the old catalogue of what is new.
 var nowhere = []string{}
 
-// Breaking reports whether the change breaks somebody, and no exception lets it through.
+// Breaking reports whether the change is breaking and no exception allows it.
 func (c Change) Breaking() bool {
 	return c.Rule != "" && c.Severity == diag.Error && c.Accepted == nil
 }
 
-// Compare returns what differs between two models: what is breaking first, then warnings, then what
-// breaks nobody, each in the order of subjects.
+// Compare returns the differences between two models: breaking changes, then warnings, then
+// compatible changes, each sorted by subject.
 func Compare(old, next lock.Model) []Change {
 	c := &comparer{old: old, next: next, before: versions(old), after: versions(next)}
 	c.pairs = newTypePairs()
@@ -108,7 +107,7 @@ func Compare(old, next lock.Model) []Change {
 	return c.changes
 }
 
-// OfImport returns changes of another service's catalogue as those of its import.
+// OfImport attributes changes in another service's catalogue to its import.
 func OfImport(name string, changes []Change) []Change {
 	changes = slices.DeleteFunc(changes, func(c Change) bool {
 		return c.Rule == diag.FieldDefaultNotZero // Only producers are affected.
@@ -189,10 +188,10 @@ func setOf(names iter.Seq[string]) map[string]bool {
 // below returns the path to a key below a place in the catalogue.
 func below(at []string, keys ...string) []string { return slices.Concat(at, keys) }
 
-// was says what a value was before: "b, and was a".
+// was says what a value was before: "b, but was a".
 func was(old, next string) string {
 	none := func(s string) string { return cmp.Or(s, "not set") }
-	return none(next) + ", and was " + none(old)
+	return none(next) + ", but was " + none(old)
 }
 
 func list(names []string) string { return strings.Join(names, ", ") }

@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// Contract returns what others rely on, for reviewers: a line for each declaration and field.
-// Every line says what it is about, so that git can merge the lines of two branches.
+// Contract returns the catalogue's contract for review, with a line for each declaration
+// and field. Each line is self-contained, so git can merge branches.
 func Contract(m lock.Model) []string {
 	var lines []string
 	for _, name := range keys(m.Events, nil) {

@@ -5,9 +5,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// Diagnose returns a diagnostic for each change that breaks a rule, with its place in both
-// catalogues; old is nil if only its lock is known. A change that an exception lets through is an
-// Info.
+// Diagnose returns a diagnostic for each change that violates a rule, with its position in both
+// catalogues. If only the old lock is available, old is nil. Accepted changes have severity Info.
 func Diagnose(changes []Change, old, next *catalogue.Text) diag.List {
 	var list diag.List
 	for _, c := range changes {
@@ -18,7 +17,7 @@ func Diagnose(changes []Change, old, next *catalogue.Text) diag.List {
 		d := diag.New(c.Rule, pos, "%s", c.Text)
 		d.Severity, d.Subject, d.Breaks, d.Help = c.Severity, c.Subject, c.Breaks.Names(), c.Help
 		if c.Reaches != "" {
-			d = d.WithRelated(diag.Pos{}, "it reaches %s", c.Reaches)
+			d = d.WithRelated(diag.Pos{}, "it affects %s", c.Reaches)
 		}
 		was := c.was
 		if was == nil {

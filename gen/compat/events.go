@@ -31,10 +31,10 @@ func (c *comparer) events() {
 				continue
 			}
 			c.breaks(diag.EventNoDelete, OldReaders, []string{"events", to}, name,
-				fmt.Sprintf("event %s is called %s: deployed readers do not know it, and those of "+
-					"other services", name, to),
-				fmt.Sprintf("keep it and deprecate it, and enqueue %s as an event of its own in "+
-					"the same transaction, until nobody handles %s", to, name))
+				fmt.Sprintf("event %s is renamed to %s, which deployed readers and other "+
+					"services do not recognise", name, to),
+				fmt.Sprintf("deprecate it, and enqueue %s as a separate event in the same "+
+					"transaction until no consumer handles %s", to, name))
 			c.last().was = []string{"events", name}
 			start := len(c.changes)
 			c.event(owner{
@@ -72,22 +72,22 @@ func (c *comparer) frozen(name string) string {
 func (c *comparer) newVersion(name string) string {
 	base, _ := splitVersion(name)
 	latest := slices.Max(slices.Concat(c.before[base], c.after[base]))
-	return fmt.Sprintf("copy %s to %s, and change that", name, joinVersion(base, latest+1))
+	return fmt.Sprintf("copy %s to %s, and change the copy", name, joinVersion(base, latest+1))
 }
 
 // replacedEvent reports that an event is gone, and that another one, which was there, stands for
 // what is left of it.
 func (c *comparer) replacedEvent(name, by string, old lock.Event) {
 	if old.Deprecated != "" {
-		c.fine([]string{"events", by}, name, fmt.Sprintf("removes event %s, which was deprecated: "+
-			"consumers take what is left of it for %s", name, by))
+		c.fine([]string{"events", by}, name, fmt.Sprintf("removes deprecated event %s: consumers "+
+			"read its remaining messages as %s", name, by))
 		c.readAs(c.old, name, by, NewReaders, "keep both events")
 		return
 	}
 	c.breaks(diag.EventNoDelete, OldReaders|Source, []string{"events", by}, name,
-		fmt.Sprintf("removes event %s, and %s stands for it: deployed readers wait for it", name,
+		fmt.Sprintf("replaces event %s with %s: deployed readers still expect the old event", name,
 			by),
-		"mark it as deprecated first, and enqueue "+by+" as well, until nobody handles "+name)
+		"deprecate it first, and enqueue "+by+" as well until no consumer handles "+name)
 	c.last().was = []string{"events", name}
 	c.readAs(c.old, name, by, NewReaders, "keep both events")
 }
@@ -110,9 +110,9 @@ func (c *comparer) derivedFromName(old, next string) {
 	before, _ := splitVersion(old)
 	if now, _ := splitVersion(next); now != before && len(c.next.Events[next].ID) > 0 {
 		c.breaks(diag.EventSameID, Topology, []string{"events", next, "id"}, next,
-			fmt.Sprintf("the id of %s is derived from its name, too, which was %s: consumers "+
-				"would handle an event again that is enqueued by both names", next, before),
-			"keep the name; or see to it that no fact is enqueued by both releases")
+			fmt.Sprintf("the id of %s also depends on its name, which was %s: an event enqueued "+
+				"under both names would be handled twice", next, before),
+			"keep the name, or make sure that no fact is enqueued by both releases")
 	}
 }
 
@@ -169,8 +169,8 @@ func (c *comparer) removedEvent(name string, old lock.Event, hasOthers bool) {
 		rule = diag.EventVersionNoDelete
 	}
 	c.breaks(rule, NewReaders|Source, at, name,
-		fmt.Sprintf("removes event %s, of which some may be stored or on their way", name),
-		"mark it as deprecated first; outboxgen retire "+name+" says what stands in the way")
+		fmt.Sprintf("removes event %s, which may still be stored or in transit", name),
+		"deprecate it first; outboxgen retire "+name+" lists the obstacles")
 	if old.Stability != "" {
 		spareReaders(c.changes[len(c.changes)-1:], experimental)
 	}
@@ -179,8 +179,8 @@ func (c *comparer) removedEvent(name string, old lock.Event, hasOthers bool) {
 func (c *comparer) addedEvent(name string, next lock.Event, hasOthers bool) {
 	text := fmt.Sprintf("adds event %s on %s", name, next.Topic)
 	if hasOthers {
-		text = fmt.Sprintf("adds event %s, a further version: deploy its readers first, then what "+
-			"enqueues it", name)
+		text = fmt.Sprintf("adds event %s, a new version: deploy its readers before its producers",
+			name)
 	}
 	c.fine([]string{"events", name}, name, text)
 	c.successor(name, next)
@@ -206,10 +206,10 @@ func (c *comparer) readersFirst() {
 				continue // It was so before, or it is reported that the consumer takes it no more.
 			}
 			c.breaks(diag.ReadersFirst, Topology, []string{"consumers", consumer, "handles"},
-				consumer, fmt.Sprintf("%s handles %s, and not %s, which would wait for it",
+				consumer, fmt.Sprintf("%s handles %s but not %s, whose messages would wait",
 					consumer, is[name], name),
-				fmt.Sprintf("let it handle %s, or say what becomes of versions that it does not "+
-					"know (unknown: ignore); deploy it, and then what enqueues %s", name, name))
+				fmt.Sprintf("handle %s, or set a policy for unknown versions (unknown: ignore); "+
+					"deploy the consumer before the producers of %s", name, name))
 		}
 	}
 }
@@ -239,11 +239,12 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 	if old.Topic != next.Topic {
 		c.breaks(diag.TopicSame, Topology, below(at, "topic"), name,
 			fmt.Sprintf("the topic of %s is %s", name, was(old.Topic, next.Topic)),
-			"let consumers subscribe to both topics first; stored events keep the old one")
+			"subscribe consumers to both topics first; stored events keep the old one")
 	}
 	if !c.isSamePath(old, next, old.Key, next.Key) {
 		c.breaks(diag.KeySame, Topology, below(at, "key"), name,
-			fmt.Sprintf("the key of %s is %s: there is no order between old and new events", name,
+			fmt.Sprintf("the key of %s is %s: old and new events are not ordered relative to "+
+				"each other", name,
 				was(old.Key, next.Key)), keepKey)
 	}
 	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
@@ -254,7 +255,7 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 	}
 	if old.GoName != next.GoName && (c.hasConsumer[name] || len(next.PreviousNames) == 0) {
 		c.breaks(diag.FieldSameGoName, Source, at, name,
-			fmt.Sprintf("%s is called %s in Go, and was %s", name, next.GoName, old.GoName), "")
+			fmt.Sprintf("%s is called %s in Go, but was %s", name, next.GoName, old.GoName), "")
 	}
 	if old.Deprecated != next.Deprecated {
 		c.fine(at, name, deprecation(name, next.Deprecated))
@@ -306,15 +307,15 @@ func (c *comparer) isSameID(old, next lock.Event) bool {
 
 // identity compares what tells an event from others, and what it promises.
 func (c *comparer) identity(name string, at []string, old, next lock.Event) {
-	switch text := fmt.Sprintf("the id of %s is %s, and was %s", name, derived(next.ID),
+	switch text := fmt.Sprintf("the id of %s is %s, but was %s", name, derived(next.ID),
 		derived(old.ID)); {
 	case c.isSameID(old, next):
 	case len(old.ID) == 0:
 		c.fine(below(at, "id"), name, text)
 	default:
-		c.breaks(diag.EventSameID, Topology, below(at, "id"), name, text+": consumers would "+
-			"handle an event again that is enqueued by both releases",
-			"keep it; or make an event of another name")
+		c.breaks(diag.EventSameID, Topology, below(at, "id"), name, text+": an event enqueued by "+
+			"both releases would be handled twice",
+			"keep it, or add an event with a different name")
 	}
 	c.formerNames(name, at, old, next)
 	for _, header := range keys(old.Headers, next.Headers) {
@@ -326,17 +327,17 @@ func (c *comparer) identity(name string, at []string, old, next lock.Event) {
 			c.fine(below(at, "headers"), name, text)
 		default:
 			c.breaks(diag.HeadersSame, Topology, below(at, "headers"), name, text,
-				"see who reads it")
+				"check who reads it")
 		}
 	}
 	switch {
 	case old.Stability == next.Stability:
 	case next.Stability == "":
-		c.fine(below(at, "stability"), name, name+" keeps its promises from now on")
+		c.fine(below(at, "stability"), name, name+" is now stable")
 	default:
 		c.breaks(diag.EventStaysStable, wire, below(at, "stability"), name,
-			name+" becomes experimental, and its consumers rely on it",
-			"make a new version, and let that be experimental")
+			name+" becomes experimental, but its consumers rely on it",
+			"add a new, experimental version")
 	}
 }
 
@@ -344,12 +345,12 @@ func (c *comparer) identity(name string, at []string, old, next lock.Event) {
 func (c *comparer) formerNames(name string, at []string, old, next lock.Event) {
 	if gone := without(old.PreviousNames, next.PreviousNames); len(gone) > 0 {
 		c.breaks(diag.EventNoDelete, NewReaders|Source, below(at, "previous_names"), name,
-			fmt.Sprintf("%s is not known as %s any more, as which some may be stored or on their "+
-				"way", name, list(gone)), "keep its previous names for as long as there are any")
+			fmt.Sprintf("%s drops the previous name %s, which stored or in-transit events may use",
+				name, list(gone)), "keep previous names until no such events remain")
 	}
 	added := without(next.PreviousNames, old.PreviousNames)
 	if len(added) > 0 && !c.isRenamed(next) {
-		c.fine(below(at, "previous_names"), name, fmt.Sprintf("%s is known as %s, too", name,
+		c.fine(below(at, "previous_names"), name, fmt.Sprintf("%s is also known as %s", name,
 			list(added)))
 	}
 }
@@ -378,9 +379,9 @@ func (c *comparer) size(o owner, at []string, old, next int) {
 	switch {
 	case old == next:
 	case next != 0 && (old == 0 || next < old):
-		c.fine(below(at, "max_bytes"), o.name, text+": larger payloads are refused at enqueue")
+		c.fine(below(at, "max_bytes"), o.name, text+": larger payloads are rejected at enqueue")
 	default:
 		c.breaks(diag.ConstraintLoosened, OldReaders, below(at, "max_bytes"), o.name, text,
-			"make sure that every reader and the broker take it; or "+o.help)
+			"make sure that the broker and every reader accept it; or "+o.help)
 	}
 }

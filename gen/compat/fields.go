@@ -129,11 +129,11 @@ func (c *comparer) addedField(o owner, name string, f lock.Field) {
 		c.last().was = nowhere
 	case o.frozen != "":
 		c.breaks(diag.EventVersionFrozen, 0, at, subject,
-			fmt.Sprintf("new optional field %s, and %s has a later version", subject, o.frozen),
+			fmt.Sprintf("new optional field %s, but %s has a later version", subject, o.frozen),
 			"add it to the latest version only")
 		c.last().was = nowhere
 	case hasZeroDefault(c.next, f):
-		c.fine(at, subject, fmt.Sprintf("new optional field %s, old readers ignore it", subject))
+		c.fine(at, subject, fmt.Sprintf("new optional field %s, which old readers ignore", subject))
 	}
 	if !hasZeroDefault(c.next, f) {
 		c.breaks(diag.FieldDefaultNotZero, Source, below(at, "default"), subject,
@@ -211,19 +211,19 @@ func (c *comparer) removedField(o owner, name string, f lock.Field) {
 	subject, at := o.name+"."+name, below(o.at, name)
 	if !mayLack(f) {
 		c.breaks(diag.FieldNoDeleteRequired, OldReaders|Source, at, subject,
-			fmt.Sprintf("removes the required field %s, which deployed readers insist on", subject),
+			fmt.Sprintf("removes the required field %s, which deployed readers need", subject),
 			o.help)
 		return
 	}
 	c.breaks(diag.FieldNoDeleteOptional, Source, at, subject,
 		fmt.Sprintf("removes the optional field %s", subject),
-		"list its name under reserved:, so that nothing else gets it; or deprecate it first")
+		"list its name under reserved: to prevent reuse, or deprecate it first")
 	switch {
 	case slices.Contains(o.reserved, name):
 		c.last().Severity, c.last().Help = diag.Warning, ""
 	case f.Deprecated != "":
 		c.last().Severity = diag.Warning
-		c.last().Help = "list its name under reserved:, so that nothing else gets it"
+		c.last().Help = "list its name under reserved: to prevent reuse"
 	}
 }
 
@@ -231,13 +231,13 @@ func (c *comparer) removedField(o owner, name string, f lock.Field) {
 func (c *comparer) reserved(o owner, at []string, old, next []string) {
 	at = below(at, "reserved")
 	for _, name := range without(next, old) {
-		c.fine(at, o.name, fmt.Sprintf("%s of %s is never used again", name, o.name))
+		c.fine(at, o.name, fmt.Sprintf("%s of %s is now reserved", name, o.name))
 	}
 	for _, name := range without(old, next) {
 		c.breaks(diag.ReservedNoDelete, wire, at, o.name,
-			fmt.Sprintf("%s of %s is not reserved any more: stored events may have it with "+
-				"another meaning", name, o.name),
-			"keep it, and choose another name for what is new")
+			fmt.Sprintf("%s of %s is no longer reserved: stored events may use it with a "+
+				"different meaning", name, o.name),
+			"keep it reserved, and choose another name")
 	}
 }
 
@@ -255,9 +255,9 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 			whom |= Source
 		}
 		c.breaks(diag.FieldSameJSONName, whom, below(at, "json_name"), subject,
-			fmt.Sprintf("%s is called %s in JSON, and was %s", subject, next.JSONName,
+			fmt.Sprintf("%s is called %s in JSON, but was %s", subject, next.JSONName,
 				old.JSONName),
-			fmt.Sprintf("keep %s, deprecate it, and add %s beside it as an optional field",
+			fmt.Sprintf("deprecate %s, and add %s as an optional field",
 				old.JSONName, next.JSONName))
 	case old.GoName != next.GoName && old.Const == nil && next.Const == nil:
 		c.goName(below(at, "go_name"), subject, old.GoName, next.GoName, isReused,
@@ -299,9 +299,10 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 	switch {
 	case old.PII && !next.PII:
 		c.breaks(diag.FieldPIIRemoved, 0, below(at, "pii"), subject,
-			fmt.Sprintf("%s is no personal data any more: it can reach logs", subject), "")
+			fmt.Sprintf("%s is no longer personal data, so it can appear in logs", subject), "")
 	case next.PII && !old.PII:
-		c.fine(at, subject, fmt.Sprintf("%s is personal data now, and kept out of logs", subject))
+		c.fine(at, subject, fmt.Sprintf("%s is now personal data, and is kept out of logs",
+			subject))
 	}
 	if old.Deprecated != next.Deprecated {
 		c.fine(at, subject, deprecation(subject, next.Deprecated))
@@ -319,9 +320,9 @@ const constantGoName = "_"
 // goName reports that code calls something by another name. If the old name is that of something
 // else now, the code compiles, and writes what readers take for something else.
 func (c *comparer) goName(at []string, subject, old, now string, isReused bool, help string) {
-	whom, text := Source, fmt.Sprintf("%s is called %s in Go, and was %s", subject, now, old)
+	whom, text := Source, fmt.Sprintf("%s is called %s in Go, but was %s", subject, now, old)
 	if isReused {
-		whom, text = wire, text+", which is another one now"
+		whom, text = wire, text+", which now names something else"
 	}
 	c.breaks(diag.FieldSameGoName, whom, at, subject, text, help)
 }
@@ -349,7 +350,7 @@ func (c *comparer) fallback(o owner, at []string, subject string, old, next lock
 	}
 	at = below(at, "default")
 	if old.Default == nil {
-		c.fine(at, subject, fmt.Sprintf("readers of %s take %s if it is absent", subject,
+		c.fine(at, subject, fmt.Sprintf("readers of %s use %s if it is absent", subject,
 			quoted(next.Default)))
 		return
 	}
@@ -380,7 +381,7 @@ func quoted(value *string) string {
 
 func deprecation(subject, now string) string {
 	if now == "" {
-		return subject + " is not deprecated any more"
+		return subject + " is no longer deprecated"
 	}
-	return subject + " is deprecated, which changes neither its events nor its Go"
+	return subject + " is deprecated; its events and Go API are unchanged"
 }

@@ -27,8 +27,8 @@ func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
 		switch {
 		case before == nil && after != nil:
 			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s copies the fields of "+
-				"%s, and does not call %s any more", name, from, method),
-				"see whether they say the same")
+				"%s and no longer calls %s", name, from, method),
+				"check that the result is the same")
 		case before != nil && after == nil:
 			c.fine(at, name, fmt.Sprintf("%s needs a method %s", name, method))
 		}
@@ -37,8 +37,9 @@ func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
 			if before == nil || after == nil || x == "" || y == "" || x == y {
 				continue
 			}
-			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s makes %s of %s from %s, "+
-				"and did from %s", name, field, from, y, x), "see whether stored events mean that")
+			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s sets %s of %s from %s "+
+				"instead of %s", name, field, from, y, x), "check that this is right for "+
+				"stored events")
 		}
 	}
 }

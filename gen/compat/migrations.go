@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// Migrations returns a change for each migration of a release whose statements are others now. A
-// database may have run it.
+// Migrations returns a change for each released migration whose statements differ, since a database
+// may already have run it.
 func Migrations(old, next []lock.Migration) []Change {
 	type version struct {
 		feature string
@@ -26,10 +26,11 @@ func Migrations(old, next []lock.Migration) []Change {
 		}
 		changes = append(changes, Change{
 			Subject: n.File,
-			Text:    fmt.Sprintf("%s has other statements than %s had", n.File, m.File),
-			Rule:    diag.MigrationImmutable, Severity: diag.SeverityOf(diag.MigrationImmutable),
+			Text: fmt.Sprintf("the statements in %s differ from the released %s",
+				n.File, m.File),
+			Rule: diag.MigrationImmutable, Severity: diag.SeverityOf(diag.MigrationImmutable),
 			Breaks: Storage, at: []string{"migrations"},
-			Help: "restore it, and write what you want to add as a migration of your own",
+			Help: "restore it, and put your changes in a separate migration",
 		})
 	}
 	return changes

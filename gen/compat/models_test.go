@@ -51,7 +51,7 @@ func TestChangesOfModels(t *testing.T) {
 		{"a form is added to a closed union", union(false, "kind", card),
 			union(false, "kind", both), "UNION_VARIANT_ADDED breaks old readers"},
 		{"a form is added to an open union", union(true, "kind", card), union(true, "kind", both),
-			"new form P.cash, old readers keep it"},
+			"new variant P.cash, which old readers preserve"},
 		{"a form is removed", union(false, "kind", both), union(false, "kind", card),
 			"UNION_VARIANT_NO_DELETE breaks new readers, source"},
 		{"a form has another tag", union(false, "kind", card),
@@ -177,20 +177,20 @@ func TestChangesOfImports(t *testing.T) {
 		{"an import has another name", model(map[string]string{"old": "shop/payments"},
 			"old:payment.settled@1"), model(pay, settled), []string{"PACKAGE_SAME_PATH pay"}},
 		{"an import goes", model(both, settled, "old:payment.failed@1"),
-			model(pay, settled, failed), []string{"import old is gone, of shop/payments"}},
+			model(pay, settled, failed), []string{"removes import old of shop/payments"}},
 		{"an import comes", model(nil), model(pay, settled), []string{
-			"READERS_FIRST billing", "import pay is of shop/payments"}},
+			"READERS_FIRST billing", "import pay refers to shop/payments"}},
 		{"an import is of another service", model(pay, settled),
 			model(map[string]string{"pay": "shop/money"}, settled),
 			[]string{"SERVICE_SAME pay"}},
 		{"an event of another service is handled, too", from(model(nil, "order.placed@1")),
 			from(model(pay, "order.placed@1", settled), "shop/orders", "shop/payments"),
-			[]string{"READERS_FIRST billing", "import pay is of shop/payments"}},
+			[]string{"READERS_FIRST billing", "import pay refers to shop/payments"}},
 		{"an event is taken of fewer services",
 			from(model(nil, "order.placed@1"), "shop/orders", "shop/tills"),
 			from(model(pay, "order.placed@1", settled), "shop/orders", "shop/payments"),
 			[]string{"CONSUMER_SUBSCRIPTION_NO_DELETE billing",
-				"READERS_FIRST billing", "import pay is of shop/payments"}},
+				"READERS_FIRST billing", "import pay refers to shop/payments"}},
 	} {
 		var got []string
 		for _, change := range compat.Compare(c.old, c.next) {

@@ -8,14 +8,14 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// Obstacle is something that keeps an event from being removed.
+// Obstacle is a reason not to remove an event yet.
 type Obstacle struct {
 	Text string
-	Help string // what to do about it
+	Help string // a suggested fix
 }
 
-// Obstacles returns what a catalogue knows to stand in the way of removing an event, in the order
-// in which to deal with it. The event is in the model.
+// Obstacles returns the catalogue's obstacles to removing an event, in the order in which to
+// resolve them. The event must be in the model.
 func Obstacles(m lock.Model, event string) []Obstacle {
 	var found []Obstacle
 	add := func(text, help string) { found = append(found, Obstacle{text, help}) }
@@ -29,30 +29,30 @@ func Obstacles(m lock.Model, event string) []Obstacle {
 		}
 	}
 	if e.Deprecated == "" {
-		instead := "and what to use instead"
+		instead := "with its replacement"
 		if hasNext {
 			instead = "use " + next
 		}
-		add("it is not deprecated", fmt.Sprintf("write deprecated: %s, and release that, so that "+
-			"nobody begins to use it", instead))
+		add("it is not deprecated", fmt.Sprintf("add deprecated: %s and release the change, to "+
+			"discourage new uses", instead))
 	}
 	for _, name := range keys(m.Consumers, nil) {
 		switch c := m.Consumers[name]; {
 		case slices.Contains(c.Handles, event):
-			add(name+" handles it", "let it go on until none are on their way")
+			add(name+" handles it", "keep it until no such events are in transit")
 		case slices.Contains(c.Lifts, event):
-			add(name+" lifts it", "let it go on until none are on their way")
+			add(name+" lifts it", "keep it until no such events are in transit")
 		}
 	}
 	if _, hasBefore := m.Events[joinVersion(base, version-1)]; hasBefore && hasNext {
-		add(fmt.Sprintf("it stands between %s and %s, and versions have no gaps",
+		add(fmt.Sprintf("it is between %s and %s, and versions must be consecutive",
 			joinVersion(base, version-1), next), "remove the older one first")
 	}
 	return found
 }
 
-// Stored is how many events of a type are in a state, as the command verify of an operator prints
-// it with --json.
+// Stored is the number of events of one type and state, as printed by the operator command verify
+// --json.
 type Stored struct {
 	Type   string `json:"type"`
 	State  string `json:"state"` // pending, delayed, dead or published
@@ -63,11 +63,10 @@ type Stored struct {
 var waysOut = map[string]string{
 	"pending": "wait until they are published", "delayed": "wait until they are due",
 	"dead":      "replay or discard them",
-	"published": "wait until relay.retention is over, or remove it if nobody publishes them again",
+	"published": "wait for relay.retention to pass, unless they will never be republished",
 }
 
-// InFlight returns what is stored of an event, by whatever name it had, and would be lost with its
-// type.
+// InFlight returns an obstacle for the stored instances of an event, under any of its names.
 func InFlight(m lock.Model, stored []Stored, event string) []Obstacle {
 	var found []Obstacle
 	names := append([]string{event}, m.Events[event].PreviousNames...)
@@ -80,15 +79,14 @@ func InFlight(m lock.Model, stored []Stored, event string) []Obstacle {
 	return found
 }
 
-// Unknown says what a catalogue cannot know of an event that is to be removed, and whether what is
-// stored is known.
+// Unknown describes the obstacles to removing an event that a catalogue cannot detect.
 func Unknown(m lock.Model, event string, storedKnown bool) string {
 	e := m.Events[event]
-	where := "whether any are pending, delayed, dead, retained (--stored) or on their way"
+	where := "whether any are pending, delayed, dead, retained (--stored) or in transit"
 	if storedKnown {
-		where = "whether any are on their way from the broker"
+		where = "whether any are in transit from the broker"
 	}
-	return fmt.Sprintf("The catalogue does not know whether code calls %s, who else reads %s, and "+
-		"%s.", strings.Join([]string{"Enqueue" + e.GoName, "Queue" + e.GoName}, " or "), e.Topic,
+	return fmt.Sprintf("The catalogue cannot show whether code calls %s, who else reads %s, or %s.",
+		strings.Join([]string{"Enqueue" + e.GoName, "Queue" + e.GoName}, " or "), e.Topic,
 		where)
 }

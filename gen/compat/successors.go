@@ -91,12 +91,12 @@ func (c *comparer) routing(before, name string, old, next lock.Event) {
 			fmt.Sprintf("the %s of %s is %s, and that of %s is %s%s", what, name,
 				cmp.Or(b, "not set"), before, cmp.Or(a, "not set"), effect), help)
 	}
-	const unordered = ": events of the two versions have no order"
+	const unordered = ": the two versions are not ordered relative to each other"
 	if len(old.ID) > 0 && !slices.EqualFunc(old.ID, next.ID, func(a, b string) bool {
 		return c.isSameKey(old, next, a, b)
 	}) {
 		report(diag.EventSameID, "id", "id", derived(old.ID), derived(next.ID),
-			": consumers would handle a fact again that is enqueued in both versions",
+			": a fact enqueued in both versions would be handled twice",
 			"derive it from the same fields; or give the event another name")
 	}
 	if !c.isSameKey(old, next, old.Key, next.Key) {

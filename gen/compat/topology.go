@@ -22,21 +22,23 @@ func (c *comparer) settings() {
 		what, help               string
 	}{
 		{"service", old.Service, next.Service, diag.ServiceSame, Topology,
-			"consumers that tell events by their source do not know them",
-			"keep it: it is a name, and need not follow the repository's"},
+			"consumers that check the source will not recognise its events",
+			"keep it: it does not have to match the repository's name"},
 		{"relay.shards", fmt.Sprint(old.Relay.Shards), fmt.Sprint(next.Relay.Shards),
 			diag.ShardsSame, Topology, "pending events of a key lose their order",
 			"change it while the outbox is empty"},
 		{"database.engine", old.Database.Engine, next.Database.Engine, diag.TableSameName, Storage,
 			"pending events stay in the old database", "drain the outbox first"},
 		{"database.schema", old.Database.Schema, next.Database.Schema, diag.TableSameName, Storage,
-			"the tables are others", "keep it, or make new tables beside the old ones"},
+			"the code will use different tables",
+			"keep it, or create new tables alongside the old ones"},
 		{"database.prefix", old.Database.Prefix, next.Database.Prefix, diag.TableSameName, Storage,
-			"the tables are others", "keep it, or make new tables beside the old ones"},
+			"the code will use different tables",
+			"keep it, or create new tables alongside the old ones"},
 		{"go.package", old.Go.Package, next.Go.Package, diag.PackageSamePath, Source,
-			"code that imports it does not compile", "change that code in the same release"},
+			"code that imports it will not compile", "change that code in the same release"},
 		{"go.dir", old.Go.Dir, next.Go.Dir, diag.PackageSamePath, Source,
-			"code that imports it does not compile", "change that code in the same release"},
+			"code that imports it will not compile", "change that code in the same release"},
 	} {
 		if s.old != s.next {
 			c.breaks(s.rule, s.breaks, strings.Split(s.subject, "."), s.subject,
@@ -98,20 +100,21 @@ func (c *comparer) imports() {
 		switch {
 		case before && now && old[name] != next[name]:
 			c.breaks(diag.ServiceSame, Topology, at, name,
-				fmt.Sprintf("import %s is of %s: consumers park what the former has sent", name,
+				fmt.Sprintf("import %s refers to %s: consumers will park messages from the old "+
+					"service", name,
 					was(old[name].Service, service)),
-				"import the other service by another name, and handle the events of both")
+				"import the new service under another name, and handle events from both")
 		case before && now:
 		case before && importOf(old[name].Service, next, old) != "":
 			to := importOf(old[name].Service, next, old)
 			c.breaks(diag.PackageSamePath, Source, []string{"imports", to}, to,
-				fmt.Sprintf("import %s is called %s, and so is its package: code that imports it "+
-					"does not compile", name, to), "change that code in the same release")
+				fmt.Sprintf("import %s and its package are renamed to %s: code that imports it "+
+					"will not compile", name, to), "change that code in the same release")
 			c.last().was = at
 		case before:
-			c.fine(at, name, fmt.Sprintf("import %s is gone, of %s", name, old[name].Service))
+			c.fine(at, name, fmt.Sprintf("removes import %s of %s", name, old[name].Service))
 		case importOf(service, old, next) == "":
-			c.fine(at, name, fmt.Sprintf("import %s is of %s", name, service))
+			c.fine(at, name, fmt.Sprintf("import %s refers to %s", name, service))
 		}
 	}
 }
@@ -147,7 +150,7 @@ func (c *comparer) byNewName(events []string) []string {
 // migrations says which tables are needed for the first time.
 func (c *comparer) migrations() {
 	if len(c.old.Consumers) == 0 && len(c.next.Consumers) > 0 {
-		c.fine([]string{"consumers"}, "migrations", "needs a migration: the tables of the inbox")
+		c.fine([]string{"consumers"}, "migrations", "needs a migration: the inbox tables")
 	}
 	if len(c.old.Jobs) == 0 && len(c.next.Jobs) > 0 {
 		c.fine([]string{"jobs"}, "migrations", "needs a migration: the job tables")
@@ -179,28 +182,30 @@ func (c *comparer) consumers() {
 		at := []string{"consumers", name}
 		switch to, isRenamed := renamed[name]; {
 		case isRenamed && identity(to, c.next.Consumers[to]) == identity(name, old):
-			c.fine([]string{"consumers", to}, to, fmt.Sprintf("consumer %s is called %s now; the "+
-				"inbox and brokers go on knowing it by its first name", name, to))
+			c.fine([]string{"consumers", to}, to, fmt.Sprintf("consumer %s is renamed to %s; the "+
+				"inbox and brokers keep using its original name", name, to))
 			c.consumer(to, name, old, c.next.Consumers[to])
 		case isRenamed:
-			help := "write previous_names: [" + list(formerNames(name, old)) + "], by which the " +
-				"inbox knows it"
+			help := "write previous_names: [" + list(formerNames(name, old)) + "] to keep its inbox"
 			if len(c.next.Consumers[to].PreviousNames) > 0 {
-				help = "keep " + name + " until nothing is left for it: an inbox has one consumer"
+				help = "keep " + name + " until it has no messages left: consumers cannot merge " +
+					"inboxes"
 			}
 			c.breaks(diag.ConsumerSameName, Topology|Source, []string{"consumers", to}, to,
-				fmt.Sprintf("consumer %s is called %s: it handles again what is delivered again",
+				fmt.Sprintf("consumer %s is renamed to %s: redelivered events would be handled "+
+					"twice",
 					name, to),
 				help)
 			c.last().was = at
 		case before && now:
 			c.consumer(name, name, old, next)
 		case before && !slices.ContainsFunc(old.Handles, c.isThere):
-			c.fine(at, name, "removes consumer "+name+", whose events are gone")
+			c.fine(at, name, "removes consumer "+name+", whose events were removed")
 		case before:
 			c.breaks(diag.ConsumerNoDelete, Topology|Source, at, name,
-				fmt.Sprintf("removes consumer %s: what is on its way to it is not handled", name),
-				"end its subscription first, and allow it then (breaking.allow)")
+				fmt.Sprintf("removes consumer %s: its messages in transit will not be handled",
+					name),
+				"stop its subscription first, then add an exception (breaking.allow)")
 		case !isTarget(renamed, name):
 			c.fine(at, name, fmt.Sprintf("adds consumer %s of %s", name, list(next.Handles)))
 		}
@@ -291,12 +296,13 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 	known := append(slices.Clone(next.PreviousNames), name)
 	if identity(former, old) != identity(name, next) {
 		c.breaks(diag.ConsumerSameName, Topology, below(at, "previous_names"), name,
-			fmt.Sprintf("the inbox knows %s as %s: it handles again what is delivered again", name,
+			fmt.Sprintf("the inbox name of %s is %s: redelivered events would be handled twice",
+				name,
 				was(identity(name, old), identity(name, next))),
 			"keep the first of its previous names")
 	} else if gone := without(formerNames(former, old), known); len(gone) > 0 {
 		c.breaks(diag.ConsumerSameName, Source, below(at, "previous_names"), name,
-			fmt.Sprintf("code cannot call %s by its former name %s any more", name, list(gone)),
+			fmt.Sprintf("code can no longer refer to %s by its former name %s", name, list(gone)),
 			"keep it for as long as code uses it")
 	}
 	if old.Deprecated != next.Deprecated {
@@ -308,13 +314,13 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 			c.leftovers(name, at, event, next)
 			continue // Its removal is reported.
 		}
-		help := "handle it for as long as there are any"
+		help := "handle it until none remain"
 		if base, version := splitVersion(event); slices.Contains(handled(next),
 			joinVersion(base, version+1)) {
 			help += ", or lift it: lifts: [" + event + "]"
 		}
 		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology|Source, below(at, "handles"), name,
-			fmt.Sprintf("%s does not take %s any more, of which some may be on their way", name,
+			fmt.Sprintf("%s no longer handles %s, which may still be in transit", name,
 				event), help)
 	}
 	c.addedSubscriptions(name, before, handled(next))
@@ -324,14 +330,14 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 	if gone := without(old.Sources, next.Sources); len(next.Sources) > 0 && !isImplied &&
 		(len(gone) > 0 || len(old.Sources) == 0) {
 		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, below(at, "sources"), name,
-			fmt.Sprintf("sources of %s is %s: events of others are parked", name,
-				was(list(old.Sources), list(next.Sources))), "keep the sources that it has")
+			fmt.Sprintf("sources of %s is %s: events from other services are parked", name,
+				was(list(old.Sources), list(next.Sources))), "keep the existing sources")
 	}
 	if forgetsSooner(old.Retention, next.Retention) {
 		c.breaks(diag.ConsumerRetentionNoShrink, Topology, below(at, "retention"), name,
-			fmt.Sprintf("%s remembers events for %s, and did for %s: what comes again later has "+
-				"its effect again", name, orEver(next.Retention), orEver(old.Retention)),
-			"keep it longer than brokers and operators take to deliver an event again")
+			fmt.Sprintf("%s remembers events for %s, not for %s: later redeliveries are "+
+				"applied again", name, orEver(next.Retention), orEver(old.Retention)),
+			"keep it longer than any redelivery or replay can take")
 	}
 	for _, s := range []struct{ key, old, next string }{
 		{"max_attempts", number(old.MaxAttempts), number(next.MaxAttempts)},
@@ -359,9 +365,9 @@ func (c *comparer) leftovers(name string, at []string, event string, next lock.C
 	})
 	if takesOther && c.old.Events[event].Deprecated != "" {
 		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, below(at, "handles"), name,
-			fmt.Sprintf("%s does not know %s any more: what is left of it waits, and the events "+
-				"of its key with it", name, event),
-			fmt.Sprintf("see whether outboxgen retire %s finds any", event))
+			fmt.Sprintf("%s no longer recognises %s: remaining messages wait and block their keys",
+				name, event),
+			fmt.Sprintf("check for them with outboxgen retire %s", event))
 		c.last().Severity = diag.Warning
 	}
 }

@@ -29,11 +29,11 @@ func (c *comparer) types() {
 		switch to, renamed := c.renamed[name]; {
 		case renamed && slices.Contains(c.next.Types[to].PreviousNames, name):
 			c.fine([]string{"types", to}, name, fmt.Sprintf(
-				"type %s is called %s now; code can go on to use the old name", name, to))
+				"type %s is renamed to %s; code can still use the old name", name, to))
 			c.typeIn(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
 		case renamed:
 			c.breaks(diag.TypeRenamed, Source, []string{"types", to}, name,
-				fmt.Sprintf("type %s is called %s now; JSON stays the same", name, to),
+				fmt.Sprintf("type %s is renamed to %s; its JSON is unchanged", name, to),
 				"keep the name; or write previous_names: ["+name+"] under types, or change the "+
 					"code that uses it in the same release")
 			c.last().was = at
@@ -105,9 +105,9 @@ func (c *comparer) tellReach(changes []Change, events []string) {
 			}
 		}
 	case len(events) > 0:
-		spareReaders(changes, "only experimental events have it")
+		spareReaders(changes, "only experimental events use it")
 	default:
-		spareReaders(changes, "no event has it in both releases")
+		spareReaders(changes, "no event uses it in both releases")
 	}
 }
 
@@ -200,8 +200,8 @@ func (c *comparer) typeIn(name string, old, next lock.Type) {
 		return
 	}
 	at := []string{"types", name}
-	help := fmt.Sprintf("leave %s as it is, declare another type, and use that in a new version "+
-		"of each event", name)
+	help := fmt.Sprintf("leave %s unchanged, and use a new type in a new version of each event",
+		name)
 	frozen := ""
 	if event := c.declaredIn(name); event != "" {
 		help, frozen = c.newVersion(event), c.frozen(event)
@@ -210,7 +210,7 @@ func (c *comparer) typeIn(name string, old, next lock.Type) {
 	}
 	if form(old) != form(next) {
 		c.breaks(diag.FieldSameType, wire|Source, at, name,
-			fmt.Sprintf("%s is %s, and was %s", name, form(next), form(old)), help)
+			fmt.Sprintf("%s is %s, but was %s", name, form(next), form(old)), help)
 		return
 	}
 	o := owner{name: name, at: at, help: help, reserved: next.Reserved, frozen: frozen}
@@ -234,11 +234,11 @@ func (c *comparer) typeIn(name string, old, next lock.Type) {
 		func(former string) bool { return c.renamed[former] == name }) // which is reported
 	if len(added) > 0 {
 		c.fine(below(at, "previous_names"), name,
-			fmt.Sprintf("code can call %s by %s, too", name, list(added)))
+			fmt.Sprintf("code can also refer to %s as %s", name, list(added)))
 	}
 	if gone := without(old.PreviousNames, next.PreviousNames); len(gone) > 0 {
 		c.breaks(diag.TypeRenamed, Source, below(at, "previous_names"), name,
-			fmt.Sprintf("code cannot call %s by its former name %s any more", name, list(gone)),
+			fmt.Sprintf("code can no longer refer to %s by its former name %s", name, list(gone)),
 			"keep it for as long as code uses it")
 	}
 }
@@ -249,8 +249,9 @@ func (c *comparer) scalarLimits(
 ) {
 	for _, limit := range keys(before, after) {
 		if before[limit] != after[limit] && !c.isFelt(name, limit) {
-			c.fine(below(o.at, limit), name, fmt.Sprintf("%s of %s is %s, and all fields of it "+
-				"take what they took before", limit, name, was(before[limit], after[limit])))
+			c.fine(below(o.at, limit), name, fmt.Sprintf("%s of %s is %s, but fields of this "+
+				"type accept the same values as before",
+				limit, name, was(before[limit], after[limit])))
 			delete(before, limit)
 			delete(after, limit)
 		}
@@ -270,10 +271,10 @@ func (c *comparer) members(o owner, old, next lock.Type) {
 	switch {
 	case old.Open && !next.Open:
 		c.breaks(diag.EnumOpenToClosed, NewReaders, below(o.at, "open"), o.name,
-			o.name+" is closed, and was open: stored events may have other values", o.help)
+			o.name+" is now closed: stored events may have other values", o.help)
 	case next.Open && !old.Open:
 		c.breaks(diag.EnumClosedToOpen, OldReaders, below(o.at, "open"), o.name,
-			o.name+" is open, and was closed: deployed readers refuse other values", o.help)
+			o.name+" is now open: deployed readers reject other values", o.help)
 	}
 }
 
@@ -293,7 +294,7 @@ func (c *comparer) declaredIn(name string) string {
 func form(t lock.Type) string {
 	switch {
 	case len(t.Values) > 0 && t.Type != "":
-		return "an enum of whole numbers"
+		return "an integer enum"
 	case len(t.Values) > 0:
 		return "an enum"
 	case t.Union != nil:
@@ -316,22 +317,24 @@ func (c *comparer) values(o owner, old, next lock.Type) {
 		switch {
 		case !after && isReused:
 			c.breaks(diag.EnumValueNoDelete, wire, at, subject,
-				fmt.Sprintf("removes the value %s of %s, and %s is another one now", value, name,
+				fmt.Sprintf("removes the value %s of %s, and %s now names a different value",
+					value, name,
 					constant), "keep it, and give the new value another go_name")
 		case !after:
 			whom, why := NewReaders|Source, "which stored events may have"
 			if next.Open {
-				whom, why = Source, "which readers still keep"
+				whom, why = Source, "which readers still preserve"
 			}
 			c.breaks(diag.EnumValueNoDelete, whom, at, subject,
 				fmt.Sprintf("removes the value %s of %s, %s", value, name, why),
 				"keep it, and stop writing it")
 			c.last().reserved = slices.Contains(next.Reserved, value)
 		case !before && old.Open:
-			c.fine(at, subject, fmt.Sprintf("new value %s of %s, old readers keep it", value, name))
+			c.fine(at, subject, fmt.Sprintf("new value %s of %s, which old readers preserve",
+				value, name))
 		case !before:
 			c.breaks(diag.EnumValueAdded, OldReaders, at, subject,
-				fmt.Sprintf("new value %s of %s, which is closed: deployed readers refuse it",
+				fmt.Sprintf("new value %s of %s, which is closed: deployed readers reject it",
 					value, name), o.help)
 		case constant != now:
 			c.goName(at, subject, constant, now, isReused, "keep the name")

@@ -33,16 +33,16 @@ func (c *comparer) union(o owner, at []string, old, next lock.Type) {
 			}
 		case wasThere && retagged[before] != "":
 			c.breaks(diag.UnionSameTagValue, wire, at, subject, fmt.Sprintf(
-				"%s is tagged as %s, and was as %s", before, retagged[before], value), o.help)
+				"%s is tagged as %s, but was %s", before, retagged[before], value), o.help)
 		case wasThere:
 			c.removedVariant(at, subject, next.Open)
 			c.last().reserved = slices.Contains(next.Reserved, value)
 		case retagged[now] != "": // It is reported under its old value.
 		case old.Open:
-			c.fine(at, subject, fmt.Sprintf("new form %s, old readers keep it", subject))
+			c.fine(at, subject, fmt.Sprintf("new variant %s, which old readers preserve", subject))
 		default:
 			c.breaks(diag.UnionVariantAdded, OldReaders, at, subject, fmt.Sprintf(
-				"new form %s of a closed union: deployed readers refuse it", subject), o.help)
+				"new variant %s of a closed union: deployed readers reject it", subject), o.help)
 		}
 	}
 }
@@ -54,10 +54,10 @@ func hasValue(names map[string]string, value string) bool {
 func (c *comparer) removedVariant(at []string, subject string, open bool) {
 	whom, why := NewReaders|Source, "which stored events may have"
 	if open {
-		whom, why = Source, "which readers still keep"
+		whom, why = Source, "which readers still preserve"
 	}
 	c.breaks(diag.UnionVariantNoDelete, whom, at, subject,
-		fmt.Sprintf("removes the form %s, %s", subject, why), "keep it, and stop writing it")
+		fmt.Sprintf("removes the variant %s, %s", subject, why), "keep it, and stop writing it")
 }
 
 // retagged returns the new value of the tag for each type that has another one.

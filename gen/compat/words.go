@@ -12,7 +12,7 @@ import (
 // noChange is what a comparison says that has found nothing.
 const noChange = "no contract change"
 
-// Line returns the change on one line, for people.
+// Line returns a one-line description of the change.
 func (c Change) Line() string {
 	c.Text = escape.Line(c.Text)
 	switch {
@@ -50,10 +50,10 @@ func WriteMarkdown(w io.Writer, service string, changes []Change) error {
 	}{
 		{"Breaking", Change.Breaking},
 		{"Accepted", func(c Change) bool { return c.Accepted != nil }},
-		{"To consider", func(c Change) bool {
+		{"Warnings", func(c Change) bool {
 			return c.Rule != "" && c.Accepted == nil && !c.Breaking()
 		}},
-		{"Breaks nobody", func(c Change) bool { return c.Rule == "" }},
+		{"Compatible", func(c Change) bool { return c.Rule == "" }},
 	} {
 		title := "\n**" + part.title + "**\n\n"
 		for _, c := range changes {
@@ -81,13 +81,13 @@ func (c Change) markdown() string {
 	}
 	text += ")"
 	if c.Reaches != "" {
-		text += "<br>It reaches " + escapeMarkdown(c.Reaches)
+		text += "<br>Affects " + escapeMarkdown(c.Reaches)
 	}
 	switch {
 	case c.Accepted != nil:
 		text += "<br>Accepted: " + escapeMarkdown(c.Accepted.Reason)
 	case c.Help != "":
-		text += "<br>Way out: " + escapeMarkdown(c.Help)
+		text += "<br>Fix: " + escapeMarkdown(c.Help)
 	}
 	return text
 }
@@ -106,7 +106,7 @@ func escapeMarkdown(s string) string {
 	return markdownEscaper.Replace(escape.Line(strings.ReplaceAll(s, "\n", " ")))
 }
 
-// WriteJSON prints the changes as one JSON object: {"changes": [...]}. What is empty is absent.
+// WriteJSON prints the changes as one JSON object: {"changes": [...]}. Empty fields are omitted.
 func WriteJSON(w io.Writer, changes []Change) error {
 	type change struct {
 		Subject  string   `json:"subject"`

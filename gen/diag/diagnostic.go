@@ -6,17 +6,17 @@ import (
 	"slices"
 )
 
-// Severity says what a diagnostic means for the run.
+// Severity is the seriousness of a diagnostic.
 type Severity int
 
-// The severities, the most severe first. Only an Error keeps code from being generated.
+// The severities, most severe first. Only an Error prevents code generation.
 const (
 	Error Severity = iota
 	Warning
 	Info
 )
 
-// String returns the word that is printed: error, warning or info.
+// String returns error, warning or info.
 func (s Severity) String() string {
 	switch s {
 	case Error:
@@ -28,26 +28,26 @@ func (s Severity) String() string {
 	}
 }
 
-// Diagnostic is one problem: where it is, what it is, and how to mend it.
+// Diagnostic describes a problem, its position and its fix.
 type Diagnostic struct {
 	Pos      Pos
 	Severity Severity
 	Rule     string // the ID of one of Rules
 	Message  string
-	Help     string // how to mend it, or ""
+	Help     string // a suggested fix, or ""
 	Related  []Related
 
 	// What follows is for machines, and empty for most rules.
 
-	Subject string   // what a change is about, such as order.placed@1.note
+	Subject string   // the changed item, such as order.placed@1.note
 	Breaks  []string // whom a change breaks, such as "old readers"
-	Drift   Drift    // in which way a file is not as it should be
+	Drift   Drift    // how a file differs from the generated output
 }
 
-// Drift is the way in which a file on disk is not what the catalogue generates.
+// Drift describes how a file on disk differs from the generated output.
 type Drift string
 
-// The ways. A file is stale if nobody has edited it, and the catalogue or outboxgen has changed.
+// The kinds of drift. A stale file is unedited, but the catalogue or outboxgen has changed.
 const (
 	DriftEdited   Drift = "edited"
 	DriftMissing  Drift = "missing"
@@ -55,26 +55,25 @@ const (
 	DriftStale    Drift = "stale"
 )
 
-// Related is another place that a diagnostic is about, such as the first of two declarations.
+// Related is a secondary position of a diagnostic, such as an earlier declaration.
 type Related struct {
 	Pos     Pos
 	Message string
 }
 
-// New makes a diagnostic of a rule, with the severity that the table of rules gives it. A rule that
-// is not in the table is an error.
+// New returns a diagnostic with the rule's severity. An unknown rule has severity Error.
 func New(rule string, pos Pos, format string, args ...any) Diagnostic {
 	return Diagnostic{Pos: pos, Severity: SeverityOf(rule), Rule: rule,
 		Message: fmt.Sprintf(format, args...)}
 }
 
-// WithHelp returns d with a hint on how to mend it.
+// WithHelp returns d with a suggested fix.
 func (d Diagnostic) WithHelp(format string, args ...any) Diagnostic {
 	d.Help = fmt.Sprintf(format, args...)
 	return d
 }
 
-// WithRelated returns d with another place that it is about.
+// WithRelated returns d with a secondary position.
 func (d Diagnostic) WithRelated(pos Pos, format string, args ...any) Diagnostic {
 	d.Related = append(slices.Clip(d.Related), Related{Pos: pos,
 		Message: fmt.Sprintf(format, args...)})
@@ -92,8 +91,8 @@ func (l List) HasErrors() bool {
 	return slices.ContainsFunc(l, func(d Diagnostic) bool { return d.Severity == Error })
 }
 
-// Sort orders the list by place, then by severity, and removes duplicates: diagnostics of the same
-// rule with the same message at the same place.
+// Sort orders the list by position and severity, and removes diagnostics that repeat a rule,
+// message and position.
 func (l *List) Sort() {
 	slices.SortStableFunc(*l, compare)
 	*l = slices.CompactFunc(*l, func(a, b Diagnostic) bool { return compare(a, b) == 0 })
@@ -110,7 +109,7 @@ func compare(a, b Diagnostic) int {
 	)
 }
 
-// MaxPrinted is how many diagnostics of a run are printed for people. A machine gets all of them.
+// MaxPrinted limits the diagnostics in human-readable output. JSON and SARIF include all of them.
 const MaxPrinted = 50
 
 // printed returns the sorted list cut to what is printed, and what was left out. The more severe

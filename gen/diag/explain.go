@@ -13,7 +13,7 @@ import (
 //go:embed examples.txt
 var examples string
 
-// Example returns a diagnostic of a rule as people see it, or "" if there is none.
+// Example returns a formatted example diagnostic for a rule, or "" if there is none.
 func Example(rule string) string {
 	_, rest, _ := strings.Cut("\n"+examples, "\n=== "+rule+"\n")
 	text, _, _ := strings.Cut(rest, "\n=== ")

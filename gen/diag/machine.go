@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// WriteJSON prints the whole list, sorted, as one JSON object: {"diagnostics": [...]}. Lines and
-// columns start at 1 and count runes; end_column is exclusive. What is unknown or empty is absent.
+// WriteJSON prints the sorted list as one JSON object: {"diagnostics": [...]}. Lines and columns
+// start at 1 and count runes; end_column is exclusive. Empty fields are omitted.
 func WriteJSON(w io.Writer, list List) error {
 	list = slices.Clone(list)
 	list.Sort()
@@ -63,8 +63,8 @@ func toJSONPos(p Pos) jsonPos {
 	return jsonPos{File: p.File, Line: p.Line, Column: p.Column, EndColumn: p.End}
 }
 
-// WriteGitHub prints the list as workflow commands, which GitHub Actions shows beside the lines of
-// a pull request. At most MaxPrinted are printed, as it shows few anyway.
+// WriteGitHub prints up to MaxPrinted diagnostics as GitHub Actions workflow commands, which
+// annotate a pull request.
 func WriteGitHub(w io.Writer, list List) error {
 	shown, hidden := list.printed()
 	var b strings.Builder

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Nearest returns the candidate that s was probably meant to be: the first of the nearest ones, or
-// "" if none is near. Nothing is near to "".
+// Nearest returns the first of the candidates most similar to s. It returns "" if none is close or
+// s is empty.
 func Nearest(s string, candidates []string) string {
 	if s == "" {
 		return ""

@@ -1,5 +1,4 @@
-// Package diag holds what the compiler has to say of a catalogue: diagnostics with positions, the
-// table of rules, and printers.
+// Package diag defines the compiler's diagnostics, their rules and their output formats.
 package diag
 
 // Pos is a place in a file. Line and Column start at 1. Column and End count runes; End is

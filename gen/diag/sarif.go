@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// WriteSARIF prints the whole list, sorted, as a log of SARIF 2.1.0, which code scanning reads.
+// WriteSARIF prints the sorted list as a SARIF 2.1.0 log, for code scanning.
 func WriteSARIF(w io.Writer, list List) error {
 	list = slices.Clone(list)
 	list.Sort()

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// Terminal is a Writer that understands the colours of ECMA-48. WriteText uses them on it.
+// Terminal is a Writer that supports ECMA-48 colours, which WriteText then uses.
 type Terminal struct{ io.Writer }
 
 // The colours of severities, of hints, and of what is not coloured.
@@ -22,9 +22,8 @@ const (
 
 var colours = map[Severity]string{Error: red, Warning: yellow, Info: cyan}
 
-// WriteText prints the list for people: each diagnostic with its line of source and a caret under
-// the place, sorted, at most MaxPrinted of them. Sources holds the files' contents by the name that
-// positions use; a line that it does not have is left out.
+// WriteText prints up to MaxPrinted diagnostics, sorted, each with its source line and a caret.
+// Sources maps file names to contents; unavailable lines are omitted.
 func WriteText(w io.Writer, list List, sources map[string][]byte) error {
 	shown, hidden := list.printed()
 	p := textPrinter{w: bufio.NewWriter(w), lines: map[string][]string{}, sources: sources}

@@ -43,8 +43,8 @@ func unsafeToPrint(r rune) bool {
 	return r != '\t' && unicode.IsControl(r) || IsDirectionControl(r)
 }
 
-// IsDirectionControl reports whether a rune changes the direction in which its neighbours are
-// displayed, so that a reviewer would read something other than what the compiler does.
+// IsDirectionControl reports whether a rune changes the display direction of text, which can
+// mislead a reviewer.
 func IsDirectionControl(r rune) bool {
 	return r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069
 }

@@ -60,10 +60,10 @@ func (g *generator) consumerInterface(c *catalogue.Consumer) jen.Code {
 		}
 	}
 	return deprecatedComment(c.Deprecated,
-		c.GoName+`Consumer has the effects of consumer "`+c.Name+`".`+knownAs(c),
+		c.GoName+`Consumer handles events for consumer "`+c.Name+`".`+knownAs(c),
 		sentence(c.Doc),
-		"Each method runs in tx together with the record that its event was handled: what it does "+
-			"in tx happens once per event. What it does outside of tx can repeat.",
+		"Each method runs in the transaction that records its event as handled. Writes in tx "+
+			"happen once per event; other effects can repeat.",
 	).Line().Type().Id(c.GoName + "Consumer").Interface(methods...)
 }
 
@@ -97,7 +97,7 @@ func (g *generator) consumerConstructor(c *catalogue.Consumer) jen.Code {
 	}
 	name := "New" + c.GoName
 	doc := name + ` returns the inbox of consumer "` + c.Name +
-		`" on store, for a subscriber to hand messages to.`
+		`". Pass it to a subscriber.`
 	return deprecatedComment(c.Deprecated, doc).Line().
 		Func().Id(name).
 		Params(jen.Id("store").Op("*").Id("Store"), jen.Id("c").Id(c.GoName+"Consumer")).
@@ -222,14 +222,14 @@ func messageParam() *jen.Statement { return jen.Id("m").Op("*").Add(outbox("Mess
 func (g *generator) consumerTx(c *catalogue.Consumer) jen.Code {
 	name := c.GoName + "Tx"
 	doc := name + ` is the transaction in which consumer "` + c.Name +
-		`" handles an event. The inbox ends it.`
+		`" handles an event. Do not commit or roll it back.`
 	if len(c.Emits) > 0 {
-		doc += " What it enqueues has that event as its cause."
+		doc += " Events that it enqueues record that event as their cause."
 	}
 	return comment(doc).Line().Type().Id(name).Struct(
 		g.txType(),
-		comment("Message is what the broker delivered: the event's id, source, headers and time. "+
-			"A handler must not change it."),
+		comment("Message is the delivered message, with the event's id, source, headers and "+
+			"time. Handlers must not modify it."),
 		jen.Id("Message").Op("*").Add(outbox("Message")),
 	)
 }
@@ -244,7 +244,7 @@ func (g *generator) consumerTx(c *catalogue.Consumer) jen.Code {
 //	}
 func emitMethod(c *catalogue.Consumer, e *catalogue.Event) jen.Code {
 	name := "Enqueue" + e.GoName
-	doc := name + " records e in the outbox as part of tx. " + enqueueErrors
+	doc := name + " adds e to the outbox in tx. " + enqueueErrors
 	return deprecatedComment(e.Deprecated, doc).Line().
 		Func().Add(txReceiver(c)).Id(name).
 		Add(longParams(ctxParam(), jen.Id("e").Id(e.GoName), optionsParam())).
@@ -280,8 +280,7 @@ func emitsVersions(c *catalogue.Consumer) bool {
 //		return tx.enqueue(ctx, versions, opts)
 //	}
 func emitVersions(c *catalogue.Consumer) jen.Code {
-	return comment("EnqueueVersions records versions of one fact in the outbox as part of tx, as " +
-		"Store.EnqueueVersions does.").Line().
+	return comment("EnqueueVersions is like Store.EnqueueVersions, in tx.").Line().
 		Func().Add(txReceiver(c)).Id("EnqueueVersions").
 		Add(longParams(ctxParam(), versionsParam(), optionsParam())).
 		Add(results(outbox("ID"), jen.Error())).
@@ -304,7 +303,7 @@ func versionsParam() *jen.Statement { return jen.Id("versions").Index().Id("Even
 //		return enqueueVersions(ctx, tx.Tx, versions, opts)
 //	}
 func emit(c *catalogue.Consumer, cause string) jen.Code {
-	return comment("enqueue leaves the doorbell to be rung after the commit.").Line().
+	return comment("enqueue does not wake the relay, which happens after the commit.").Line().
 		Func().Add(txReceiver(c)).Id("enqueue").
 		Add(longParams(ctxParam(), versionsParam(),
 			jen.Id("opts").Index().Add(outbox("EnqueueOption")))).

@@ -99,7 +99,7 @@ func eventDoc(e *catalogue.Event) []string {
 		order = "Events with the same " + strings.Join(goNames(e.Key), ".") +
 			" go to one partition, in any order."
 	case catalogue.OrderingStrict:
-		order += " If one becomes a dead letter, the others wait until an operator has decided."
+		order += " A dead letter blocks its key until an operator replays or discards it."
 	}
 	if strings.Contains(doc, "\n") {
 		return []string{doc, order}
@@ -217,8 +217,8 @@ func eventID(e *catalogue.Event) jen.Code {
 		names = append(names, strings.Join(goNames(path), "."))
 		values = append(values, keyText(path[len(path)-1].Type, selector("e", goNames(path)...)))
 	}
-	return comment("OutboxID returns the id of the event, which is the same whenever it is " +
-		"enqueued with the same " + strings.Join(names, ", ") + ".").Line().
+	return comment("OutboxID returns the event's id, which is derived " +
+		"from " + strings.Join(names, ", ") + ".").Line().
 		Func().Params(jen.Id("e").Id(e.GoName)).Id("OutboxID").Params().Add(outbox("ID")).
 		Block(jen.Return(outbox("DerivedID").Call(values...)))
 }
@@ -234,7 +234,7 @@ func eventHeaders(e *catalogue.Event) jen.Code {
 	for name, text := range e.Headers {
 		headers[jen.Lit(name)] = jen.Lit(text)
 	}
-	return comment("OutboxHeaders returns the headers that every such event has.").Line().
+	return comment("OutboxHeaders returns the headers added to every event of this type.").Line().
 		Func().Params(jen.Id(e.GoName)).Id("OutboxHeaders").Params().Map(jen.String()).String().
 		Block(jen.Return(jen.Map(jen.String()).String().Values(headers)))
 }
@@ -247,8 +247,8 @@ func isEvent(e *catalogue.Event) jen.Code {
 }
 
 // enqueueErrors is what every function that enqueues by itself says of its errors.
-const enqueueErrors = "An *outbox.EventError says that e is invalid, and leaves tx usable; " +
-	"after any other error, tx must be rolled back."
+const enqueueErrors = "An *outbox.EventError reports an invalid event and leaves tx usable. " +
+	"After any other error, roll tx back."
 
 // enqueueEvent makes:
 //
@@ -260,7 +260,7 @@ const enqueueErrors = "An *outbox.EventError says that e is invalid, and leaves 
 //	}
 func (g *generator) enqueueEvent(e *catalogue.Event) jen.Code {
 	name := "Enqueue" + e.GoName
-	doc := name + " records e in the outbox as part of tx: it is published if and only if tx " +
+	doc := name + " adds e to the outbox in tx. It is published if and only if tx " +
 		"commits. " + enqueueErrors
 	return deprecatedComment(e.Deprecated, doc).Line().
 		Func().Add(storeReceiver()).Id(name).
@@ -280,10 +280,9 @@ func (g *generator) enqueueEvent(e *catalogue.Event) jen.Code {
 //	}
 func (g *generator) queueEvent(e *catalogue.Event) jen.Code {
 	name := "Queue" + e.GoName
-	doc := name + " adds to batch what Enqueue" + e.GoName + " does. A batch is no transaction: " +
-		"send it by tx.SendBatch. If a pool or a connection sends it, the batch is a transaction " +
-		"of its own, and e commits with the batch's other statements alone. Every error is an " +
-		"*outbox.EventError, and leaves batch as it was."
+	doc := name + " is like Enqueue" + e.GoName + ", but adds its statement to batch. " +
+		"Send it with tx.SendBatch: a batch sent by a pool or connection is a separate " +
+		"transaction. Every error is an *outbox.EventError and leaves batch unchanged."
 	return deprecatedComment(e.Deprecated, doc).Line().
 		Func().Add(storeReceiver()).Id(name).
 		Add(longParams(ctxParam(), g.batchParam(), jen.Id("e").Id(e.GoName), optionsParam())).

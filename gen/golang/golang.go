@@ -1,8 +1,7 @@
-// Package golang turns a catalogue into Go.
+// Package golang generates Go code from a catalogue.
 //
-// One file of this package holds one construct: events, consumers, the store and so on. Every
-// function that makes Go shows in its comment what it makes. Nothing is decided here about the
-// catalogue, and nothing is written to disk.
+// Each file handles one construct, such as events or consumers. The package only renders the model
+// and writes nothing to disk.
 package golang
 
 import (
@@ -21,12 +20,12 @@ type File struct {
 	Content []byte
 }
 
-// Emit returns the Go files of a catalogue, in an order that is always the same. importPath is that
-// of the package they form; the package that sqlc makes of the queries is outboxdb below it.
+// Emit returns a catalogue's Go files in a deterministic order. importPath is the path of the
+// generated package, whose subpackage outboxdb holds sqlc's output.
 func Emit(c *catalogue.Catalogue, importPath string) ([]File, error) {
 	engine := dialect.Of(c.Database.Engine)
 	if engine == nil {
-		return nil, fmt.Errorf("golang: there is no dialect of engine %q", c.Database.Engine)
+		return nil, fmt.Errorf("golang: unknown engine %q", c.Database.Engine)
 	}
 	g := newGenerator(c, engine, importPath)
 	constant := parallel.Start(g.storeFiles)

@@ -14,8 +14,8 @@ import (
 //	LiftOrderPlacedV1(ctx context.Context, e OrderPlacedV1) (OrderPlacedV2, error)
 func (g *generator) liftMethod(l *catalogue.Lift) jen.Code {
 	name := "Lift" + l.From.GoName
-	return comment(name+" returns what e is in the next version. It has no transaction, and may "+
-		"be called again.").Line().Id(name).
+	return comment(name+" converts e to the next version. It has no transaction and may be "+
+		"called more than once.").Line().Id(name).
 		Params(ctxParam(), jen.Id("e").Add(g.payloadType(l.From))).
 		Add(results(g.payloadType(l.To), jen.Error()))
 }

@@ -34,8 +34,7 @@ func privacyOf(types []*catalogue.Type) (methods []jen.Code) {
 //		return slog.StringValue("order.placed@1 [personal data]")
 //	}
 func logValueMethod(goName, name string) jen.Code {
-	return comment("LogValue keeps personal data out of structured logs whose attribute the value "+
-		"is.").Line().
+	return comment("LogValue implements slog.LogValuer, omitting personal data.").Line().
 		Func().Params(jen.Id(goName)).Id("LogValue").Params().Qual("log/slog", "Value").
 		Add(shortBody(jen.Return(jen.Qual("log/slog", "StringValue").Call(withheld(name)))))
 }
@@ -49,8 +48,8 @@ func logValueMethod(goName, name string) jen.Code {
 func formatMethod(goName, name string) jen.Code {
 	write := jen.List(jen.Id("_"), jen.Id("_")).Op("=").Qual("io", "WriteString").Call(jen.Id("f"),
 		withheld(name))
-	return comment("Format keeps personal data out of what package fmt makes of a value, by "+
-		"whatever verb.").Line().
+	return comment("Format implements fmt.Formatter, omitting personal data for every "+
+		"verb.").Line().
 		Func().Params(jen.Id(goName)).Id("Format").
 		Params(jen.Id("f").Qual("fmt", "State"), jen.Id("_").Rune()).
 		Add(shortBody(write))

@@ -53,7 +53,7 @@ func bareType(r catalogue.Ref) *jen.Statement {
 	case catalogue.KindMap:
 		return jen.Map(jen.String()).Add(elementType(*r.Elem))
 	default:
-		panic("golang: a type of no kind")
+		panic("golang: unknown kind of type")
 	}
 }
 
@@ -96,7 +96,7 @@ func structField(f *catalogue.Field, isKey bool) *jen.Statement {
 	s := jen.Id(f.GoName).Add(fieldType(f.Type)).Tag(fieldTags(f))
 	switch {
 	case isKey && f.Type.Named != nil && f.Type.Named.IsStruct():
-		s.Comment("has the ordering key")
+		s.Comment("contains the ordering key")
 	case isKey && f.PII:
 		s.Comment("ordering key, personal data")
 	case isKey:

@@ -43,8 +43,8 @@ func (g *generator) ownTypes() []jen.Code {
 		return all
 	}
 	return append(all,
-		comment("declaredAs compiles if types of the service's own are declared as what they "+
-			"stand for.").Line().Func().Id("declaredAs").Types(params...).Params().Block(),
+		comment("declaredAs checks at compile time that custom types have the right underlying "+
+			"types.").Line().Func().Id("declaredAs").Types(params...).Params().Block(),
 		jen.Var().Id("_").Op("=").Id("declaredAs").Types(own...))
 }
 
@@ -64,7 +64,7 @@ func (g *generator) scalarOf(name string) catalogue.Scalar {
 //	type Email = mail.Address
 func ownType(t *catalogue.Type) jen.Code {
 	return deprecatedComment(t.Deprecated,
-		t.GoName+" is the service's own type for "+string(t.Scalar)+".", sentence(t.Doc)).Line().
+		t.GoName+" is the custom type for "+string(t.Scalar)+".", sentence(t.Doc)).Line().
 		Type().Id(t.GoName).Op("=").Add(scalarType(t.Scalar, t.Go))
 }
 
@@ -111,7 +111,7 @@ func (g *generator) namedType(t *catalogue.Type) ([]jen.Code, error) {
 //	type SKU string
 func namedScalar(t *catalogue.Type) jen.Code {
 	return deprecatedComment(t.Deprecated,
-		t.GoName+" is of the catalogue's type "+string(t.Scalar)+".", sentence(t.Doc)).Line().
+		t.GoName+" has the catalogue type "+string(t.Scalar)+".", sentence(t.Doc)).Line().
 		Type().Id(t.GoName).Add(scalars[t.Scalar].goType())
 }
 
@@ -120,7 +120,7 @@ func namedScalar(t *catalogue.Type) jen.Code {
 //	// CustomerID is another name for uuid.
 //	type CustomerID = uuid.UUID
 func scalarAlias(t *catalogue.Type) jen.Code {
-	return deprecatedComment(t.Deprecated, t.GoName+" is another name for "+string(t.Scalar)+".",
+	return deprecatedComment(t.Deprecated, t.GoName+" is an alias for "+string(t.Scalar)+".",
 		sentence(t.Doc)).Line().
 		Type().Id(t.GoName).Op("=").Add(scalars[t.Scalar].goType())
 }
@@ -134,7 +134,7 @@ func scalarAlias(t *catalogue.Type) jen.Code {
 //		…
 //	}
 func namedStruct(t *catalogue.Type) jen.Code {
-	summary := " is part of payloads."
+	summary := " is used in payloads."
 	switch {
 	case t.Role == "args":
 		summary = " holds the arguments of " + t.Owner + "."
@@ -171,10 +171,9 @@ func enumType(t *catalogue.Type) jen.Code {
 	if t.Enum.Integer {
 		basic = jen.Int64()
 	}
-	values := "is one of the constants below. Readers refuse any other value."
+	values := "is one of the constants below. Readers reject any other value."
 	if t.Enum.Open {
-		values = "is one of the constants below, or a value that was added since: readers keep " +
-			"it, and may pass it on."
+		values = "is one of the constants below, or a value added later, which readers preserve."
 	}
 	return deprecatedComment(t.Deprecated, t.GoName+" "+values, sentence(t.Doc)).Line().
 		Type().Id(t.GoName).Add(basic)
@@ -230,7 +229,7 @@ func enumValid(t *catalogue.Type) jen.Code {
 //	func (Channel) OpenEnum() {}
 func enumOpen(t *catalogue.Type) jen.Code {
 	return comment(
-		"OpenEnum marks an enum that may hold values which its constants do not name.",
+		"OpenEnum marks an enum that can hold values other than its constants.",
 	).Line().
 		Func().Params(jen.Id(t.GoName)).Id("OpenEnum").Params().Block()
 }

@@ -50,8 +50,8 @@ func unionInterface(t *catalogue.Type) jen.Code {
 //	// UnknownPayment is the JSON of a Payment of a type that was added since. …
 //	type UnknownPayment json.RawMessage
 func unknownMember(t *catalogue.Type) jen.Code {
-	return comment(unknownName(t)+" is the JSON of a "+t.GoName+" of a type that was added since: "+
-		"readers keep it, and may pass it on.").Line().
+	return comment(unknownName(t)+" is the JSON of a "+t.GoName+" of an unknown type, which "+
+		"readers preserve.").Line().
 		Type().Id(unknownName(t)).Qual("encoding/json", "RawMessage")
 }
 

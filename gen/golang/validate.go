@@ -151,8 +151,9 @@ func validateMethod(goName, receiver, what string, guarded, checks []jen.Code) j
 	default:
 		result = payload("Check").Add(argumentLines(checks...))
 	}
-	return comment("Validate checks what the catalogue asks of " + what + ". Enqueueing and " +
-		"decoding an event call it.").Line().
+	return comment("Validate checks the catalogue's constraints " +
+		"on " + what + ". It is called when " +
+		"enqueueing and decoding.").Line().
 		Func().Params(jen.Id(receiver).Id(goName)).Id("Validate").Params().Error().
 		Block(append(guarded, jen.Return(result))...)
 }

@@ -1,7 +1,7 @@
-// Package lock reads and writes outboxgen.lock, which records what the last run read and wrote.
+// Package lock reads and writes outboxgen.lock, which records the last run's inputs and outputs.
 //
-// The lock is committed. It makes the removal of files safe, shows that a migration was edited, and
-// is what a later catalogue is compared with.
+// The lock is committed. It identifies files that are safe to remove, detects edited migrations,
+// and is the default baseline for breaking changes.
 package lock
 
 import (
@@ -31,22 +31,22 @@ type Lock struct {
 	Language  int    `json:"outboxgen"` // the version of the catalogue's language
 	Catalogue string `json:"catalogue"` // its file name
 	Model     Model  `json:"model"`
-	// FormerEvents are the names of events that were in the catalogue once, sorted. Consumers have
-	// to tell them from those of a newer release.
+	// FormerEvents lists the names of removed events, sorted, so that consumers can distinguish
+	// them from a newer release's events.
 	FormerEvents []string `json:"former_events,omitempty"`
 
-	SQL        string            `json:"sql"`   // the hash of what sqlc compiled
+	SQL        string            `json:"sql"`   // the hash of sqlc's input
 	Files      map[string]string `json:"files"` // the hash of each generated file, by path
 	Migrations []Migration       `json:"migrations,omitempty"`
 
 	layout []string // the keys of the members that are written in blocks, with their headings
 }
 
-// Migration is a migration that was written. It is never rewritten with other statements, since a
-// database may have run it.
+// Migration records a generated migration. Its statements never change, since a database may have
+// run it.
 type Migration struct {
 	Feature catalogue.Feature `json:"feature"`
-	Version int               `json:"version"` // of the feature's tables that it leaves behind
+	Version int               `json:"version"` // the feature's schema version after the migration
 	File    string            `json:"file"`
 	Format  string            `json:"format"` // goose, plain
 	Hash    string            `json:"sha256"` // of the file
@@ -64,8 +64,8 @@ func New(name string, c *catalogue.Catalogue) *Lock {
 	}
 }
 
-// FormerEventsOf returns what the next lock has to remember: the names of events that were in the
-// catalogue up to this lock, and are not in c any more.
+// FormerEventsOf returns the FormerEvents of the next lock: the current and former events of this
+// lock that are not in c.
 func (l *Lock) FormerEventsOf(c *catalogue.Catalogue) []string {
 	names := map[string]bool{}
 	for _, name := range l.FormerEvents {
@@ -88,8 +88,8 @@ func Parse(data []byte) (*Lock, error) {
 		return &l, nil
 	}
 	if bytes.HasPrefix(data, []byte("<<<<<<< ")) || bytes.Contains(data, []byte("\n<<<<<<< ")) {
-		return nil, fmt.Errorf("%s: holds the markers of a merge conflict: take either side, "+
-			"then run outboxgen generate", Name)
+		return nil, fmt.Errorf("%s: contains merge conflict markers: take either side, then run "+
+			"outboxgen generate", Name)
 	}
 	members, err := readMembers(data)
 	var version struct{ Format, Language int }
@@ -102,7 +102,7 @@ func Parse(data []byte) (*Lock, error) {
 		}
 	}
 	if err == nil && (version.Format > format || version.Language > catalogue.LanguageVersion) {
-		return nil, fmt.Errorf("%s: written by a newer outboxgen: install that one", Name)
+		return nil, fmt.Errorf("%s: written by a newer outboxgen: upgrade outboxgen", Name)
 	}
 	switch {
 	case err != nil:
@@ -138,9 +138,9 @@ func splitByFeature(whole []Migration) []Migration {
 	return split
 }
 
-// Same reports whether two locks say the same. What git has merged may be in another order, and of
-// a file that both branches have changed it has no hash. Exceptions are ignored, so that adding one
-// does not make the generated files stale.
+// Same reports whether two locks are equivalent. It tolerates the effects of a git merge: a
+// different order, and no hash for a file that both branches changed. It ignores exceptions, so
+// adding one does not make generated files stale.
 func (l *Lock) Same(other *Lock) bool {
 	merged := *l
 	merged.layout, merged.Model.Exceptions = other.layout, other.Model.Exceptions

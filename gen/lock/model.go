@@ -7,15 +7,14 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// Model is a catalogue reduced to what can break its users when it changes: it has neither the
-// documentation nor the order of declarations. The keys of maps are the names that the catalogue
-// uses; values that are empty or false are left out.
+// Model holds the parts of a catalogue that affect compatibility, without documentation or
+// declaration order. Maps are keyed by catalogue names. Empty and false values are omitted.
 type Model struct {
 	Service   string              `json:"service"`
 	Go        Go                  `json:"go"`
 	Database  Database            `json:"database"`
 	Relay     Relay               `json:"relay"`
-	Types     map[string]Type     `json:"types,omitempty"`  // those without a name by their Go name
+	Types     map[string]Type     `json:"types,omitempty"`  // inline types are keyed by Go name
 	Events    map[string]Event    `json:"events,omitempty"` // by name and version: order.placed@1
 	Consumers map[string]Consumer `json:"consumers,omitempty"`
 	Imports   map[string]Import   `json:"imports,omitempty"` // those that were fetched
@@ -34,26 +33,26 @@ type Model struct {
 type Go struct {
 	Package string `json:"package"`
 	Dir     string `json:"dir"`
-	// Types are the team's own types by the scalars that they stand for.
+	// Types maps scalars to custom Go types.
 	Types map[string]string `json:"types,omitempty"`
 }
 
-// Database is the engine, and what determines the names of the tables.
+// Database holds the engine and the naming of tables.
 type Database struct {
 	Engine string `json:"engine"`
 	Schema string `json:"schema,omitempty"`
 	Prefix string `json:"prefix,omitempty"`
 }
 
-// Relay is what relays and producers must agree on.
+// Relay holds the settings shared by relays and producers.
 type Relay struct {
 	Shards        int    `json:"shards"`
 	Retention     string `json:"retention"`
 	DeadRetention string `json:"dead_retention,omitempty"`
 }
 
-// Type is a struct; or an enum if it has Values, a union if it has a Union, a named scalar if it
-// has neither, but a Type, which is int64 for an enum of whole numbers.
+// Type is an enum if Values is set, a union if Union is set, a named scalar if only Type is set,
+// and otherwise a struct. For an integer enum, Type is int64.
 type Type struct {
 	GoName      string            `json:"go_name"`
 	Fields      map[string]Field  `json:"fields,omitempty"`
@@ -64,15 +63,15 @@ type Type struct {
 	Union       *Union            `json:"union,omitempty"`
 	Reserved    []string          `json:"reserved,omitempty"` // sorted
 	Deprecated  string            `json:"deprecated,omitempty"`
-	// PreviousNames are those that Go code can still use, as in the catalogue.
+	// PreviousNames lists former catalogue names that remain available in Go.
 	PreviousNames []string `json:"previous_names,omitempty"`
 }
 
-// Union is what a value of a union can be.
+// Union describes the members of a union.
 type Union struct {
 	Tag string `json:"tag,omitempty"`
-	// Of has the names of the types by the value of the tag. Without a tag, it has them by their
-	// form: object, string, number or boolean.
+	// Of maps tag values to type names. Without a tag, the keys are object, string, number or
+	// boolean.
 	Of map[string]string `json:"of"`
 }
 
@@ -81,7 +80,7 @@ type Event struct {
 	GoName     string           `json:"go_name"`
 	Topic      string           `json:"topic"`
 	Key        string           `json:"key,omitempty"`      // a dotted path
-	Ordering   string           `json:"ordering,omitempty"` // if it is not key for events with one
+	Ordering   string           `json:"ordering,omitempty"` // omitted for the default
 	Retry      *Retry           `json:"retry,omitempty"`
 	MaxBytes   int              `json:"max_bytes,omitempty"`
 	Deprecated string           `json:"deprecated,omitempty"`
@@ -92,12 +91,12 @@ type Event struct {
 	Reserved []string          `json:"reserved,omitempty"` // sorted
 	// Stability is experimental, or "".
 	Stability string `json:"stability,omitempty"`
-	// PreviousNames are those that consumers know beside its own.
+	// PreviousNames lists former names that consumers still accept.
 	PreviousNames []string `json:"previous_names,omitempty"`
 	Reconcile     string   `json:"reconcile,omitempty"`
 }
 
-// Retry says how often an event is tried, and when.
+// Retry is a retry policy.
 type Retry struct {
 	MaxAttempts int    `json:"max_attempts,omitempty"`
 	Backoff     string `json:"backoff,omitempty"` // as 1s..15m0s
@@ -115,7 +114,7 @@ type Field struct {
 	Default     *string      `json:"default,omitempty"`
 	Deprecated  string       `json:"deprecated,omitempty"`
 	Constraints *Constraints `json:"constraints,omitempty"`
-	// PreviousNames are those in earlier versions of the event.
+	// PreviousNames lists the field's names in earlier versions of the event.
 	PreviousNames []string `json:"previous_names,omitempty"`
 }
 
@@ -145,12 +144,12 @@ type Consumer struct {
 	Retention   string   `json:"retention,omitempty"`
 	Batch       int      `json:"batch,omitempty"`
 	Deprecated  string   `json:"deprecated,omitempty"`
-	// PreviousNames begins with the name by which the inbox knows the consumer.
+	// PreviousNames lists former names, starting with the one that the inbox uses.
 	PreviousNames []string `json:"previous_names,omitempty"`
 	Enqueues      []string `json:"enqueues,omitempty"` // the jobs listed under emits
 }
 
-// Import is a service of whose events consumers handle some.
+// Import is a service whose events consumers handle.
 type Import struct {
 	Service string `json:"service"`
 }

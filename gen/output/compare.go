@@ -155,7 +155,7 @@ func current(dir Dir, name string) (*Write, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return w, nil
 	case errors.Is(err, syscall.ENOTDIR):
-		return nil, fmt.Errorf("%s: a file stands where a directory is needed: move it away",
+		return nil, fmt.Errorf("%s: is a file, but a directory is needed: move it away",
 			dir.Display(firstFile(dir, name)))
 	case err != nil:
 		return nil, dir.describe(name, err)

@@ -68,7 +68,7 @@ func (r regularFS) Stat(name string) (fs.FileInfo, error) { return fs.Stat(r.FS,
 func readable(info fs.FileInfo) error {
 	switch {
 	case !info.Mode().IsRegular():
-		return fmt.Errorf("%s, and not a file: move it away", Kind(info.Mode()))
+		return fmt.Errorf("%s, not a regular file: move it away", Kind(info.Mode()))
 	case info.Size() > MaxBytes:
 		return fmt.Errorf("file has %d bytes, over the limit of %d: move it away", info.Size(),
 			MaxBytes)

@@ -163,7 +163,7 @@ func TestWhatIsInTheWayIsNamed(t *testing.T) {
 		file("dir.go", ours), file("a/b/c.go", ours), file("link.go", ours), file("out/x.go",
 			ours), file("dangling.go", ours)))
 	for _, want := range []string{
-		"svc/dir.go: a directory is in the way", "svc/a: a file stands where a directory is needed",
+		"svc/dir.go: a directory is in the way", "svc/a: is a file, but a directory is needed",
 		"svc/link.go: a symbolic link is in the way", "svc/out/x.go: path escapes from parent",
 		"svc/dangling.go: a symbolic link is in the way",
 	} {

@@ -102,8 +102,8 @@ func (d Dir) isStage(dir string) (bool, error) {
 		return true, nil
 	}
 	return false,
-		fmt.Errorf("%s: not overwritten, since it is not outboxgen's, which needs this name for "+
-			"temporary files: move or rename it", d.Display(at))
+		fmt.Errorf("%s: not overwritten; outboxgen needs this name for temporary files: move or "+
+			"rename it", d.Display(at))
 }
 
 // makeStage makes a directory's stage, if it is not there yet.

@@ -34,7 +34,7 @@ func (r Repository) Git(ctx context.Context, args ...string) ([]byte, error) {
 	out, err := cmd.Output()
 	switch {
 	case errors.Is(err, exec.ErrNotFound):
-		return nil, errors.New("git is not installed: name a directory or a file instead")
+		return nil, errors.New("git is not installed: specify a directory or file instead")
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case err != nil:
@@ -78,9 +78,9 @@ func (r Repository) Commit(ctx context.Context, ref string) (string, error) {
 		return "", fmt.Errorf("%w: %w", ErrNoRepository, inside)
 	case strings.TrimSpace(string(shallow)) == "true":
 		branch := strings.TrimPrefix(ref, "origin/")
-		return "", fmt.Errorf("this clone is shallow and does not have it: run \"git fetch "+
-			"--depth=1 origin %s\" and compare with FETCH_HEAD, or clone with all history "+
-			"(fetch-depth: 0 in GitHub's checkout)", branch)
+		return "", fmt.Errorf("this shallow clone does not contain it: run \"git fetch --depth=1 "+
+			"origin %s\" and compare with FETCH_HEAD, or clone the full history (fetch-depth: 0 "+
+			"in GitHub's checkout)", branch)
 	default:
 		return "", ErrNoRevision
 	}
@@ -89,7 +89,7 @@ func (r Repository) Commit(ctx context.Context, ref string) (string, error) {
 // Errors returned by Commit.
 var (
 	ErrNoRepository = errors.New("not a git repository")
-	ErrNoRevision   = errors.New("no revision that git knows here")
+	ErrNoRevision   = errors.New("not a known git revision")
 )
 
 // Files returns the files under dir in a commit. The directory is relative to the repository root;

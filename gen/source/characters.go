@@ -16,7 +16,7 @@ const maxCharacterProblems = 10
 func (l *loader) checkCharacters(data []byte) bool {
 	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff}) {
 		d := diag.New(diag.YAMLEncoding, diag.Pos{File: l.file, Line: 1, Column: 1},
-			"the file is UTF-16, and must be UTF-8")
+			"the file is UTF-16, not UTF-8")
 		l.report(d.WithHelp("save it as UTF-8"))
 		return false
 	}
@@ -51,14 +51,14 @@ func judgeRune(r rune, size int, rest []byte, pos diag.Pos) (diag.Diagnostic, bo
 		d, bad := reject("a carriage return without a line feed")
 		return d.WithHelp("end lines with LF or CRLF"), bad
 	case r == 0x85 || r == 0x2028 || r == 0x2029:
-		d, bad := reject("U+%04X is a line break to some readers and not to others", r)
-		return d.WithHelp(`in a text, write it as an escape in double quotes: "\u%04X"`, r), bad
+		d, bad := reject("only some YAML readers treat U+%04X as a line break", r)
+		return d.WithHelp(`in a string, escape it inside double quotes: "\u%04X"`, r), bad
 	case diag.IsDirectionControl(r):
-		d, bad := reject("U+%04X turns the direction of writing, so that the file reads "+
-			"differently from what it says", r)
-		return d.WithHelp(`in a text, write it as an escape in double quotes: "\u%04X"`, r), bad
+		d, bad := reject("U+%04X changes the text direction, which can disguise the file's "+
+			"contents", r)
+		return d.WithHelp(`in a string, escape it inside double quotes: "\u%04X"`, r), bad
 	case unicode.IsControl(r) || r == 0xfeff || r == 0xfffe || r == 0xffff:
-		d, bad := reject("U+%04X is not a character that text has", r)
+		d, bad := reject("U+%04X is not a printable character", r)
 		return d.WithHelp("remove it"), bad
 	default:
 		return diag.Diagnostic{}, false
@@ -73,13 +73,13 @@ func (l *loader) checkDocuments() {
 		switch {
 		case isMarker(line, "...") || started && isMarker(line, "---"):
 			d := diag.New(diag.YAMLDocuments, pos,
-				"a catalogue is one document, and this begins or ends another")
+				"a catalogue must be a single YAML document")
 			l.report(d.WithHelp("remove this line"))
 		case isMarker(line, "---"):
 			started = true
 		case !started && len(line) > 0 && line[0] == '%':
 			pos.End = trimmedEnd(line)
-			l.report(diag.New(diag.YAMLDocuments, pos, "a catalogue has no YAML directives").
+			l.report(diag.New(diag.YAMLDocuments, pos, "YAML directives are not supported").
 				WithHelp("remove this line"))
 		case firstMark(line) < len(line) && line[firstMark(line)] != '#':
 			started = true

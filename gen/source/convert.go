@@ -49,10 +49,10 @@ func (l *loader) convertPairs(y *yaml.Node, n *Node, depth int) {
 			continue
 		}
 		if pos, ok := first[key.Text]; ok {
-			d := diag.New(diag.YAMLDuplicateKey, key.Pos, "key %q is here a second time",
+			d := diag.New(diag.YAMLDuplicateKey, key.Pos, "duplicate key %q",
 				key.Text)
-			l.report(d.WithHelp("remove one of the two, or rename it").
-				WithRelated(pos, "the first one"))
+			l.report(d.WithHelp("remove or rename one of them").
+				WithRelated(pos, "first declared here"))
 			continue
 		}
 		first[key.Text] = key.Pos
@@ -65,12 +65,12 @@ func (l *loader) convertKey(y *yaml.Node, depth int) *Node {
 	pos := l.span(y)
 	switch {
 	case y.Kind == yaml.ScalarNode && y.Tag == "!!merge":
-		d := diag.New(diag.YAMLAnchor, pos, "merge keys are not part of the language")
+		d := diag.New(diag.YAMLAnchor, pos, "merge keys are not supported")
 		l.report(d.WithHelp("declare a type under types and use its name"))
 		return nil
 	case y.Kind == yaml.MappingNode || y.Kind == yaml.SequenceNode:
-		l.report(diag.New(diag.YAMLKey, pos, "a key is a name, not %s", kindOf(y)).
-			WithHelp("quote it if it is meant as text"))
+		l.report(diag.New(diag.YAMLKey, pos, "a key must be a name, not %s", kindOf(y)).
+			WithHelp("quote it to make it a string"))
 		return nil
 	}
 	l.checkPlain(y, true)
@@ -83,7 +83,7 @@ func (l *loader) convertKey(y *yaml.Node, depth int) *Node {
 		return nil
 	}
 	if key.Reading != Text && !coordinate(key.Text) {
-		d := diag.New(diag.YAMLQuote, pos, "the key %s is %s, and a key is text", key.Text,
+		d := diag.New(diag.YAMLQuote, pos, "the key %s is %s; expected a string", key.Text,
 			key.Reading)
 		l.report(d.WithHelp("quote it: %q", key.Text))
 	}
@@ -106,16 +106,16 @@ func kindOf(y *yaml.Node) Kind {
 func (l *loader) checkExtras(y *yaml.Node, pos diag.Pos) bool {
 	switch {
 	case y.Kind == yaml.AliasNode:
-		d := diag.New(diag.YAMLAnchor, pos, "aliases are not part of the language")
+		d := diag.New(diag.YAMLAnchor, pos, "aliases are not supported")
 		l.report(d.WithHelp("repeat the value here, or declare a type under types and use its " +
 			"name"))
 		return false
 	case y.Anchor != "":
-		d := diag.New(diag.YAMLAnchor, pos, "anchors are not part of the language")
+		d := diag.New(diag.YAMLAnchor, pos, "anchors are not supported")
 		l.report(d.WithHelp("remove &%s", y.Anchor))
 	case y.Style&yaml.TaggedStyle != 0 || l.at(y) == '!':
-		d := diag.New(diag.YAMLTag, pos, "tags are not part of the language")
-		l.report(d.WithHelp("remove the tag; quote the value if it is meant as text"))
+		d := diag.New(diag.YAMLTag, pos, "tags are not supported")
+		l.report(d.WithHelp("remove the tag, or quote the value to make it a string"))
 	}
 	return true
 }

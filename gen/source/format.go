@@ -12,12 +12,11 @@ import (
 // indentation is how far each level is indented.
 const indentation = 2
 
-// Format returns a file's bytes in the form that all catalogues share: two spaces for each level,
-// one after a colon and a comma, none at the end of a line, and at most one blank line in a row.
-// Comments, the order of keys and the way in which a value is written stay as they are; so does the
-// column of a comment behind a value, if there is room. What Format returns, it leaves alone.
+// Format returns a file in canonical form: two-space indentation, one space after a colon or comma,
+// no trailing spaces and no consecutive blank lines. It preserves comments, key order, value styles
+// and, where possible, the columns of trailing comments. It is idempotent.
 //
-// If the file is no proper YAML, Format returns nil and says why.
+// If the file is not valid YAML, Format returns nil and the reason.
 func Format(file string, data []byte) ([]byte, diag.List) {
 	l := &loader{file: file}
 	parsed, list := l.load(data)
@@ -36,7 +35,7 @@ func Format(file string, data []byte) ([]byte, diag.List) {
 	out := []byte(strings.Join(f.format(), end))
 	again, list := Load(file, out)
 	if len(list) > 0 || !again.Root.equals(parsed.Root) {
-		panic(fmt.Sprintf("source: formatting %s would change what it says", file))
+		panic(fmt.Sprintf("source: formatting %s would change its meaning", file))
 	}
 	return out, nil
 }

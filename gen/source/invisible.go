@@ -22,9 +22,9 @@ func isInvisible(r rune) bool {
 func (l *loader) invisibleAt(line, column int) diag.Diagnostic {
 	pos := diag.Pos{File: l.file, Line: line, Column: column + 1, End: column + 2}
 	return diag.New(diag.YAMLEncoding,
-		pos, "YAML does not take U+%04X for a space, and it looks like one or like nothing",
+		pos, "U+%04X looks blank, but is not a space in YAML",
 		l.line(line)[column]).WithHelp(
-		`write a space, or remove it; in a text, put it between double quotes`,
+		`replace it with a space or remove it; in a string, use double quotes`,
 	)
 }
 

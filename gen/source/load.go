@@ -12,17 +12,16 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// Limits on a file. They are far above what people write, and far below what would be slow.
+// Limits on a file, generous enough for any real catalogue while keeping parsing fast.
 const (
 	MaxBytes = 1 << 20
 	MaxDepth = 32
 )
 
-// Load reads a file's bytes. Positions call it file; nothing is read from disk.
+// Load parses a file's bytes. It reads nothing from disk, and uses file only in positions.
 //
-// Every problem is in the list. The result is nil if nothing of the file could be read. Otherwise
-// it holds what could be read, so that its caller can find further problems. The root of an empty
-// file is an empty scalar.
+// It returns all problems, together with as much of the file as it could parse, or nil. The root of
+// an empty file is an empty scalar.
 func Load(file string, data []byte) (*File, diag.List) {
 	return (&loader{file: file}).load(data)
 }
@@ -31,7 +30,7 @@ func (l *loader) load(data []byte) (*File, diag.List) {
 	file := l.file
 	if len(data) > MaxBytes {
 		pos := diag.Pos{File: file}
-		l.report(diag.New(diag.YAMLLimit, pos, "the file has %d bytes, and %d are the limit",
+		l.report(diag.New(diag.YAMLLimit, pos, "the file has %d bytes; the limit is %d",
 			len(data), MaxBytes))
 		return nil, l.list
 	}
@@ -78,7 +77,7 @@ func (l *loader) report(d diag.Diagnostic) { l.list.Add(d) }
 func parse(data []byte) (root yaml.Node, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("yaml: the reader gave up: %v", r)
+			err = fmt.Errorf("yaml: the parser failed: %v", r)
 		}
 	}()
 	documents := yaml.NewDecoder(bytes.NewReader(data))

@@ -10,8 +10,7 @@ import (
 // maxFlow is how long a mapping or list may be, in bytes of its texts, to stand on one line.
 const maxFlow = 60
 
-// Marshal returns a node as YAML that Load takes, without comments. It depends on what the node
-// says, and not on how it was written.
+// Marshal returns a node as canonical YAML that Load accepts, without comments.
 func Marshal(n *Node) []byte {
 	var out bytes.Buffer
 	enc := yaml.NewEncoder(&out)
@@ -21,7 +20,7 @@ func Marshal(n *Node) []byte {
 		err = enc.Close()
 	}
 	if err != nil {
-		panic(fmt.Sprintf("source: a node cannot be written: %v", err))
+		panic(fmt.Sprintf("source: cannot marshal a node: %v", err))
 	}
 	return out.Bytes()
 }

@@ -1,14 +1,13 @@
-// Package source reads YAML strictly, and keeps the position of everything.
+// Package source parses a strict subset of YAML and records positions.
 //
-// It refuses what people easily misread in YAML: duplicate keys, anchors, aliases, merge keys,
-// tags, several documents, tabs in the indentation, and characters that hide what a file says. Each
-// plain scalar says what a reader may take it for, so that a caller can ask for quotes if text is
-// meant.
+// It rejects constructs that are easy to misread: duplicate keys, anchors, aliases, merge keys,
+// tags, multiple documents, tab indentation and deceptive characters. Each plain scalar records how
+// YAML would interpret it, so callers can require quotes around strings.
 package source
 
 import "github.com/outboxgen/outboxgen/gen/diag"
 
-// File is what Load reads.
+// File is a parsed YAML file.
 type File struct {
 	Root       *Node
 	Directives []Directive
@@ -17,8 +16,8 @@ type File struct {
 // Directive is a comment for this tool, such as `# outboxgen:ignore …`.
 type Directive struct {
 	Text string // without the number sign
-	// Line is what it is about: its own, or the next one that has more than a comment if it stands
-	// alone.
+	// Line is the line that it applies to: its own or, for a standalone comment, the next line with
+	// content.
 	Line int
 	Pos  diag.Pos
 }
@@ -26,7 +25,7 @@ type Directive struct {
 // Kind is the shape of a Node.
 type Kind int
 
-// The kinds of node. An Invalid one has been reported already, and needs no further diagnostic.
+// The kinds of node. An Invalid node has already been reported.
 const (
 	Invalid Kind = iota
 	Scalar
@@ -34,7 +33,7 @@ const (
 	Mapping
 )
 
-// String returns the word for people: a scalar is "a value".
+// String describes the kind for messages. A scalar is "a value".
 func (k Kind) String() string {
 	switch k {
 	case Scalar:
@@ -48,28 +47,28 @@ func (k Kind) String() string {
 	}
 }
 
-// Reading is what a YAML reader takes a scalar for.
+// Reading is the type that YAML infers for a scalar.
 type Reading int
 
 // The readings of a scalar. Quoted and block scalars are always Text.
 const (
 	Text      Reading = iota
-	Empty             // nothing stands there
+	Empty             // no value
 	Null              // ~ or null
 	Bool              // true, false and their other spellings
 	Integer           // decimal, octal, hexadecimal, with underscores
 	Float             // with a point, an exponent, or too large for an integer
 	Time              // 2026-11-30
-	Ambiguous         // text to this reader, something else to others: no, on, 12:30
+	Ambiguous         // a string here, but not in all parsers: no, on, 12:30
 )
 
-// String returns the reading for people, with its article.
+// String describes the reading for messages, with its article.
 func (r Reading) String() string {
 	return [...]string{"text", "empty", "null", "a boolean", "a number", "a number", "a date",
-		"not text to every YAML reader"}[r]
+		"ambiguous in YAML"}[r]
 }
 
-// Node is a piece of a file.
+// Node is a YAML scalar, list or mapping.
 type Node struct {
 	Kind    Kind
 	Text    string  // a scalar's text; as written if it is plain
@@ -85,7 +84,7 @@ type Pair struct {
 	Value *Node
 }
 
-// Get returns a mapping's pair of this key, or nil.
+// Get returns the mapping's entry for a key, or nil.
 func (n *Node) Get(key string) *Pair {
 	for i := range n.Pairs {
 		if n.Pairs[i].Key.Text == key {

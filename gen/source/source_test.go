@@ -84,24 +84,24 @@ func TestLoadRefusesWhatHidesInAFile(t *testing.T) {
 		"a byte that is not UTF-8": {"a: ü\nb: x\xffy",
 			"2:5-6 YAML_ENCODING: byte 0xFF is not UTF-8\n"},
 		"UTF-16": {"\xff\xfea\x00",
-			"1:1-0 YAML_ENCODING: the file is UTF-16, and must be UTF-8\n"},
+			"1:1-0 YAML_ENCODING: the file is UTF-16, not UTF-8\n"},
 		"a zero byte": {"a: \x00",
-			"1:4-5 YAML_ENCODING: U+0000 is not a character that text has\n"},
+			"1:4-5 YAML_ENCODING: U+0000 is not a printable character\n"},
 		"an escape": {"a: \x1b[0m",
-			"1:4-5 YAML_ENCODING: U+001B is not a character that text has\n"},
+			"1:4-5 YAML_ENCODING: U+001B is not a printable character\n"},
 		"a byte order mark amid text": {"a: \ufeffb",
-			"1:4-5 YAML_ENCODING: U+FEFF is not a character that text has\n"},
+			"1:4-5 YAML_ENCODING: U+FEFF is not a printable character\n"},
 		"a carriage return of its own": {"a: b\rc: d",
 			"1:5-6 YAML_ENCODING: a carriage return without a line feed\n"},
 		"a line separator": {"a: b # \u2028c: d",
-			"1:8-9 YAML_ENCODING: U+2028 is a line break to some readers and not to others\n"},
+			"1:8-9 YAML_ENCODING: only some YAML readers treat U+2028 as a line break\n"},
 		"a next line": {"a: b\u0085",
-			"1:5-6 YAML_ENCODING: U+0085 is a line break to some readers and not to others\n"},
+			"1:5-6 YAML_ENCODING: only some YAML readers treat U+0085 as a line break\n"},
 		"a turned direction": {"a: \u202eb",
-			"1:4-5 YAML_ENCODING: U+202E turns the direction of writing, " +
-				"so that the file reads differently from what it says\n"},
+			"1:4-5 YAML_ENCODING: U+202E changes the text direction, which can disguise the " +
+				"file's contents\n"},
 		"too much": {strings.Repeat("a", source.MaxBytes+1),
-			"0:0-0 YAML_LIMIT: the file has 1048577 bytes, and 1048576 are the limit\n"},
+			"0:0-0 YAML_LIMIT: the file has 1048577 bytes; the limit is 1048576\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -47,11 +47,11 @@ func (l *loader) locate(err error) diag.Diagnostic {
 			pos.Column, pos.End = match[0]+1, match[1]+1
 			help = strings.ReplaceAll(help, "%s", string(line[match[0]:match[1]]))
 		}
-		return diag.New(c.rule, pos, "%s", cmp.Or(c.message, "this is not YAML: "+reason)).
+		return diag.New(c.rule, pos, "%s", cmp.Or(c.message, "invalid YAML: "+reason)).
 			WithHelp("%s", help)
 	}
-	return diag.New(diag.YAMLSyntax, pos, "this is not YAML: %s", reason).
-		WithHelp("look at this line and at the one before it: indentation, quotes, brackets")
+	return diag.New(diag.YAMLSyntax, pos, "invalid YAML: %s", reason).
+		WithHelp("check the indentation, quotes and brackets on this line and the previous one")
 }
 
 var reportedLine = regexp.MustCompile(`^line \d+: `)
@@ -81,49 +81,49 @@ type syntaxCause struct {
 // syntaxCauses are tried in order.
 var syntaxCauses = []syntaxCause{
 	{"", regexp.MustCompile(`:\s+([\[{][^"']*[\]}]\?)`), diag.YAMLSyntax,
-		"YAML cannot read a ? after a bracket", `quote it: "%s"`},
+		"YAML does not allow ? after a bracket", `quote it: "%s"`},
 	{"unknown anchor", regexp.MustCompile(`(\*[^\s,\]}]+)`), diag.YAMLAnchor,
-		"aliases are not part of the language",
-		"repeat the value here; quote it if it is meant as text"},
+		"aliases are not supported",
+		"repeat the value here, or quote it to make it a string"},
 	{"alphabetic or numeric character", regexp.MustCompile(`[\s\[{,]([*&][^\s,\]}]*)`),
 		diag.YAMLAnchor,
-		"anchors and aliases are not part of the language", "quote it if it is meant as text"},
+		"anchors and aliases are not supported", "quote it to make it a string"},
 	{"tag", regexp.MustCompile(`[\s\[{,](![^\s,\]}]*)`), diag.YAMLTag,
-		"tags are not part of the language",
-		"remove the tag; quote the value if it is meant as text"},
+		"tags are not supported",
+		"remove the tag, or quote the value to make it a string"},
 	{"cannot start any token", regexp.MustCompile(`^ *(?:[-?:] *)+(\t)`), diag.YAMLTab,
-		"a tab stands where YAML takes spaces only", "write spaces"},
+		"YAML requires spaces here, not a tab", "write spaces"},
 	{"cannot start any token", regexp.MustCompile("[\\s\\[{,]([@`%][^\\s,\\]}]*)"), diag.YAMLSyntax,
-		"YAML has no plain text that begins like this", "quote it"},
+		"an unquoted string cannot start with this character", "quote it"},
 	{"unknown escape character", regexp.MustCompile(`(\\[^0abt\tnvfre "/\\N_LPxuU])`), diag.YAMLSyntax,
-		"this is not an escape in double quotes",
+		"invalid escape sequence in double quotes",
 		"write the backslash twice, or use single quotes"},
 	{"did not find expected key", regexp.MustCompile(`[\s\[{,]('[^']*'\w[^']*'?)`), diag.YAMLSyntax,
-		"the second quote ends the text", `write an apostrophe twice, or use double quotes`},
+		"the second quote ends the string", `write an apostrophe twice, or use double quotes`},
 	{"mapping values are not allowed", regexp.MustCompile(`^[^{\["']*?:\s[^{\["']*?(:)(?:\s|$)`), diag.YAMLSyntax,
-		"a second colon on this line", "quote the text that contains it"},
+		"a second colon on this line", "quote the string that contains it"},
 	{"mapping values are not allowed", nil, diag.YAMLSyntax, "",
-		"the line before it has a value already: indent this one like its neighbours"},
+		"the previous line already has a value: align this line with its siblings"},
 	{"could not find expected ':'", nil, diag.YAMLSyntax, "",
-		"a key is followed by a colon and a space"},
+		"a key must be followed by a colon and a space"},
 	{"did not find expected ',' or ']'", nil, diag.YAMLSyntax, "",
-		`separate with commas, close [ with ], and quote what has a question mark, such as "string?"`},
+		`separate with commas, close [ with ], and quote values that contain ?, such as "string?"`},
 	{"did not find expected ',' or '}'", nil, diag.YAMLSyntax, "",
-		`separate with commas, close { with }, and quote what has a question mark, such as "string?"`},
+		`separate with commas, close { with }, and quote values that contain ?, such as "string?"`},
 	{"unexpected end of stream", nil, diag.YAMLSyntax, "", "close the quote that opens here"},
 	{"unexpected document indicator", nil, diag.YAMLSyntax, "", "close the quote that opens here"},
 	{"did not find expected '-' indicator", nil, diag.YAMLSyntax, "",
 		"indent this line like the other items of its list, or like the keys around it"},
 	{"block sequence entries are not allowed", nil, diag.YAMLSyntax, "",
-		"a list begins on a line of its own, or is written as [a, b]"},
+		"start the list on a new line, or write it as [a, b]"},
 	{noDocument, nil, diag.YAMLSyntax,
 		"this line is indented less than the first one",
-		"indent all lines like the keys beside them"},
+		"align keys at the same level"},
 	{"did not find expected key", nil, diag.YAMLSyntax, "",
-		"indent this line like the keys beside it, and look for a quote or bracket that " +
-			"closes too early"},
+		"align this line with its sibling keys, and check for a quote or bracket that closes too " +
+			"early"},
 	{"did not find expected node content", nil, diag.YAMLSyntax, "",
-		"something is missing here, or a bracket or comma is too much"},
+		"check for a missing value, or an extra bracket or comma"},
 }
 
 // firstBadLine returns the number of the line after the longest prefix of the file that parses. A

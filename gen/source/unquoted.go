@@ -67,7 +67,7 @@ func (l *loader) mendLine(n int) diag.List {
 		}
 		pos := diag.Pos{File: l.file, Line: n, Column: m[2] + 1, End: m[3] + 1}
 		problems.Add(diag.New(diag.YAMLSyntax, pos,
-			"within [ ] and { } YAML takes the ? for one of its own signs").
+			"? has a special meaning in YAML inside [ ] and { }").
 			WithHelp("quote it: %q", bare[m[2]:m[3]]))
 		line[m[2]+bytes.IndexByte(bare[m[2]:m[3]], '?')] = standIn
 	}

@@ -57,10 +57,11 @@ func findTool(dir string) (Command, bool) {
 }
 
 // ErrMissing is returned when sqlc cannot be found. Its text explains how to install it.
-var ErrMissing = fmt.Errorf(`sqlc: not found, and the generated SQL has to be compiled. Install it in one of these ways:
+var ErrMissing = fmt.Errorf(`sqlc: not found, but needed to compile the generated SQL.
+Install it in one of these ways:
   %s
   go get -tool %s@%s   (in the service's module, or in tools/go.mod)
-or say where it is: --sqlc PATH`, installCommand, pkg, TestedVersion)
+or pass --sqlc PATH`, installCommand, pkg, TestedVersion)
 
 // program checks that there is something to run. An absolute path is the same from every directory.
 func program(path, from string) (Command, error) {

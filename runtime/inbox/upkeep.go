@@ -60,7 +60,7 @@ func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 			logger.WarnContext(ctx, "inbox upkeep failed; retrying",
 				"error", err)
 		case err == nil && failing:
-			logger.InfoContext(ctx, "inbox upkeep recovered")
+			logger.InfoContext(ctx, "inbox upkeep works again")
 		}
 		failing = err != nil
 		if batcher != nil && batcher.batchRefusal() != nil {

@@ -36,7 +36,7 @@ func TestAnOutageIsTwoLinesInTheLog(t *testing.T) {
 		i := ailing{newInbox(newMemStore(), record), time.Now().Add(time.Hour)}
 		inbox.Maintain(ctx, slog.New(slog.NewTextHandler(&log, nil)), i)
 		lines := strings.Split(strings.TrimSpace(log.String()), "\n")
-		if len(lines) != 2 || !strings.Contains(lines[0], "fails and is retried") ||
+		if len(lines) != 2 || !strings.Contains(lines[0], "failed; retrying") ||
 			!strings.Contains(lines[1], "works again") {
 			t.Errorf("got %d lines, of which the last is %s", len(lines), lines[len(lines)-1])
 		}

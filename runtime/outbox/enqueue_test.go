@@ -44,11 +44,14 @@ func TestEncodeRefuses(t *testing.T) {
 			"outbox: enqueue note.taken@2: payload: text: not a UTF-8 string"},
 		"a header of two lines": {note{Key: "k"},
 			[]EnqueueOption{WithHeader("h", secret+"\r\nx: y")},
-			`outbox: enqueue: header "h": the value is not one line of valid UTF-8 without blanks around it`},
+			`outbox: enqueue: header "h": the value must be one line of valid UTF-8 ` +
+				`without surrounding spaces`},
 		"a header that is trimmed": {note{Key: "k"}, []EnqueueOption{WithHeader("h", " "+secret)},
-			`outbox: enqueue: header "h": the value is not one line of valid UTF-8 without blanks around it`},
+			`outbox: enqueue: header "h": the value must be one line of valid UTF-8 ` +
+				`without surrounding spaces`},
 		"a header of CloudEvents": {note{Key: "k"}, []EnqueueOption{WithHeader("CE-id", secret)},
-			`outbox: enqueue: header "CE-id": names that begin with ce- belong to CloudEvents`},
+			`outbox: enqueue: header "CE-id": names that start with ce- ` +
+				`are reserved for CloudEvents`},
 		"a header with a blank": {note{Key: "k"}, []EnqueueOption{WithHeader("a b", secret)},
 			`outbox: enqueue: header "a b": a name consists of letters, digits and !#$%&'*+-.^_` +
 				"`|~"},
@@ -242,14 +245,15 @@ func TestVersionsOfOneFactShareAnID(t *testing.T) {
 		versions []Event
 		want     string
 	}{
-		"none": {nil, "outbox: enqueue: no version of the event is given"},
+		"none": {nil, "outbox: enqueue: at least one version is required"},
 		"one version twice": {[]Event{note{Key: "a"}, note{Key: "a"}},
 			"outbox: enqueue note.taken@2: the version is given twice"},
 		"different events": {[]Event{note{Key: "a"}, other{note{Key: "a"}}}, "outbox: enqueue " +
-			"note.lost@4: another event than note.taken@2: they are no versions of one fact"},
+			"note.lost@4: the event name differs from that of note.taken@2; pass versions of the " +
+			"same event"},
 		"different keys": {[]Event{note{Key: "a"}, noteV3{Key: "secret"}},
-			"outbox: enqueue note.taken@3: another key than that of note.taken@2: they are no " +
-				"versions of one fact"},
+			"outbox: enqueue note.taken@3: the key differs from that of note.taken@2; pass " +
+				"versions of the same event"},
 		"an invalid version": {[]Event{note{Key: "a"}, noteV3{Key: "a", Text: "secret\xff"}},
 			"outbox: enqueue note.taken@3: payload: text: not a UTF-8 string"},
 	} {

@@ -38,7 +38,7 @@ func (h *health) report(ctx context.Context, task string, err error) {
 		h.logger.Warn("outbox: "+task+" failed; retrying", "error", err)
 	case err == nil && failing:
 		delete(h.failing, task)
-		h.logger.Info("outbox: "+task+" recovered", "after",
+		h.logger.Info("outbox: "+task+" works again", "after",
 			time.Since(since).Round(time.Millisecond))
 	}
 }
@@ -65,7 +65,7 @@ func bounded(
 
 // The tasks of a relay, as its log names them.
 const (
-	joining  = "registering the relay"
+	joining  = "joining the relays"
 	renewing = "renewing the lease"
 	reading  = "reading events"
 	settling = "settling events"

@@ -82,7 +82,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		case ctx.Err() != nil || r.isFinal(err):
 			return err
 		case s != nil:
-			r.config.Logger.Error("outbox: the relay is discarding its state and restarting",
+			r.config.Logger.Error("outbox: the relay discards its state and restarts",
 				"error", err)
 			n = 1
 		}

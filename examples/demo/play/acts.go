@@ -13,8 +13,8 @@ func (w *world) placeOrder(ctx context.Context) error {
 	return w.shop.PlaceOrder(ctx, uuid.New(), nil)
 }
 
-// arrive adds to a state what n orders lead to in the end: for each, the order's event, the
-// reservation's event, and one mug less.
+// arrive adds the final effects of n orders to a state. Each produces an order event and a
+// reservation event, and takes one mug from stock.
 func arrive(n int) func(*state) {
 	return func(s *state) {
 		s.Mugs -= n

@@ -16,7 +16,7 @@ const (
 
 // Broker is a kind of broker.
 type Broker struct {
-	// Start starts one in this process, with the shop's topics.
+	// Start starts an in-process broker with the shop's topics.
 	Start func(ctx context.Context) (Server, error)
 	// Connect connects a process of the shop.
 	Connect func(url string) (Client, error)
@@ -25,7 +25,7 @@ type Broker struct {
 // Server is a broker that runs in the demo's process.
 type Server interface {
 	Name() string
-	// URL is where a process of the shop connects, by its name.
+	// URL returns the address that the named process connects to.
 	URL(process string) string
 	// Stop stops the broker, which keeps its messages.
 	Stop()
@@ -41,30 +41,29 @@ type Server interface {
 	// Purge removes all orders.
 	Purge(ctx context.Context) error
 
-	// LoseAnswer cuts the relay off when it publishes the next order: the broker gets the message,
-	// and the relay no answer. The channel is closed then.
+	// LoseAnswer disconnects the relay after the broker stores the next order but before it
+	// responds, then closes the channel.
 	LoseAnswer() <-chan struct{}
-	// LoseAcknowledgement cuts the inventory off when it acknowledges the next order, which the
-	// broker does not learn.
+	// LoseAcknowledgement drops the inventory's next acknowledgement and disconnects it.
 	LoseAcknowledgement() <-chan struct{}
-	// Mend connects both again.
+	// Mend restores both connections.
 	Mend()
-	// Deduplication says for how long the broker itself drops the copies of a message, and why.
+	// Deduplication returns the broker's deduplication window and an explanation.
 	Deduplication() (why string, window time.Duration)
 }
 
 // Record is a message as the broker keeps it.
 type Record struct {
-	EventID string // "" if it was published by hand
+	EventID string // "" if it was published without the outbox
 	Data    string
 	Time    time.Time
 }
 
 // Client is a process's connection to the broker.
 type Client interface {
-	// Publish publishes an order by hand.
+	// Publish publishes an order without the outbox.
 	Publish(ctx context.Context, data string) error
-	// Publisher returns what a relay publishes with.
+	// Publisher returns a publisher for the relay.
 	Publisher() (outbox.Publisher, error)
 	// Subscribe hands orders to the inventory until ctx ends.
 	Subscribe(ctx context.Context, inventory inbox.Handler) error

@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// The two ways to write to a database and a broker by hand. The process is killed between the two
-// writes.
+// The two orders in which to write to a database and a broker without an outbox. The process is
+// killed between the writes.
 const (
 	byHandCommand = "by-hand"
 	commitFirst   = "commit-first"
@@ -20,7 +20,7 @@ const (
 	halfWay = "half-way"
 )
 
-// writeByHand is what that process runs.
+// writeByHand performs the two writes in a child process.
 func writeByHand(ctx context.Context, way string, broker Broker) error {
 	db, err := sql.Open(os.Getenv("DATABASE_DRIVER"), os.Getenv("DATABASE_URL"))
 	if err != nil {
@@ -47,8 +47,8 @@ func writeByHand(ctx context.Context, way string, broker Broker) error {
 	return inTurn(ctx, tx.Commit, publish)
 }
 
-// inTurn waits between the two writes, for the demo to kill the process. In production that moment
-// is shorter, but comes more often.
+// inTurn pauses between the writes so that the demo can kill the process. In production this window
+// is shorter, but far more frequent.
 func inTurn(ctx context.Context, first, second func() error) error {
 	if err := first(); err != nil {
 		return err
@@ -125,7 +125,7 @@ func (w *world) checkOrderIsMissing(ctx context.Context) error {
 	return err
 }
 
-// startAfresh removes what was written by hand.
+// startAfresh removes the data written without the outbox.
 func (w *world) startAfresh(ctx context.Context) error {
 	if _, err := w.db.ExecContext(ctx, "DELETE FROM orders"); err != nil {
 		return err

@@ -17,7 +17,7 @@ func acknowledgementLost(ctx context.Context, w *world) error {
 	if err := await(ctx, sprung, "the relay publishes"); err != nil {
 		return err
 	}
-	// The reservation is applied, and its event waits because the line is broken.
+	// The reservation is applied, but its event stays pending because the link is down.
 	err := w.reach(ctx, "the broker has it, unacknowledged", func(s *state) {
 		s.Orders++
 		s.Mugs--
@@ -41,8 +41,7 @@ func acknowledgementLost(ctx context.Context, w *world) error {
 	return w.provePublishedTwice(ctx)
 }
 
-// publishedAgain adds to s what the second publish of an order's event leads to, if the event was
-// applied after the first.
+// publishedAgain adds to s the effects of republishing an order event that was already applied.
 func publishedAgain(s *state) {
 	s.Outbox -= 2
 	s.Sent += 2
@@ -50,7 +49,7 @@ func publishedAgain(s *state) {
 	s.StockMessages++
 }
 
-// provePublishedTwice checks that both copies were handled and that one mug is gone, as w.now says.
+// provePublishedTwice checks in w.now that both copies were handled but only one mug was reserved.
 func (w *world) provePublishedTwice(ctx context.Context) error {
 	last, err := w.broker.Last(ctx, 2)
 	if err != nil {
@@ -65,7 +64,7 @@ func (w *world) provePublishedTwice(ctx context.Context) error {
 	return nil
 }
 
-// outlast waits until the last order is older than the broker's deduplication reaches.
+// outlast waits until the last order has left the broker's deduplication window.
 func (w *world) outlast(ctx context.Context, window time.Duration) error {
 	last, err := w.broker.Last(ctx, 1)
 	if err != nil {
@@ -186,7 +185,7 @@ func (w *world) awaitPutOff(ctx context.Context) error {
 	return nil
 }
 
-// redeliver starts the inventory, so that the broker delivers again what was not acknowledged.
+// redeliver starts the inventory, so that the broker redelivers unacknowledged messages.
 func (w *world) redeliver(ctx context.Context) error {
 	w.say("The trigger is gone, and the inventory is back. It gets the order's event again: a " +
 		"duplicate.")
@@ -209,7 +208,7 @@ func (w *world) redeliver(ctx context.Context) error {
 	return nil
 }
 
-// finish stops the processes in an orderly way, and checks the final state.
+// finish stops the processes gracefully and checks the final state.
 func (w *world) finish(ctx context.Context) error {
 	if err := errors.Join(w.inventory.stop(ctx), w.relay.stop(ctx)); err != nil {
 		return err

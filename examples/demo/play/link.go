@@ -10,9 +10,8 @@ import (
 	"sync"
 )
 
-// link forwards the connections between a process and the broker. It can break when the process
-// sends a given word: then nothing gets through in either direction, and neither side is told,
-// until it is mended. What was under way by then is lost.
+// link is a proxy between a process and the broker. It can break when the process sends a given
+// word, and then silently drops all traffic until it is restored.
 type link struct {
 	broker   string // its address
 	listener net.Listener
@@ -22,7 +21,7 @@ type link struct {
 	mu     sync.Mutex
 	trap   *trap
 	broken bool
-	era    context.Context // ends when the link is mended, which closes the older connections
+	era    context.Context // cancelled by mend, which closes older connections
 	endEra context.CancelFunc
 }
 
@@ -48,8 +47,7 @@ func newLink(ctx context.Context, broker string) (*link, error) {
 
 func (l *link) url() string { return "nats://" + l.listener.Addr().String() }
 
-// breakAfter breaks the link behind the next operation that contains word: the broker receives it,
-// and its answer is lost.
+// breakAfter breaks the link after the next operation that contains word, so its response is lost.
 func (l *link) breakAfter(word string) (sprung <-chan struct{}) { return l.set(word, true) }
 
 // breakAt breaks the link before the next operation that contains word: the broker does not receive
@@ -63,7 +61,7 @@ func (l *link) set(word string, passes bool) <-chan struct{} {
 	return l.trap.sprung
 }
 
-// mend ends the broken connections and lets new ones through.
+// mend closes the broken connections and accepts new ones.
 func (l *link) mend() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +83,7 @@ func (l *link) accept() {
 func (l *link) connect(process net.Conn) {
 	defer func() { _ = process.Close() }()
 	for !l.whole() && l.ctx.Err() == nil {
-		continue // the link has been mended
+		continue // the link was restored
 	}
 	broker, err := net.Dial("tcp", l.broker)
 	if err != nil {
@@ -141,7 +139,7 @@ func (l *link) springs(operation []byte) bool {
 	return !t.passes
 }
 
-// whole reports whether the link works. If it does not, whole waits until it is mended.
+// whole reports whether the link works. If it is broken, whole first waits for mend.
 func (l *link) whole() bool {
 	l.mu.Lock()
 	broken, era := l.broken, l.era

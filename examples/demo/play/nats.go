@@ -18,10 +18,10 @@ import (
 // NATS is NATS JetStream.
 var NATS = Broker{Start: startNATS, Connect: connectNATS}
 
-// streams are the streams by their topics.
+// streams maps topics to streams.
 var streams = map[string]string{OrderTopic: "ORDERS", StockTopic: "STOCK"}
 
-// natsServer has a link between itself and each process, to cut it off.
+// natsServer connects to each process through a breakable link.
 type natsServer struct {
 	*natsenv.Server
 	conn             *nats.Conn

@@ -1,5 +1,5 @@
-// Package play shows, with a real broker and with real processes that it kills, what is lost
-// without an outbox and is not lost with one. The acts are the same for every database engine.
+// Package play demonstrates the failures that an outbox prevents, using a real broker and killing
+// real processes. The acts are the same for every database engine.
 package play
 
 import (
@@ -16,9 +16,8 @@ import (
 // process_linux.go.
 func init() { runtime.LockOSThread() }
 
-// Main is the main function of a demo: it plays all acts, and ends the process with code 1 if a
-// claim does not hold. In a process that the demo has started, it plays the role that the arguments
-// name.
+// Main runs all acts and exits with 1 if a claim fails. In a child process, it runs the role named
+// by the arguments.
 func Main(engine Engine, broker Broker) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process
@@ -37,7 +36,7 @@ func Main(engine Engine, broker Broker) {
 	}
 }
 
-// An act shows one thing, and returns an error if it does not hold.
+// An act demonstrates one claim and returns an error if it fails.
 type act struct {
 	title string
 	play  func(context.Context, *world) error
@@ -57,7 +56,7 @@ func run(ctx context.Context, s *stage, engine Engine, broker Broker) (err error
 	w, err := open(ctx, s, engine, broker)
 	defer func() {
 		if ctx.Err() != nil {
-			err = errors.New("interrupted") // whatever error followed from that
+			err = errors.New("interrupted") // instead of any error that it caused
 		}
 		err = errors.Join(err, w.close())
 	}()

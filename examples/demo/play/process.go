@@ -91,7 +91,7 @@ func (w *world) logs() string {
 	return b.String()
 }
 
-// log collects what a process writes.
+// log collects a process's output.
 type log struct {
 	mu   sync.Mutex
 	text bytes.Buffer

@@ -14,7 +14,7 @@ const (
 	inventoryRole = "inventory"
 )
 
-// playRole is what a process of the shop does until ctx ends. The demo starts itself for it.
+// playRole runs one of the shop's roles in a child process until ctx is done.
 func playRole(ctx context.Context, role string, engine Engine, broker Broker) error {
 	client, err := broker.Connect(os.Getenv("BROKER_URL"))
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Lease, MinRetryDelay and AckWait are what the shop's processes use, short enough to watch: of a
-// relay, and how long a killed consumer's events wait for another.
+// Lease and MinRetryDelay configure the relay, and AckWait delays redelivery after a consumer is
+// killed. They are short enough to watch.
 const (
 	Lease         = 4 * time.Second
 	MinRetryDelay = 500 * time.Millisecond
@@ -19,13 +19,13 @@ const (
 
 // Engine is the shop on one database engine.
 type Engine struct {
-	// Open makes a database with the shop's tables. The directory is for temporary files.
+	// Open creates a database with the shop's tables. The directory is for temporary files.
 	Open func(ctx context.Context, dir string) (*Shop, error)
 	// Connect connects a process of the shop to it.
 	Connect func(ctx context.Context, url string) (*Connection, error)
 }
 
-// Connection is what a process of the shop has of the database.
+// Connection is a process's connection to the database.
 type Connection struct {
 	Store     storage.Store
 	Inventory inbox.Handler // reserves stock for orders
@@ -35,16 +35,15 @@ type Connection struct {
 // Shop is the shop on a new database.
 type Shop struct {
 	Package     string // the import path of the directory with its catalogue
-	Database    string // what people call the database
+	Database    string // the database's display name
 	Driver, URL string // for sql.Open
 
-	// PlaceOrder places an order of one mug in a transaction of its own, which it rolls back if
-	// declined is an error; it returns that.
+	// PlaceOrder orders one mug in a new transaction. If declined is not nil, it rolls back and
+	// returns declined.
 	PlaceOrder func(ctx context.Context, id uuid.UUID, declined error) error
-	// PutOff is SQL that has each stock.reserved event wait in the outbox from now on, as many
-	// refusals would, and EndPutOff ends that. PutOffFor selects how many hours one has to wait, if
-	// there is one.
+	// PutOff is SQL that postpones every new stock.reserved event, as repeated rejections would,
+	// and EndPutOff undoes it. PutOffFor selects such an event's delay in hours.
 	PutOff, EndPutOff, PutOffFor string
-	// Close closes the database for good.
+	// Close shuts the database down.
 	Close func() error
 }

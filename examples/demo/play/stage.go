@@ -7,11 +7,11 @@ import (
 	"strconv"
 )
 
-// stage prints what happens.
+// stage prints the demo's progress.
 type stage struct {
 	out                        io.Writer
-	bold, faint, green, normal string // "" if out is no terminal
-	headed                     bool   // the table of this act has its heading
+	bold, faint, green, normal string // "" if out is not a terminal
+	headed                     bool   // this act's table heading was printed
 }
 
 func newStage(f *os.File) *stage {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// state has what can be counted from outside.
+// state holds the externally visible counts.
 type state struct {
 	Orders int // in the table
 	Mugs   int // in stock
@@ -51,7 +51,7 @@ func (w *world) observe(ctx context.Context) (s state, err error) {
 	return s, nil
 }
 
-// reach waits until the state is that of the last step, changed as change says, and prints it.
+// reach applies change to the previous state, waits for the system to match, and prints it.
 func (w *world) reach(ctx context.Context, step string, change func(*state)) error {
 	want, got := w.now, state{}
 	change(&want)

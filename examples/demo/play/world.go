@@ -52,7 +52,7 @@ func open(ctx context.Context, s *stage, engine Engine, broker Broker) (*world, 
 		return w, err
 	}
 	w.later(w.shop.Close)
-	// The compiler has to be built for it, while the acts mostly wait.
+	// This builds the compiler, so run it while the acts are waiting.
 	w.catalogue = make(chan error, 1)
 	go func() {
 		defer close(w.catalogue)
@@ -72,7 +72,7 @@ func open(ctx context.Context, s *stage, engine Engine, broker Broker) (*world, 
 	return w, w.stock(ctx)
 }
 
-// close stops what open has started, in reverse order.
+// close stops everything that open started, in reverse order.
 func (w *world) close() error {
 	w.endProcesses()
 	var errs []error
@@ -84,21 +84,21 @@ func (w *world) close() error {
 
 func (w *world) later(cleanup func() error) { w.cleanups = append(w.cleanups, cleanup) }
 
-// checkCatalogue checks that the code this demo was compiled from is what the catalogue says. The
-// go command has its temporary files in temp.
+// checkCatalogue checks that the demo's generated code matches the catalogue. The go command keeps
+// its temporary files in temp.
 func (w *world) checkCatalogue(temp string) error {
 	dir, err := runGo(w.ctx, temp, "list", "-f", "{{.Dir}}", w.shop.Package)
 	if err != nil {
 		return err
 	}
-	// Without sqlc, which would have to be built, its files are compared with the sums in the lock.
+	// To avoid building sqlc, compare its files with the hashes in the lock.
 	_, err = runGo(w.ctx, temp, "run", compiler, "check", "--sqlc", "none",
 		filepath.Join(strings.TrimSpace(dir), "outbox.yaml"))
 	return err
 }
 
-// runGo runs the go command, with its temporary files in temp, since it leaves them behind if it is
-// interrupted early. If ctx ends, the command ends together with what it runs.
+// runGo runs the go command, and kills it and its children when ctx is done. Its temporary files go
+// in temp, since an interrupted command can leave them behind.
 func runGo(ctx context.Context, temp string, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+temp)

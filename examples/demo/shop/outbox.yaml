@@ -1,4 +1,4 @@
-# The catalogue of the demo's shop: the events of examples/orders, with less in them, on SQLite.
+# The demo's shop: a simplified version of examples/orders, on SQLite.
 outboxgen: 1
 service: shop/demo
 

@@ -1,4 +1,4 @@
-// Package shop is the shop of the demo on SQLite.
+// Package shop implements the demo's shop on SQLite.
 package shop
 
 import (
@@ -18,13 +18,13 @@ import (
 
 //go:generate go tool outboxgen generate
 
-// SQLite is the engine to play on.
+// SQLite is the demo's SQLite engine.
 var SQLite = play.Engine{Open: open, Connect: connect}
 
 //go:embed db/migrations/*.sql
 var migrations embed.FS
 
-// open makes a database file in dir.
+// open creates a database file in dir.
 func open(ctx context.Context, dir string) (*play.Shop, error) {
 	url := "file:" + filepath.ToSlash(filepath.Join(dir, "shop.db")) +
 		"?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)" +
@@ -92,7 +92,7 @@ func placeOrder(ctx context.Context, store *events.Store, id uuid.UUID, declined
 // stock is the consumer "inventory".
 type stock struct{}
 
-// HandleOrderPlacedV1 reduces the stock and emits an event that says so, both in tx.
+// HandleOrderPlacedV1 reduces the stock and emits stock.reserved, both in tx.
 func (stock) HandleOrderPlacedV1(
 	ctx context.Context, tx events.InventoryTx, e events.OrderPlacedV1,
 ) error {

@@ -1,5 +1,5 @@
-// Package db has the shop's SQL: its migrations for goose, with the generated ones among them, and
-// the queries that sqlc compiles.
+// Package db holds the shop's SQL: its goose migrations, including generated ones, and its sqlc
+// queries.
 package db
 
 import (

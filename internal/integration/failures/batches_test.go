@@ -80,7 +80,7 @@ func TestABatchWithoutOutcomesIsNobodysFault(t *testing.T) {
 					w.equal("attempts charged, dead, retried", fmt.Sprint(w.reads.charged.Load(),
 						relay.Stats().Dead, relay.Stats().Retried), "0 0 0")
 				})
-			n := log.with("published one by one")
+			n := log.with("events one by one")
 			if batches.Load() == 0 || int64(n) != batches.Load() {
 				t.Errorf("%d batches, and %d lines that say how they ended", batches.Load(), n)
 			}

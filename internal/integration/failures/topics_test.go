@@ -198,7 +198,7 @@ func TestOpenIsFalseOnceNothingIsPendingThatCouldBeTried(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		w.equal("Open when it is gone", relay.Stats().Open, false)
 	})
-	if n := log.with("no event is pending any more"); n != 1 {
+	if n := log.with("no more pending events"); n != 1 {
 		t.Errorf("got %d lines that say so, want one", n)
 	}
 }
@@ -389,6 +389,6 @@ func TestAPublisherThatHasGivenUpForGoodIsLoggedOnce(t *testing.T) {
 		time.Sleep(time.Minute)
 		closed.Store(true)
 		time.Sleep(10 * time.Minute)
-		w.equal("lines", fmt.Sprint(log.with("level=ERROR"), log.with("closed for good")), "1 1")
+		w.equal("lines", fmt.Sprint(log.with("level=ERROR"), log.with("permanently closed")), "1 1")
 	})
 }

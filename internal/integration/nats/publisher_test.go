@@ -125,7 +125,7 @@ func testAClosedConnectionIsUnreachable(t *testing.T, by way) {
 	if !errors.Is(err, outbox.ErrUnreachable) || !errors.Is(err, outbox.ErrPublisherClosed) {
 		t.Errorf("got %v, want ErrUnreachable and ErrPublisherClosed", err)
 	}
-	if err == nil || !strings.Contains(err.Error(), "closed for good") ||
+	if err == nil || !strings.Contains(err.Error(), "permanently closed") ||
 		!strings.Contains(err.Error(), "MaxReconnects(-1)") {
 		t.Errorf("got %v, want how to mend it", err)
 	}

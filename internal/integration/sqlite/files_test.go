@@ -48,7 +48,7 @@ func TestAFileThatMayNotBeWrittenIsNamedAsTheReason(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver).again("?mode=ro&_pragma=busy_timeout(10000)")
-		const why = "needs the right to write"
+		const why = "needs write access"
 		if err := w.tryEnqueue(thing("key", 1)); err == nil || !strings.Contains(err.Error(), why) {
 			t.Errorf("got error %v, want one with %q", err, why)
 		}

@@ -52,7 +52,7 @@ func TestAHandlerBesideItsTransaction(t *testing.T) {
 				return err
 			}))
 		_, err := witness.Handle(t.Context(), m)
-		if err == nil || !strings.Contains(err.Error(), "write with it, and not beside it") {
+		if err == nil || !strings.Contains(err.Error(), "use it for all writes") {
 			t.Errorf("got error %v, want one that says how to write", err)
 		}
 		w.equal("effects of a failure", query[int](w, `SELECT count(*) FROM effect`), 0)
@@ -75,7 +75,7 @@ func TestAHandlerThatCallsTransact(t *testing.T) {
 				return w.store.Transact(ctx, func(*sql.Tx) error { return nil })
 			}))
 		_, err := witness.Handle(t.Context(), w.message())
-		if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "waits for itself") {
+		if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "deadlocks") {
 			t.Errorf("got error %v, want one that says for whom it waits", err)
 		}
 	})

@@ -178,10 +178,10 @@ func TestCodeIsRefusedByADatabaseThatDoesNotSuit(t *testing.T) {
 	byOld, byNext = w.relays()
 	w.must(byNext)
 	w.says(byOld, outbox.ErrUnusable, have, "version 2 or newer",
-		"code is of version 1")
+		"code has version 1")
 	byOld, byNext = w.claims()
 	w.must(byNext)
-	w.says(byOld, outbox.ErrUnusable, have, "code is of version 1")
+	w.says(byOld, outbox.ErrUnusable, have, "code has version 1")
 	if errors.Is(byOld, outbox.ErrMigrationMissing) {
 		t.Error("no migration makes the old release work again")
 	}

@@ -30,7 +30,7 @@ func TestASchemaIsComparedWithTheDatabases(t *testing.T) {
 			"from …_outboxgen_outbox_2.sql to …_outboxgen_outbox_3.sql",
 		}},
 		{"too new", []SchemaVersion{{"outbox", 5, 4}, inbox}, false, []string{
-			"have version 5", "version 4 or newer", "code is of version 3",
+			"have version 5", "version 4 or newer", "code has version 3",
 			"generated for version 5",
 		}},
 		{"without one feature", []SchemaVersion{{"outbox", 3, 1}}, true, []string{

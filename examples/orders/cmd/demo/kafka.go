@@ -96,8 +96,8 @@ func (s *kafkaServer) Purge(context.Context) error {
 		s.Cluster().PartitionInfo(play.OrderTopic, 0).HighWatermark)
 }
 
-// LoseAnswer has the broker keep the next order and answer with a time-out, and refuse whatever
-// comes after it.
+// LoseAnswer makes the broker store the next order, respond with a timeout, and reject later
+// requests.
 func (s *kafkaServer) LoseAnswer() <-chan struct{} {
 	produce := []kmsg.Key{kmsg.Produce}
 	return s.cutOff(
@@ -112,7 +112,7 @@ func (s *kafkaServer) LoseAcknowledgement() <-chan struct{} {
 	})
 }
 
-// cutOff installs faults. The channel is closed when the first of them has met a request.
+// cutOff installs faults. The channel is closed when the first one is triggered.
 func (s *kafkaServer) cutOff(faults ...kfake.Fault) <-chan struct{} {
 	first := s.Cluster().Fault(faults[0])
 	s.faults = append(s.faults, first, s.Cluster().Fault(faults[1:]...))

@@ -1,6 +1,5 @@
-// Command demo plays the acts of examples/demo on the database and the broker that the environment
-// names: the shop of examples/orders on a real PostgreSQL, or that of examples/demo on SQLite; NATS
-// or Kafka.
+// Command demo runs examples/demo with the database (PostgreSQL or SQLite) and broker (NATS or
+// Kafka) selected in the environment. On PostgreSQL it uses the shop in examples/orders.
 //
 //	make demo DATABASE=postgresql BROKER=kafka
 package main

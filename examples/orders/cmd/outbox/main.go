@@ -1,4 +1,4 @@
-// Command outbox runs what goes on behind the shop, and has the commands of its operators.
+// Command outbox runs the shop's relay, consumers and operator commands.
 //
 //	go run ./orders/cmd/outbox relay                publishes events to NATS JetStream
 //	go run ./orders/cmd/outbox consume inventory    reserves stock for orders
@@ -60,8 +60,8 @@ func publish(context.Context) (outbox.Publisher, error) {
 	return outboxnats.NewPublisher(js, outboxnats.PublisherConfig{})
 }
 
-// subscribe connects a consumer. If the broker has no stream for the shop's events yet, it gets
-// one, and the relay publishes what has waited for it.
+// subscribe connects a consumer. It creates the shop's stream if necessary, after which the relay
+// can publish any pending events.
 func subscribe(
 	ctx context.Context, handler inbox.Handler, c jetstream.ConsumerConfig,
 ) (operate.Subscriber, error) {
