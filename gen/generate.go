@@ -209,6 +209,7 @@ func (g *generator) addGo(files []golang.File, err error) error {
 		for _, dir := range g.goDirs() {
 			g.recall(dir)
 		}
+		g.recall(path.Join(g.catalogue.Go.Dir, adapterDir))
 		return err
 	}
 	for _, f := range files {
