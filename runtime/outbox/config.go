@@ -124,7 +124,7 @@ func (c Config) validate() error {
 	refuse(c.MaxInFlightBytes < 0, "MaxInFlightBytes is %d", c.MaxInFlightBytes)
 	refuse(c.PollInterval < 0, "PollInterval is %v", c.PollInterval)
 	refuse(c.MaxAttempts < Unlimited || c.MaxAttempts > math.MaxInt32,
-		"MaxAttempts is %d; use a positive number up to %d, or outbox.Unlimited",
+		"MaxAttempts is %d; use at most %d, or outbox.Unlimited",
 		c.MaxAttempts, math.MaxInt32)
 	refuse(c.MinRetryDelay < 0 || c.MaxRetryDelay < c.MinRetryDelay,
 		"MinRetryDelay is %v and MaxRetryDelay is %v; they must be non-negative and in ascending "+

@@ -81,7 +81,7 @@ func TestARelaySaysWhatIsTooLarge(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- relay.Run(ctx) }()
-	for _, want := range []string{"the topic films takes 1048576", "MaxInFlightBytes is 16777216"} {
+	for _, want := range []string{"films accepts only 1048576", "MaxInFlightBytes is 16777216"} {
 		if line := <-lines; !strings.Contains(line, want) || !strings.Contains(line, "film.cut@2") {
 			t.Errorf("got %s, want %q", line, want)
 		}

@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Money is part of payloads.
+// Money is used in payloads.
 //
 // An amount in the currency's smallest unit.
 type Money struct {
@@ -18,7 +18,7 @@ type Money struct {
 
 var moneyCurrencyPattern = regexp.MustCompile(`^[A-Z]{3}$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Money) Validate() error {
 	return payload.Check(
 		payload.AtLeast("amount", &v.Amount, 0),
@@ -26,8 +26,7 @@ func (v Money) Validate() error {
 	)
 }
 
-// Channel is one of the constants below, or a value that was added since: readers keep it, and may pass it
-// on.
+// Channel is one of the constants below, or a value added later, which readers preserve.
 //
 // Where an order came from.
 type Channel string
@@ -49,10 +48,10 @@ func (v Channel) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}
 
-// OrderLine is part of payloads.
+// OrderLine is used in payloads.
 //
 // One article of an order.
 type OrderLine struct {
@@ -61,7 +60,7 @@ type OrderLine struct {
 	Price    Money  `json:"price"`
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v OrderLine) Validate() error {
 	return payload.Check(
 		payload.Length("sku", &v.Sku, 1, 64),

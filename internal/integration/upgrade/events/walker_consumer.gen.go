@@ -10,17 +10,17 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// WalkerConsumer has the effects of consumer "walker".
+// WalkerConsumer handles events for consumer "walker".
 //
 // Notes each step.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type WalkerConsumer interface {
 	HandleStepTakenV1(ctx context.Context, tx WalkerTx, e StepTakenV1) error
 }
 
-// NewWalker returns the inbox of consumer "walker" on store, for a subscriber to hand messages to.
+// NewWalker returns the inbox of consumer "walker". Pass it to a subscriber.
 func NewWalker(store *Store, c WalkerConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("walker", store, map[string]inbox.Route[pgx.Tx]{
 		"step.taken@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e StepTakenV1) error {
@@ -31,10 +31,10 @@ func NewWalker(store *Store, c WalkerConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// WalkerTx is the transaction in which consumer "walker" handles an event. The inbox ends it.
+// WalkerTx is the transaction in which consumer "walker" handles an event. Do not commit or roll it back.
 type WalkerTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -36,7 +36,7 @@ func (OrderPlacedV1) EventType() outbox.EventType {
 // EventKey implements outbox.Event.
 func (e OrderPlacedV1) EventKey() string { return e.OrderID.String() }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e OrderPlacedV1) Validate() error {
 	return payload.Check(
 		payload.Items("lines", len(e.Lines), 1, -1),
@@ -44,10 +44,10 @@ func (e OrderPlacedV1) Validate() error {
 	)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (OrderPlacedV1) LogValue() slog.Value { return slog.StringValue("order.placed@1 [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.placed@1 [personal data]")
 }

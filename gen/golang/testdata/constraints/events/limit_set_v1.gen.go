@@ -54,7 +54,7 @@ var limitSetV1TextMaybePattern = regexp.MustCompile(`a"b\\c`)
 
 var limitSetV1URLCodePattern = regexp.MustCompile(`^x$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e LimitSetV1) Validate() error {
 	if e.BlobMaybe != nil {
 		if err := payload.Size("blob_maybe", e.BlobMaybe, 1, -1); err != nil {
@@ -96,18 +96,17 @@ func (e LimitSetV1) Validate() error {
 	)
 }
 
-// EnqueueLimitSetV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueLimitSetV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueLimitSetV1(
 	ctx context.Context, tx pgx.Tx, e LimitSetV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueLimitSetV1 adds to batch what EnqueueLimitSetV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueLimitSetV1 is like EnqueueLimitSetV1, but adds its statement to batch. Send it with tx.SendBatch: a
+// batch sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
+// leaves batch unchanged.
 func (s *Store) QueueLimitSetV1(
 	ctx context.Context, batch *pgx.Batch, e LimitSetV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -8,36 +8,36 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Order is part of payloads.
+// Order is used in payloads.
 type Order struct {
 	ItemCode string `json:"item_code"`
 }
 
 var orderItemCodePattern = regexp.MustCompile(`^[A-Z]+$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Order) Validate() error {
 	return payload.Pattern("item_code", &v.ItemCode, orderItemCodePattern)
 }
 
-// OrderItem is part of payloads.
+// OrderItem is used in payloads.
 type OrderItem struct {
 	Code string `json:"code"`
 }
 
 var orderItemCodePattern2 = regexp.MustCompile("^\\d+`?$")
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v OrderItem) Validate() error {
 	return payload.Pattern("code", &v.Code, orderItemCodePattern2)
 }
 
-// Bounded is part of payloads.
+// Bounded is used in payloads.
 type Bounded struct {
 	One string `json:"one"`
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Bounded) Validate() error {
 	return payload.Length("one", &v.One, 3, -1)
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// BillingConsumer has the effects of consumer "billing".
+// BillingConsumer handles events for consumer "billing".
 //
 // Handles the newest version, whichever arrives.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type BillingConsumer interface {
 	HandleOrderPlacedV4(ctx context.Context, tx BillingTx, e OrderPlacedV4) error
-	// LiftOrderPlacedV2 returns what e is in the next version. It has no transaction, and may be called again.
+	// LiftOrderPlacedV2 converts e to the next version. It has no transaction and may be called more than once.
 	LiftOrderPlacedV2(ctx context.Context, e OrderPlacedV2) (OrderPlacedV3, error)
 }
 
-// NewBilling returns the inbox of consumer "billing" on store, for a subscriber to hand messages to.
+// NewBilling returns the inbox of consumer "billing". Pass it to a subscriber.
 func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("billing", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@4": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV4) error {
@@ -73,10 +73,10 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// BillingTx is the transaction in which consumer "billing" handles an event. The inbox ends it.
+// BillingTx is the transaction in which consumer "billing" handles an event. Do not commit or roll it back.
 type BillingTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -29,18 +29,17 @@ func (OrderPlacedV1) EventKey() string { return "" }
 
 func (OrderPlacedV1) event() {}
 
-// EnqueueOrderPlacedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueOrderPlacedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueOrderPlacedV1(
 	ctx context.Context, tx pgx.Tx, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueOrderPlacedV1 adds to batch what EnqueueOrderPlacedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueOrderPlacedV1 is like EnqueueOrderPlacedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueOrderPlacedV1(
 	ctx context.Context, batch *pgx.Batch, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

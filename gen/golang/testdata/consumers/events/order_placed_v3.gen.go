@@ -30,23 +30,22 @@ func (OrderPlacedV3) EventKey() string { return "" }
 
 func (OrderPlacedV3) event() {}
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e OrderPlacedV3) Validate() error {
 	return payload.Length("note", &e.Note, 0, 100)
 }
 
-// EnqueueOrderPlacedV3 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueOrderPlacedV3 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueOrderPlacedV3(
 	ctx context.Context, tx pgx.Tx, e OrderPlacedV3, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueOrderPlacedV3 adds to batch what EnqueueOrderPlacedV3 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueOrderPlacedV3 is like EnqueueOrderPlacedV3, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueOrderPlacedV3(
 	ctx context.Context, batch *pgx.Batch, e OrderPlacedV3, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -11,20 +11,20 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ShippingConsumer has the effects of consumer "shipping".
+// ShippingConsumer handles events for consumer "shipping".
 //
 // Parks what it cannot apply.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type ShippingConsumer interface {
 	HandleOrderPlacedV3(ctx context.Context, tx ShippingTx, e OrderPlacedV3) error
 	HandleDoorOpenedV2(ctx context.Context, tx ShippingTx, e DoorOpenedV2) error
-	// LiftOrderPlacedV2 returns what e is in the next version. It has no transaction, and may be called again.
+	// LiftOrderPlacedV2 converts e to the next version. It has no transaction and may be called more than once.
 	LiftOrderPlacedV2(ctx context.Context, e OrderPlacedV2) (OrderPlacedV3, error)
 }
 
-// NewShipping returns the inbox of consumer "shipping" on store, for a subscriber to hand messages to.
+// NewShipping returns the inbox of consumer "shipping". Pass it to a subscriber.
 func NewShipping(store *Store, c ShippingConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("shipping", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@3": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV3) error {
@@ -52,10 +52,10 @@ func NewShipping(store *Store, c ShippingConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// ShippingTx is the transaction in which consumer "shipping" handles an event. The inbox ends it.
+// ShippingTx is the transaction in which consumer "shipping" handles an event. Do not commit or roll it back.
 type ShippingTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

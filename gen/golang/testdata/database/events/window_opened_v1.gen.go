@@ -12,8 +12,8 @@ import (
 
 // WindowOpenedV1 is the payload of window.opened@1.
 //
-// It says how it is published. Events with the same Window are published in order. If one becomes a dead
-// letter, the others wait until an operator has decided.
+// It says how it is published. Events with the same Window are published in order. A dead letter blocks its
+// key until an operator replays or discards it.
 type WindowOpenedV1 struct {
 	Window string `json:"window"` // ordering key
 }
@@ -32,18 +32,17 @@ func (e WindowOpenedV1) EventKey() string { return e.Window }
 
 func (WindowOpenedV1) event() {}
 
-// EnqueueWindowOpenedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueWindowOpenedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueWindowOpenedV1(
 	ctx context.Context, tx pgx.Tx, e WindowOpenedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueWindowOpenedV1 adds to batch what EnqueueWindowOpenedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueWindowOpenedV1 is like EnqueueWindowOpenedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueWindowOpenedV1(
 	ctx context.Context, batch *pgx.Batch, e WindowOpenedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

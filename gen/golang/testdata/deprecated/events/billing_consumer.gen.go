@@ -11,18 +11,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// BillingConsumer has the effects of consumer "billing".
+// BillingConsumer handles events for consumer "billing".
 //
 // Writes invoices, whatever the version of the order.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type BillingConsumer interface {
 	HandleOrderPlacedV1(ctx context.Context, tx BillingTx, e OrderPlacedV1) error
 	HandleOrderPlacedV2(ctx context.Context, tx BillingTx, e OrderPlacedV2) error
 }
 
-// NewBilling returns the inbox of consumer "billing" on store, for a subscriber to hand messages to.
+// NewBilling returns the inbox of consumer "billing". Pass it to a subscriber.
 func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("billing", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
@@ -36,17 +36,17 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// BillingTx is the transaction in which consumer "billing" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// BillingTx is the transaction in which consumer "billing" handles an event. Do not commit or roll it back.
+// Events that it enqueues record that event as their cause.
 type BillingTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueOrderPlacedV1 records e in the outbox as part of tx. An *outbox.EventError says that e is invalid,
-// and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueOrderPlacedV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and leaves
+// tx usable. After any other error, roll tx back.
 //
 // Deprecated: use order.placed@2.
 func (tx BillingTx) EnqueueOrderPlacedV1(
@@ -55,7 +55,7 @@ func (tx BillingTx) EnqueueOrderPlacedV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx BillingTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

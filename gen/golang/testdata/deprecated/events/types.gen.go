@@ -4,7 +4,7 @@ package events
 
 import "github.com/outboxgen/outboxgen/runtime/payload"
 
-// Money is part of payloads.
+// Money is used in payloads.
 type Money struct {
 	// Smallest unit.
 	//

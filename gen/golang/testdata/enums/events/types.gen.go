@@ -2,14 +2,13 @@
 
 package events
 
-// Origin is part of payloads.
+// Origin is used in payloads.
 type Origin struct {
 	Channel Channel               `json:"channel"`
 	ByDay   map[string][]*Channel `json:"by_day"`
 }
 
-// Channel is one of the constants below, or a value that was added since: readers keep it, and may pass it
-// on.
+// Channel is one of the constants below, or a value added later, which readers preserve.
 //
 // Where an order came from.
 type Channel string
@@ -34,10 +33,10 @@ func (v Channel) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}
 
-// Currency is one of the constants below. Readers refuse any other value.
+// Currency is one of the constants below. Readers reject any other value.
 type Currency string
 
 // The values of Currency.
@@ -56,7 +55,7 @@ func (v Currency) Valid() bool {
 	}
 }
 
-// Only is one of the constants below. Readers refuse any other value.
+// Only is one of the constants below. Readers reject any other value.
 type Only string
 
 // The values of Only.

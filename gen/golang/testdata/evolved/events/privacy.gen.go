@@ -8,10 +8,10 @@ import (
 	"log/slog"
 )
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (UnknownContact) LogValue() slog.Value { return slog.StringValue("Contact [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownContact) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "Contact [personal data]")
 }

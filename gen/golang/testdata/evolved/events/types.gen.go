@@ -8,8 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// SalesChannel is one of the constants below, or a value that was added since: readers keep it, and may pass
-// it on.
+// SalesChannel is one of the constants below, or a value added later, which readers preserve.
 //
 // Where an order came from.
 type SalesChannel string
@@ -31,7 +30,7 @@ func (v SalesChannel) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (SalesChannel) OpenEnum() {}
 
 // Channel is the former name of SalesChannel.
@@ -54,7 +53,7 @@ const ChannelCallCentre = SalesChannelCallCentre
 // Deprecated: use SalesChannelPlusOne.
 const ChannelPlusOne = SalesChannelPlusOne
 
-// Amount is part of payloads.
+// Amount is used in payloads.
 //
 // Deprecated: use Money.
 type Amount struct {
@@ -77,8 +76,7 @@ type Contact interface {
 	isContact()
 }
 
-// UnknownContact is the JSON of a Contact of a type that was added since: readers keep it, and may pass it
-// on.
+// UnknownContact is the JSON of a Contact of an unknown type, which readers preserve.
 type UnknownContact json.RawMessage
 
 func (ContactMail) isContact()    {}
@@ -100,7 +98,7 @@ type Reachable = Contact
 // Deprecated: use UnknownContact.
 type UnknownReachable = UnknownContact
 
-// ContactMail is part of payloads.
+// ContactMail is used in payloads.
 type ContactMail struct {
 	Address string `json:"address"`
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ParcelsConsumer has the effects of consumer "parcels".
+// ParcelsConsumer handles events for consumer "parcels".
 //
 // Sends what was ordered and paid.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type ParcelsConsumer interface {
 	HandleOrderPlacedV2(ctx context.Context, tx ParcelsTx, e orders.OrderPlacedV2) error
 	HandleOrderPaidV1(ctx context.Context, tx ParcelsTx, e payments.OrderPaidV1) error
 	HandleParcelSentV1(ctx context.Context, tx ParcelsTx, e ParcelSentV1) error
 }
 
-// NewParcels returns the inbox of consumer "parcels" on store, for a subscriber to hand messages to.
+// NewParcels returns the inbox of consumer "parcels". Pass it to a subscriber.
 func NewParcels(store *Store, c ParcelsConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("parcels", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@2": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e orders.OrderPlacedV2) error {
@@ -55,24 +55,24 @@ func NewParcels(store *Store, c ParcelsConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// ParcelsTx is the transaction in which consumer "parcels" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// ParcelsTx is the transaction in which consumer "parcels" handles an event. Do not commit or roll it back.
+// Events that it enqueues record that event as their cause.
 type ParcelsTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueParcelSentV1 records e in the outbox as part of tx. An *outbox.EventError says that e is invalid,
-// and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueParcelSentV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and leaves
+// tx usable. After any other error, roll tx back.
 func (tx ParcelsTx) EnqueueParcelSentV1(
 	ctx context.Context, e ParcelSentV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx ParcelsTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

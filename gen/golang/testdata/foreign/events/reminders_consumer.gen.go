@@ -11,15 +11,15 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// RemindersConsumer has the effects of consumer "reminders".
+// RemindersConsumer handles events for consumer "reminders".
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type RemindersConsumer interface {
 	HandleOrderPaidV1(ctx context.Context, tx RemindersTx, e payments.OrderPaidV1) error
 }
 
-// NewReminders returns the inbox of consumer "reminders" on store, for a subscriber to hand messages to.
+// NewReminders returns the inbox of consumer "reminders". Pass it to a subscriber.
 func NewReminders(store *Store, c RemindersConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("reminders", store, map[string]inbox.Route[pgx.Tx]{
 		"order.paid@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e payments.OrderPaidV1) error {
@@ -31,10 +31,11 @@ func NewReminders(store *Store, c RemindersConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// RemindersTx is the transaction in which consumer "reminders" handles an event. The inbox ends it.
+// RemindersTx is the transaction in which consumer "reminders" handles an event. Do not commit or roll it
+// back.
 type RemindersTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

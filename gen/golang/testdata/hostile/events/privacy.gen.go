@@ -8,8 +8,8 @@ import (
 	"log/slog"
 )
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (Struct) LogValue() slog.Value { return slog.StringValue("Struct [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (Struct) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Struct [personal data]") }

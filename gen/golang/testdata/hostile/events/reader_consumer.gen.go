@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ReaderConsumer has the effects of consumer "reader".
+// ReaderConsumer handles events for consumer "reader".
 //
 // It ends */ a comment, and `quotes` "it" 100 %d.
 // > go:build ignore
@@ -33,13 +33,13 @@ import (
 // xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx
 // > Deprecated: wrapped.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type ReaderConsumer interface {
 	HandleThingDoneV1(ctx context.Context, tx ReaderTx, e ThingDoneV1) error
 }
 
-// NewReader returns the inbox of consumer "reader" on store, for a subscriber to hand messages to.
+// NewReader returns the inbox of consumer "reader". Pass it to a subscriber.
 func NewReader(store *Store, c ReaderConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("reader", store, map[string]inbox.Route[pgx.Tx]{
 		"thing.done@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e ThingDoneV1) error {
@@ -50,17 +50,17 @@ func NewReader(store *Store, c ReaderConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// ReaderTx is the transaction in which consumer "reader" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// ReaderTx is the transaction in which consumer "reader" handles an event. Do not commit or roll it back.
+// Events that it enqueues record that event as their cause.
 type ReaderTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueThingDoneV1 records e in the outbox as part of tx. An *outbox.EventError says that e is invalid, and
-// leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueThingDoneV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and leaves tx
+// usable. After any other error, roll tx back.
 //
 // Deprecated: use `nothing` */ //go:noinline "at" all.
 func (tx ReaderTx) EnqueueThingDoneV1(
@@ -69,7 +69,7 @@ func (tx ReaderTx) EnqueueThingDoneV1(
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx ReaderTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

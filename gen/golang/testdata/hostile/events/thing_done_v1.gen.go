@@ -75,14 +75,13 @@ func (ThingDoneV1) event() {}
 
 var thingDoneV1TextPattern = regexp.MustCompile("`\\d\"*/\n%")
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e ThingDoneV1) Validate() error {
 	return payload.Pattern("a`b\"c\\d", &e.Text, thingDoneV1TextPattern)
 }
 
-// EnqueueThingDoneV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueThingDoneV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 //
 // Deprecated: use `nothing` */ //go:noinline "at" all.
 func (s *Store) EnqueueThingDoneV1(
@@ -91,9 +90,9 @@ func (s *Store) EnqueueThingDoneV1(
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueThingDoneV1 adds to batch what EnqueueThingDoneV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueThingDoneV1 is like EnqueueThingDoneV1, but adds its statement to batch. Send it with tx.SendBatch: a
+// batch sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
+// leaves batch unchanged.
 //
 // Deprecated: use `nothing` */ //go:noinline "at" all.
 func (s *Store) QueueThingDoneV1(
@@ -102,10 +101,10 @@ func (s *Store) QueueThingDoneV1(
 	return s.QueueVersions(ctx, batch, []Event{e}, opts...)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (ThingDoneV1) LogValue() slog.Value { return slog.StringValue("thing.done@1 [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (ThingDoneV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "thing.done@1 [personal data]")
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Enum is one of the constants below. Readers refuse any other value.
+// Enum is one of the constants below. Readers reject any other value.
 //
 // It ends */ a comment, and `quotes` "it" 100 %d.
 // > go:build ignore
@@ -46,7 +46,7 @@ func (v Enum) Valid() bool {
 	}
 }
 
-// Struct is part of payloads.
+// Struct is used in payloads.
 //
 // It ends */ a comment, and `quotes` "it" 100 %d.
 // > go:build ignore
@@ -94,7 +94,7 @@ type Struct struct {
 
 var structTextPattern = regexp.MustCompile("`\\d\"*/\n%")
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Struct) Validate() error {
 	return payload.Pattern("a`b\"c\\d", &v.Text, structTextPattern)
 }

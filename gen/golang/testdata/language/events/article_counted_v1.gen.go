@@ -27,12 +27,12 @@ func (e ArticleCountedV1) EventKey() string { return strconv.FormatInt(int64(int
 
 func (ArticleCountedV1) event() {}
 
-// OutboxID returns the id of the event, which is the same whenever it is enqueued with the same Pieces.
+// OutboxID returns the event's id, which is derived from Pieces.
 func (e ArticleCountedV1) OutboxID() outbox.ID {
 	return outbox.DerivedID(Service, "article.counted", strconv.FormatInt(int64(int32(e.Pieces)), 10))
 }
 
-// OutboxHeaders returns the headers that every such event has.
+// OutboxHeaders returns the headers added to every event of this type.
 func (ArticleCountedV1) OutboxHeaders() map[string]string {
 	return map[string]string{
 		"tenant": "shop \"1\"",
@@ -40,18 +40,17 @@ func (ArticleCountedV1) OutboxHeaders() map[string]string {
 	}
 }
 
-// EnqueueArticleCountedV1 records e in the outbox as part of tx: it is published if and only if tx commits.
-// An *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be
-// rolled back.
+// EnqueueArticleCountedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueArticleCountedV1(
 	ctx context.Context, tx pgx.Tx, e ArticleCountedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueArticleCountedV1 adds to batch what EnqueueArticleCountedV1 does. A batch is no transaction: send it
-// by tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits
-// with the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueArticleCountedV1 is like EnqueueArticleCountedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueArticleCountedV1(
 	ctx context.Context, batch *pgx.Batch, e ArticleCountedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -39,7 +39,7 @@ func (e ArticleSoldV1) EventKey() string { return string(e.Sku) }
 
 func (ArticleSoldV1) event() {}
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e ArticleSoldV1) Validate() error {
 	if e.DigestMaybe != nil {
 		if err := payload.Size("digestMaybe", e.DigestMaybe, 3, -1); err != nil {
@@ -52,18 +52,17 @@ func (e ArticleSoldV1) Validate() error {
 	)
 }
 
-// EnqueueArticleSoldV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueArticleSoldV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueArticleSoldV1(
 	ctx context.Context, tx pgx.Tx, e ArticleSoldV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueArticleSoldV1 adds to batch what EnqueueArticleSoldV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueArticleSoldV1 is like EnqueueArticleSoldV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueArticleSoldV1(
 	ctx context.Context, batch *pgx.Batch, e ArticleSoldV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -23,7 +23,7 @@ type BuyerRegisteredV1 struct {
 	_ int64   `const:"2" name:"version"`
 	_ Weather `const:"too heated" name:"the, weather"`
 	// Who it is.
-	Buyer    BuyerRegisteredV1Buyer            `json:"buyer"` // has the ordering key
+	Buyer    BuyerRegisteredV1Buyer            `json:"buyer"` // contains the ordering key
 	Lines    []BuyerRegisteredV1Lines          `json:"lines"`
 	Notes    map[string]BuyerRegisteredV1Notes `json:"notes"`
 	Currency string                            `default:"EUR" json:"currency"`
@@ -44,15 +44,14 @@ func (e BuyerRegisteredV1) EventKey() string { return e.Buyer.Number }
 
 func (BuyerRegisteredV1) event() {}
 
-// OutboxID returns the id of the event, which is the same whenever it is enqueued with the same Buyer.Number,
-// Currency.
+// OutboxID returns the event's id, which is derived from Buyer.Number, Currency.
 func (e BuyerRegisteredV1) OutboxID() outbox.ID {
 	return outbox.DerivedID(Service, "buyer.registered", e.Buyer.Number, e.Currency)
 }
 
 var buyerRegisteredV1CurrencyPattern = regexp.MustCompile(`^[A-Z]+$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e BuyerRegisteredV1) Validate() error {
 	return payload.Check(
 		payload.Items("lines", len(e.Lines), 0, 2),
@@ -66,7 +65,7 @@ type BuyerRegisteredV1Buyer struct {
 	Address *BuyerRegisteredV1BuyerAddress `json:"address,omitempty"`
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v BuyerRegisteredV1Buyer) Validate() error {
 	return payload.Length("number", &v.Number, 1, -1)
 }
@@ -89,50 +88,49 @@ type BuyerRegisteredV1Notes struct {
 	Text *string `json:"text,omitempty"`
 }
 
-// EnqueueBuyerRegisteredV1 records e in the outbox as part of tx: it is published if and only if tx commits.
-// An *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be
-// rolled back.
+// EnqueueBuyerRegisteredV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueBuyerRegisteredV1(
 	ctx context.Context, tx pgx.Tx, e BuyerRegisteredV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueBuyerRegisteredV1 adds to batch what EnqueueBuyerRegisteredV1 does. A batch is no transaction: send it
-// by tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits
-// with the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueBuyerRegisteredV1 is like EnqueueBuyerRegisteredV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueBuyerRegisteredV1(
 	ctx context.Context, batch *pgx.Batch, e BuyerRegisteredV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.QueueVersions(ctx, batch, []Event{e}, opts...)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (BuyerRegisteredV1) LogValue() slog.Value {
 	return slog.StringValue("buyer.registered@1 [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (BuyerRegisteredV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "buyer.registered@1 [personal data]")
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (BuyerRegisteredV1Buyer) LogValue() slog.Value {
 	return slog.StringValue("BuyerRegisteredV1Buyer [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (BuyerRegisteredV1Buyer) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "BuyerRegisteredV1Buyer [personal data]")
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (BuyerRegisteredV1BuyerAddress) LogValue() slog.Value {
 	return slog.StringValue("BuyerRegisteredV1BuyerAddress [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (BuyerRegisteredV1BuyerAddress) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "BuyerRegisteredV1BuyerAddress [personal data]")
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// MembersConsumer has the effects of consumer "members".
+// MembersConsumer handles events for consumer "members".
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type MembersConsumer interface {
 	HandleMemberJoinedV2(ctx context.Context, tx MembersTx, e MemberJoinedV2) error
 	HandleReadingTakenV2(ctx context.Context, tx MembersTx, e ReadingTakenV2) error
-	// LiftReadingTakenV1 returns what e is in the next version. It has no transaction, and may be called again.
+	// LiftReadingTakenV1 converts e to the next version. It has no transaction and may be called more than once.
 	LiftReadingTakenV1(ctx context.Context, e ReadingTakenV1) (ReadingTakenV2, error)
 }
 
-// NewMembers returns the inbox of consumer "members" on store, for a subscriber to hand messages to.
+// NewMembers returns the inbox of consumer "members". Pass it to a subscriber.
 func NewMembers(store *Store, c MembersConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("members", store, map[string]inbox.Route[pgx.Tx]{
 		"member.joined@2": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e MemberJoinedV2) error {
@@ -52,10 +52,10 @@ func NewMembers(store *Store, c MembersConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// MembersTx is the transaction in which consumer "members" handles an event. The inbox ends it.
+// MembersTx is the transaction in which consumer "members" handles an event. Do not commit or roll it back.
 type MembersTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

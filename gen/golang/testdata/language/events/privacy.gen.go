@@ -8,32 +8,32 @@ import (
 	"log/slog"
 )
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (UnknownPayment) LogValue() slog.Value { return slog.StringValue("Payment [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownPayment) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "Payment [personal data]")
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (PaymentGiftCard) LogValue() slog.Value {
 	return slog.StringValue("PaymentGiftCard [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (PaymentGiftCard) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentGiftCard [personal data]")
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (Card) LogValue() slog.Value { return slog.StringValue("Card [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (Card) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Card [personal data]") }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (UnknownReply) LogValue() slog.Value { return slog.StringValue("Reply [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownReply) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Reply [personal data]") }

@@ -10,14 +10,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// SKU is of the catalogue's type string.
+// SKU has the catalogue type string.
 //
 // The number of an article.
 type SKU string
 
 var skuPattern = regexp.MustCompile(`^[A-Z]`)
 
-// Validate checks what the catalogue asks of a value. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on a value. It is called when enqueueing and decoding.
 func (v SKU) Validate() error {
 	return payload.Check(
 		payload.Length("", &v, 1, 64),
@@ -25,10 +25,10 @@ func (v SKU) Validate() error {
 	)
 }
 
-// Percentage is of the catalogue's type float64.
+// Percentage has the catalogue type float64.
 type Percentage float64
 
-// Validate checks what the catalogue asks of a value. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on a value. It is called when enqueueing and decoding.
 func (v Percentage) Validate() error {
 	return payload.Check(
 		payload.AtLeast("", &v, 0),
@@ -37,35 +37,35 @@ func (v Percentage) Validate() error {
 	)
 }
 
-// Pieces is of the catalogue's type int32.
+// Pieces has the catalogue type int32.
 type Pieces int32
 
-// Validate checks what the catalogue asks of a value. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on a value. It is called when enqueueing and decoding.
 func (v Pieces) Validate() error {
 	return payload.AtLeast("", &v, 1)
 }
 
-// Cents is of the catalogue's type int64.
+// Cents has the catalogue type int64.
 type Cents int64
 
-// Flag is of the catalogue's type bool.
+// Flag has the catalogue type bool.
 type Flag bool
 
-// Digest is of the catalogue's type bytes.
+// Digest has the catalogue type bytes.
 type Digest []byte
 
-// Validate checks what the catalogue asks of a value. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on a value. It is called when enqueueing and decoding.
 func (v Digest) Validate() error {
 	return payload.Size("", v, 2, 4)
 }
 
-// CustomerID is another name for uuid.
+// CustomerID is an alias for uuid.
 type CustomerID = uuid.UUID
 
-// Price is another name for decimal.
+// Price is an alias for decimal.
 type Price = payload.Decimal
 
-// Weather is one of the constants below. Readers refuse any other value.
+// Weather is one of the constants below. Readers reject any other value.
 type Weather string
 
 // The values of Weather.
@@ -87,8 +87,7 @@ func (v Weather) Valid() bool {
 	}
 }
 
-// Priority is one of the constants below, or a value that was added since: readers keep it, and may pass it
-// on.
+// Priority is one of the constants below, or a value added later, which readers preserve.
 //
 // How soon it is done.
 type Priority int64
@@ -110,10 +109,10 @@ func (v Priority) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (Priority) OpenEnum() {}
 
-// Status is one of the constants below. Readers refuse any other value.
+// Status is one of the constants below. Readers reject any other value.
 type Status int64
 
 // The values of Status.
@@ -132,12 +131,12 @@ func (v Status) Valid() bool {
 	}
 }
 
-// Origin is part of payloads.
+// Origin is used in payloads.
 type Origin struct {
 	At OriginAt `json:"at"`
 }
 
-// OriginAt is part of payloads.
+// OriginAt is used in payloads.
 type OriginAt struct {
 	X int32 `json:"x"`
 	Y int32 `json:"y"`
@@ -150,8 +149,7 @@ type Payment interface {
 	isPayment()
 }
 
-// UnknownPayment is the JSON of a Payment of a type that was added since: readers keep it, and may pass it
-// on.
+// UnknownPayment is the JSON of a Payment of an unknown type, which readers preserve.
 type UnknownPayment json.RawMessage
 
 func (Card) isPayment()            {}
@@ -169,16 +167,16 @@ var _ = payload.RegisterUnion(payload.Union[Payment]{
 	Unknown: UnknownPayment{},
 })
 
-// PaymentCash is part of payloads.
+// PaymentCash is used in payloads.
 type PaymentCash struct{}
 
-// PaymentGiftCard is part of payloads.
+// PaymentGiftCard is used in payloads.
 type PaymentGiftCard struct {
 	Code   SKU     `json:"code"`
 	Holder *string `json:"holder,omitempty"` // personal data
 }
 
-// Card is part of payloads.
+// Card is used in payloads.
 type Card struct {
 	Digits   string  `json:"digits"`
 	Fallback Payment `json:"fallback,omitempty"`
@@ -186,7 +184,7 @@ type Card struct {
 
 var cardDigitsPattern = regexp.MustCompile(`^[0-9]{4}$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Card) Validate() error {
 	return payload.Pattern("digits", &v.Digits, cardDigitsPattern)
 }
@@ -210,7 +208,7 @@ var _ = payload.RegisterUnion(payload.Union[Figure]{
 	},
 })
 
-// Text is of the catalogue's type string.
+// Text has the catalogue type string.
 type Text string
 
 // Shape is one of these: ShapeCircle, ShapeGroup.
@@ -229,12 +227,12 @@ var _ = payload.RegisterUnion(payload.Union[Shape]{
 	},
 })
 
-// ShapeCircle is part of payloads.
+// ShapeCircle is used in payloads.
 type ShapeCircle struct {
 	Radius float64 `json:"radius"`
 }
 
-// ShapeGroup is part of payloads.
+// ShapeGroup is used in payloads.
 type ShapeGroup struct {
 	Of []Shape `json:"of"`
 }
@@ -244,7 +242,7 @@ type Reply interface {
 	isReply()
 }
 
-// UnknownReply is the JSON of a Reply of a type that was added since: readers keep it, and may pass it on.
+// UnknownReply is the JSON of a Reply of an unknown type, which readers preserve.
 type UnknownReply json.RawMessage
 
 func (Status) isReply()       {}
@@ -271,7 +269,7 @@ var _ = payload.RegisterUnion(payload.Union[Anything]{
 	Members: map[string]Anything{"some": AnythingSome{}},
 })
 
-// AnythingSome is part of payloads.
+// AnythingSome is used in payloads.
 type AnythingSome struct {
 	Name   *string           `json:"name,omitempty"`
 	Others map[string]*int64 `json:"-" rest:"true"`

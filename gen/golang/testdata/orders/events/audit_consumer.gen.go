@@ -10,15 +10,15 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// AuditConsumer has the effects of consumer "audit".
+// AuditConsumer handles events for consumer "audit".
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type AuditConsumer interface {
 	HandleStockReservedV1(ctx context.Context, tx AuditTx, e StockReservedV1) error
 }
 
-// NewAudit returns the inbox of consumer "audit" on store, for a subscriber to hand messages to.
+// NewAudit returns the inbox of consumer "audit". Pass it to a subscriber.
 func NewAudit(store *Store, c AuditConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("audit", store, map[string]inbox.Route[pgx.Tx]{
 		"stock.reserved@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e StockReservedV1) error {
@@ -29,10 +29,10 @@ func NewAudit(store *Store, c AuditConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// AuditTx is the transaction in which consumer "audit" handles an event. The inbox ends it.
+// AuditTx is the transaction in which consumer "audit" handles an event. Do not commit or roll it back.
 type AuditTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// InventoryConsumer has the effects of consumer "inventory".
+// InventoryConsumer handles events for consumer "inventory".
 //
 // Reserves stock for accepted orders.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type InventoryConsumer interface {
 	HandleOrderPlacedV1(ctx context.Context, tx InventoryTx, e OrderPlacedV1) error
 	HandleOrderCancelledV1(ctx context.Context, tx InventoryTx, e OrderCancelledV1) error
 }
 
-// NewInventory returns the inbox of consumer "inventory" on store, for a subscriber to hand messages to.
+// NewInventory returns the inbox of consumer "inventory". Pass it to a subscriber.
 func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("inventory", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
@@ -36,24 +36,24 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// InventoryTx is the transaction in which consumer "inventory" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// InventoryTx is the transaction in which consumer "inventory" handles an event. Do not commit or roll it
+// back. Events that it enqueues record that event as their cause.
 type InventoryTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueStockReservedV1 records e in the outbox as part of tx. An *outbox.EventError says that e is invalid,
-// and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueStockReservedV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and
+// leaves tx usable. After any other error, roll tx back.
 func (tx InventoryTx) EnqueueStockReservedV1(
 	ctx context.Context, e StockReservedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx InventoryTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -40,33 +40,32 @@ func (e OrderPlacedV1) EventKey() string { return e.OrderID.String() }
 
 func (OrderPlacedV1) event() {}
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e OrderPlacedV1) Validate() error {
 	return payload.Length("email", &e.Email, 0, 254)
 }
 
-// EnqueueOrderPlacedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueOrderPlacedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueOrderPlacedV1(
 	ctx context.Context, tx pgx.Tx, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueOrderPlacedV1 adds to batch what EnqueueOrderPlacedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueOrderPlacedV1 is like EnqueueOrderPlacedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueOrderPlacedV1(
 	ctx context.Context, batch *pgx.Batch, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.QueueVersions(ctx, batch, []Event{e}, opts...)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (OrderPlacedV1) LogValue() slog.Value { return slog.StringValue("order.placed@1 [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.placed@1 [personal data]")
 }

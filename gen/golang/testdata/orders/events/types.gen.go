@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Money is part of payloads.
+// Money is used in payloads.
 //
 // An amount in the currency's smallest unit.
 type Money struct {
@@ -18,19 +18,19 @@ type Money struct {
 
 var moneyCurrencyPattern = regexp.MustCompile(`^[A-Z]{3}$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Money) Validate() error {
 	return payload.Pattern("currency", &v.Currency, moneyCurrencyPattern)
 }
 
-// OrderLine is part of payloads.
+// OrderLine is used in payloads.
 type OrderLine struct {
 	Sku      string `json:"sku"`
 	Quantity int32  `json:"quantity"`
 	Price    Money  `json:"price"`
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v OrderLine) Validate() error {
 	return payload.Check(
 		payload.Length("sku", &v.Sku, 1, 40),
@@ -38,8 +38,7 @@ func (v OrderLine) Validate() error {
 	)
 }
 
-// Channel is one of the constants below, or a value that was added since: readers keep it, and may pass it
-// on.
+// Channel is one of the constants below, or a value added later, which readers preserve.
 //
 // Where an order came from.
 type Channel string
@@ -61,5 +60,5 @@ func (v Channel) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}

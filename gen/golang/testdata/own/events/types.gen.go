@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Address is the service's own type for string.
+// Address is the custom type for string.
 //
 // Where somebody came from.
 type Address = netip.Addr
@@ -18,7 +18,7 @@ var _ = payload.RegisterText[netip.Addr, string]()
 
 var _ = payload.RegisterText[big.Int, payload.Decimal]()
 
-// declaredAs compiles if types of the service's own are declared as what they stand for.
+// declaredAs checks at compile time that custom types have the right underlying types.
 func declaredAs[T1 ~int64]() {}
 
 var _ = declaredAs[Cents]

@@ -33,7 +33,7 @@ func (e VisitorChargedV1) EventKey() string { return payload.Text(&e.Address) }
 
 func (VisitorChargedV1) event() {}
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (e VisitorChargedV1) Validate() error {
 	return payload.Check(
 		payload.AtLeast("cents", &e.Cents, 1),
@@ -41,18 +41,17 @@ func (e VisitorChargedV1) Validate() error {
 	)
 }
 
-// EnqueueVisitorChargedV1 records e in the outbox as part of tx: it is published if and only if tx commits.
-// An *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be
-// rolled back.
+// EnqueueVisitorChargedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueVisitorChargedV1(
 	ctx context.Context, tx pgx.Tx, e VisitorChargedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueVisitorChargedV1 adds to batch what EnqueueVisitorChargedV1 does. A batch is no transaction: send it
-// by tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits
-// with the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueVisitorChargedV1 is like EnqueueVisitorChargedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueVisitorChargedV1(
 	ctx context.Context, batch *pgx.Batch, e VisitorChargedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -8,20 +8,20 @@ import (
 	"log/slog"
 )
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (Address) LogValue() slog.Value { return slog.StringValue("Address [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (Address) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Address [personal data]") }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (Customer) LogValue() slog.Value { return slog.StringValue("Customer [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (Customer) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Customer [personal data]") }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (Basket) LogValue() slog.Value { return slog.StringValue("Basket [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (Basket) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Basket [personal data]") }

@@ -2,26 +2,26 @@
 
 package events
 
-// Address is part of payloads.
+// Address is used in payloads.
 type Address struct {
 	Street  string `json:"street"` // personal data
 	Country string `json:"country"`
 }
 
-// Customer is part of payloads.
+// Customer is used in payloads.
 type Customer struct {
 	Addresses []Address             `json:"addresses"`
 	Friends   map[string][]Customer `json:"friends"`
 }
 
-// Chain is part of payloads.
+// Chain is used in payloads.
 //
 // Holds personal data through itself only, which is none.
 type Chain struct {
 	Next *Chain `json:"next,omitempty"`
 }
 
-// Basket is part of payloads.
+// Basket is used in payloads.
 type Basket struct {
 	ByName map[string][]*Customer `json:"by_name"`
 }

@@ -27,18 +27,17 @@ func (e BigKeyedV1) EventKey() string { return strconv.FormatInt(e.ID, 10) }
 
 func (BigKeyedV1) event() {}
 
-// EnqueueBigKeyedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueBigKeyedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueBigKeyedV1(
 	ctx context.Context, tx pgx.Tx, e BigKeyedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueBigKeyedV1 adds to batch what EnqueueBigKeyedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueBigKeyedV1 is like EnqueueBigKeyedV1, but adds its statement to batch. Send it with tx.SendBatch: a
+// batch sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
+// leaves batch unchanged.
 func (s *Store) QueueBigKeyedV1(
 	ctx context.Context, batch *pgx.Batch, e BigKeyedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

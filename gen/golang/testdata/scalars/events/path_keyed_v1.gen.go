@@ -14,7 +14,7 @@ import (
 //
 // A key within a struct. Events with the same At.X are published in order.
 type PathKeyedV1 struct {
-	At Point `json:"at"` // has the ordering key
+	At Point `json:"at"` // contains the ordering key
 }
 
 // EventType implements outbox.Event.
@@ -27,18 +27,17 @@ func (e PathKeyedV1) EventKey() string { return strconv.FormatInt(int64(e.At.X),
 
 func (PathKeyedV1) event() {}
 
-// EnqueuePathKeyedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueuePathKeyedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueuePathKeyedV1(
 	ctx context.Context, tx pgx.Tx, e PathKeyedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueuePathKeyedV1 adds to batch what EnqueuePathKeyedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueuePathKeyedV1 is like EnqueuePathKeyedV1, but adds its statement to batch. Send it with tx.SendBatch: a
+// batch sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
+// leaves batch unchanged.
 func (s *Store) QueuePathKeyedV1(
 	ctx context.Context, batch *pgx.Batch, e PathKeyedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -2,13 +2,13 @@
 
 package events
 
-// Point is part of payloads.
+// Point is used in payloads.
 type Point struct {
 	X       int32  `json:"x"`
 	Nearest *Point `json:"nearest,omitempty"`
 }
 
-// Colour is one of the constants below. Readers refuse any other value.
+// Colour is one of the constants below. Readers reject any other value.
 type Colour string
 
 // The values of Colour.

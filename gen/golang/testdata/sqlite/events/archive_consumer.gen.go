@@ -11,17 +11,17 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ArchiveConsumer has the effects of consumer "archive".
+// ArchiveConsumer handles events for consumer "archive".
 //
 // Keeps copies.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type ArchiveConsumer interface {
 	HandleReceiptPrintedV1(ctx context.Context, tx ArchiveTx, e ReceiptPrintedV1) error
 }
 
-// NewArchive returns the inbox of consumer "archive" on store, for a subscriber to hand messages to.
+// NewArchive returns the inbox of consumer "archive". Pass it to a subscriber.
 func NewArchive(store *Store, c ArchiveConsumer) *inbox.Inbox[*sql.Tx] {
 	return inbox.New[*sql.Tx]("archive", store, map[string]inbox.Route[*sql.Tx]{
 		"receipt.printed@1": inbox.RouteTo(func(ctx context.Context, tx *sql.Tx, m *outbox.Message, e ReceiptPrintedV1) error {
@@ -32,24 +32,24 @@ func NewArchive(store *Store, c ArchiveConsumer) *inbox.Inbox[*sql.Tx] {
 	})
 }
 
-// ArchiveTx is the transaction in which consumer "archive" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// ArchiveTx is the transaction in which consumer "archive" handles an event. Do not commit or roll it back.
+// Events that it enqueues record that event as their cause.
 type ArchiveTx struct {
 	*sql.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueReceiptArchivedV1 records e in the outbox as part of tx. An *outbox.EventError says that e is
-// invalid, and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueReceiptArchivedV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and
+// leaves tx usable. After any other error, roll tx back.
 func (tx ArchiveTx) EnqueueReceiptArchivedV1(
 	ctx context.Context, e ReceiptArchivedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx ArchiveTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

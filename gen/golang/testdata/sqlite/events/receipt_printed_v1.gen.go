@@ -26,9 +26,8 @@ func (e ReceiptPrintedV1) EventKey() string { return e.Receipt }
 
 func (ReceiptPrintedV1) event() {}
 
-// EnqueueReceiptPrintedV1 records e in the outbox as part of tx: it is published if and only if tx commits.
-// An *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be
-// rolled back.
+// EnqueueReceiptPrintedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueReceiptPrintedV1(
 	ctx context.Context, tx *sql.Tx, e ReceiptPrintedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -15,17 +15,17 @@ type ChargeCreateRequest struct {
 	Email string `json:"email"` // personal data
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v ChargeCreateRequest) Validate() error {
 	return payload.Email("email", &v.Email)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (ChargeCreateRequest) LogValue() slog.Value {
 	return slog.StringValue("ChargeCreateRequest [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (ChargeCreateRequest) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "ChargeCreateRequest [personal data]")
 }

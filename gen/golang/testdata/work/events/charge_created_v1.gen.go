@@ -30,23 +30,22 @@ func (e ChargeCreatedV1) EventKey() string { return e.ID.String() }
 
 func (ChargeCreatedV1) event() {}
 
-// OutboxID returns the id of the event, which is the same whenever it is enqueued with the same ID.
+// OutboxID returns the event's id, which is derived from ID.
 func (e ChargeCreatedV1) OutboxID() outbox.ID {
 	return outbox.DerivedID(Service, "charge.created", e.ID.String())
 }
 
-// EnqueueChargeCreatedV1 records e in the outbox as part of tx: it is published if and only if tx commits. An
-// *outbox.EventError says that e is invalid, and leaves tx usable; after any other error, tx must be rolled
-// back.
+// EnqueueChargeCreatedV1 adds e to the outbox in tx. It is published if and only if tx commits. An
+// *outbox.EventError reports an invalid event and leaves tx usable. After any other error, roll tx back.
 func (s *Store) EnqueueChargeCreatedV1(
 	ctx context.Context, tx pgx.Tx, e ChargeCreatedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return s.EnqueueVersions(ctx, tx, []Event{e}, opts...)
 }
 
-// QueueChargeCreatedV1 adds to batch what EnqueueChargeCreatedV1 does. A batch is no transaction: send it by
-// tx.SendBatch. If a pool or a connection sends it, the batch is a transaction of its own, and e commits with
-// the batch's other statements alone. Every error is an *outbox.EventError, and leaves batch as it was.
+// QueueChargeCreatedV1 is like EnqueueChargeCreatedV1, but adds its statement to batch. Send it with
+// tx.SendBatch: a batch sent by a pool or connection is a separate transaction. Every error is an
+// *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueChargeCreatedV1(
 	ctx context.Context, batch *pgx.Batch, e ChargeCreatedV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

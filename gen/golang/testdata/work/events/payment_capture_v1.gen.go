@@ -17,7 +17,7 @@ type PaymentCaptureV1 struct {
 	Card   PaymentCaptureV1Card `json:"card"`
 }
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v PaymentCaptureV1) Validate() error {
 	return payload.AtLeast("amount", &v.Amount, 1)
 }
@@ -34,27 +34,27 @@ type PaymentCaptureResult struct {
 
 var paymentCaptureResultReferencePattern = regexp.MustCompile(`^pay_`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v PaymentCaptureResult) Validate() error {
 	return payload.Pattern("reference", &v.Reference, paymentCaptureResultReferencePattern)
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (PaymentCaptureV1) LogValue() slog.Value {
 	return slog.StringValue("PaymentCaptureV1 [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (PaymentCaptureV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentCaptureV1 [personal data]")
 }
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (PaymentCaptureV1Card) LogValue() slog.Value {
 	return slog.StringValue("PaymentCaptureV1Card [personal data]")
 }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (PaymentCaptureV1Card) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentCaptureV1Card [personal data]")
 }

@@ -11,18 +11,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// InvoicesConsumer has the effects of consumer "invoices".
+// InvoicesConsumer handles events for consumer "invoices".
 //
 // Writes an invoice for each order.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type InvoicesConsumer interface {
 	HandleOrderPlacedV1(ctx context.Context, tx InvoicesTx, e OrderPlacedV1) error
 	HandleOrderPlacedV2(ctx context.Context, tx InvoicesTx, e OrderPlacedV2) error
 }
 
-// NewInvoices returns the inbox of consumer "invoices" on store, for a subscriber to hand messages to.
+// NewInvoices returns the inbox of consumer "invoices". Pass it to a subscriber.
 func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("invoices", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
@@ -36,39 +36,39 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// InvoicesTx is the transaction in which consumer "invoices" handles an event. The inbox ends it. What it
-// enqueues has that event as its cause.
+// InvoicesTx is the transaction in which consumer "invoices" handles an event. Do not commit or roll it back.
+// Events that it enqueues record that event as their cause.
 type InvoicesTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }
 
-// EnqueueInvoiceWrittenV1 records e in the outbox as part of tx. An *outbox.EventError says that e is
-// invalid, and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueInvoiceWrittenV1 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and
+// leaves tx usable. After any other error, roll tx back.
 func (tx InvoicesTx) EnqueueInvoiceWrittenV1(
 	ctx context.Context, e InvoiceWrittenV1, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// EnqueueInvoiceWrittenV2 records e in the outbox as part of tx. An *outbox.EventError says that e is
-// invalid, and leaves tx usable; after any other error, tx must be rolled back.
+// EnqueueInvoiceWrittenV2 adds e to the outbox in tx. An *outbox.EventError reports an invalid event and
+// leaves tx usable. After any other error, roll tx back.
 func (tx InvoicesTx) EnqueueInvoiceWrittenV2(
 	ctx context.Context, e InvoiceWrittenV2, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, []Event{e}, opts)
 }
 
-// EnqueueVersions records versions of one fact in the outbox as part of tx, as Store.EnqueueVersions does.
+// EnqueueVersions is like Store.EnqueueVersions, in tx.
 func (tx InvoicesTx) EnqueueVersions(
 	ctx context.Context, versions []Event, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {
 	return tx.enqueue(ctx, versions, opts)
 }
 
-// enqueue leaves the doorbell to be rung after the commit.
+// enqueue does not wake the relay, which happens after the commit.
 func (tx InvoicesTx) enqueue(
 	ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {

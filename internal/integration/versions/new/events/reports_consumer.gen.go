@@ -10,19 +10,19 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// ReportsConsumer has the effects of consumer "reports".
+// ReportsConsumer handles events for consumer "reports".
 //
 // Counts all orders that there ever were. It is new in this release.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type ReportsConsumer interface {
 	HandleOrderPlacedV2(ctx context.Context, tx ReportsTx, e OrderPlacedV2) error
-	// LiftOrderPlacedV1 returns what e is in the next version. It has no transaction, and may be called again.
+	// LiftOrderPlacedV1 converts e to the next version. It has no transaction and may be called more than once.
 	LiftOrderPlacedV1(ctx context.Context, e OrderPlacedV1) (OrderPlacedV2, error)
 }
 
-// NewReports returns the inbox of consumer "reports" on store, for a subscriber to hand messages to.
+// NewReports returns the inbox of consumer "reports". Pass it to a subscriber.
 func NewReports(store *Store, c ReportsConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("reports", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@2": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV2) error {
@@ -41,10 +41,10 @@ func NewReports(store *Store, c ReportsConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// ReportsTx is the transaction in which consumer "reports" handles an event. The inbox ends it.
+// ReportsTx is the transaction in which consumer "reports" handles an event. Do not commit or roll it back.
 type ReportsTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// InvoicesConsumer has the effects of consumer "invoices".
+// InvoicesConsumer handles events for consumer "invoices".
 //
 // Writes an invoice for each order.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type InvoicesConsumer interface {
 	HandleOrderPlacedV1(ctx context.Context, tx InvoicesTx, e OrderPlacedV1) error
 }
 
-// NewInvoices returns the inbox of consumer "invoices" on store, for a subscriber to hand messages to.
+// NewInvoices returns the inbox of consumer "invoices". Pass it to a subscriber.
 func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("invoices", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
@@ -31,10 +31,10 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// InvoicesTx is the transaction in which consumer "invoices" handles an event. The inbox ends it.
+// InvoicesTx is the transaction in which consumer "invoices" handles an event. Do not commit or roll it back.
 type InvoicesTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -10,17 +10,17 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// LedgerConsumer has the effects of consumer "ledger".
+// LedgerConsumer handles events for consumer "ledger".
 //
 // Books each order.
 //
-// Each method runs in tx together with the record that its event was handled: what it does in tx happens once
-// per event. What it does outside of tx can repeat.
+// Each method runs in the transaction that records its event as handled. Writes in tx happen once per event;
+// other effects can repeat.
 type LedgerConsumer interface {
 	HandleOrderPlacedV1(ctx context.Context, tx LedgerTx, e OrderPlacedV1) error
 }
 
-// NewLedger returns the inbox of consumer "ledger" on store, for a subscriber to hand messages to.
+// NewLedger returns the inbox of consumer "ledger". Pass it to a subscriber.
 func NewLedger(store *Store, c LedgerConsumer) *inbox.Inbox[pgx.Tx] {
 	return inbox.New[pgx.Tx]("ledger", store, map[string]inbox.Route[pgx.Tx]{
 		"order.placed@1": inbox.RouteTo(func(ctx context.Context, tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
@@ -32,10 +32,10 @@ func NewLedger(store *Store, c LedgerConsumer) *inbox.Inbox[pgx.Tx] {
 	})
 }
 
-// LedgerTx is the transaction in which consumer "ledger" handles an event. The inbox ends it.
+// LedgerTx is the transaction in which consumer "ledger" handles an event. Do not commit or roll it back.
 type LedgerTx struct {
 	pgx.Tx
-	// Message is what the broker delivered: the event's id, source, headers and time. A handler must not change
+	// Message is the delivered message, with the event's id, source, headers and time. Handlers must not modify
 	// it.
 	Message *outbox.Message
 }

@@ -34,10 +34,10 @@ func (e OrderPlacedV2) EventKey() string { return e.OrderID.String() }
 // Deprecated: use OrderPlacedV2.
 type OrderCreatedV1 = OrderPlacedV2
 
-// LogValue keeps personal data out of structured logs whose attribute the value is.
+// LogValue implements slog.LogValuer, omitting personal data.
 func (OrderPlacedV2) LogValue() slog.Value { return slog.StringValue("order.placed@2 [personal data]") }
 
-// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+// Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPlacedV2) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.placed@2 [personal data]")
 }

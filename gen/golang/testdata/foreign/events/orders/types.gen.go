@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
-// Money is part of payloads.
+// Money is used in payloads.
 type Money struct {
 	Amount   int64  `json:"amount"`
 	Currency string `json:"currency"`
@@ -16,7 +16,7 @@ type Money struct {
 
 var moneyCurrencyPattern = regexp.MustCompile(`^[A-Z]{3}$`)
 
-// Validate checks what the catalogue asks of the fields. Enqueueing and decoding an event call it.
+// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
 func (v Money) Validate() error {
 	return payload.Check(
 		payload.AtLeast("amount", &v.Amount, 0),
@@ -24,8 +24,7 @@ func (v Money) Validate() error {
 	)
 }
 
-// Channel is one of the constants below, or a value that was added since: readers keep it, and may pass it
-// on.
+// Channel is one of the constants below, or a value added later, which readers preserve.
 type Channel string
 
 // The values of Channel.
@@ -44,5 +43,5 @@ func (v Channel) Valid() bool {
 	}
 }
 
-// OpenEnum marks an enum that may hold values which its constants do not name.
+// OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}

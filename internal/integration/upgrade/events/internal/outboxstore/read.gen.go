@@ -73,13 +73,13 @@ func (s *Store) Watermark(
 // transactions implements xid.Source.
 type transactions struct{ db *queries }
 
-// Mark returns the last seq that was assigned, and then a new transaction id.
+// Mark returns the last assigned seq, and a transaction id taken afterwards.
 func (t transactions) Mark(ctx context.Context) (xid.Mark, error) {
 	m, err := t.db.MarkSequence(ctx)
 	return xid.Mark{Seq: m.Seq, Xid: uint64(m.Xid)}, failed("outbox: mark", err)
 }
 
-// Snapshot returns which transactions have not ended.
+// Snapshot returns the current transaction snapshot.
 func (t transactions) Snapshot(ctx context.Context) (xid.Snapshot, error) {
 	r, err := t.db.TakeSnapshot(ctx)
 	if err != nil {

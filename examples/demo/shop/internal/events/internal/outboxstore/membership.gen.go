@@ -34,8 +34,8 @@ func join(ctx context.Context, db *queries, p storage.JoinParams) error {
 	})
 }
 
-// Check implements storage.Store. After an older backup was restored by SQLite itself, the relay is
-// not registered, or its lease has ended.
+// Check implements storage.Store. After SQLite restores a backup, the relay is unregistered or its
+// lease has expired.
 func (s *Store) Check(ctx context.Context, p storage.CheckParams) (storage.CheckResult, error) {
 	if err := s.file.CheckFile(ctx, s.pool); err != nil {
 		return storage.CheckResult{}, failed("outbox: check", err)

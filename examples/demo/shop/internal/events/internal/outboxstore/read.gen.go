@@ -31,7 +31,7 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 		if err != nil {
 			return storage.ReadResult{}, failed("outbox: read", err)
 		}
-		if !end.More { // other relays' events need not be passed again
+		if !end.More { // avoid rescanning other relays' events
 			end.Seq = max(end.Seq, last)
 		}
 		result.Items = append(result.Items, items...)
@@ -48,8 +48,8 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 	return result, nil
 }
 
-// readTogether reads shards after the same position, up to the sum of their limits, or until the
-// payloads of one of them have reached maxBytes.
+// readTogether reads shards from the same position, until it reaches the sum of their limits or one
+// shard's payloads reach maxBytes.
 func (s *Store) readTogether(
 	ctx context.Context, shards []storage.ShardRead, known string, maxBytes int,
 ) (items []storage.Item, end storage.ReadEnd, err error) {
@@ -107,8 +107,8 @@ func (s *Store) ReadDue(
 	return storage.ReadDueResult{Items: items}, nil
 }
 
-// ReadKeys implements storage.Store. Keys have no index, which would cost every enqueue: one pass
-// over the pending events serves all keys.
+// ReadKeys implements storage.Store. It scans the pending events once for all keys, since an index
+// on key would slow every enqueue.
 func (s *Store) ReadKeys(
 	ctx context.Context, p storage.ReadKeysParams,
 ) (storage.ReadKeysResult, error) {
@@ -152,8 +152,8 @@ func (s *Store) readKeysFrom(
 	return next, len(rows) > 0 && int64(len(rows)) == params.Count, err
 }
 
-// Watermark implements storage.Store. One transaction writes at a time, so that events become
-// visible in the order of their seqs, and none is ever late.
+// Watermark implements storage.Store. With a single writer, events always become visible in seq
+// order.
 func (s *Store) Watermark(
 	context.Context, storage.WatermarkParams,
 ) (storage.WatermarkResult, error) {

@@ -75,7 +75,7 @@ func settle(
 	return result, err
 }
 
-// stillOwned returns which shards belong to the relay, with the fencing token that it knows.
+// stillOwned returns the shards that the relay owns with an unchanged fencing token.
 func stillOwned(
 	ctx context.Context, db *queries, p storage.SettleParams,
 ) (map[int32]bool, error) {
@@ -140,7 +140,7 @@ func moveToDead(
 func (s *Store) EnqueueDue(
 	ctx context.Context, p storage.EnqueueDueParams,
 ) (result storage.EnqueueDueResult, err error) {
-	due, err := s.db.DueEvents(ctx, 1) // most of the time there is none
+	due, err := s.db.DueEvents(ctx, 1) // usually nothing is due
 	if err == nil && len(due) > 0 {
 		err = s.write(ctx, func(db *queries) error {
 			result, err = enqueueDue(ctx, db, p)
@@ -176,7 +176,7 @@ func enqueueDue(
 	return storage.EnqueueDueResult{Enqueued: len(due), Left: len(rows) - len(due)}, err
 }
 
-// idColumn returns no bytes for the zero ID, which stands for any event.
+// idColumn returns no bytes for the zero ID, which matches any event.
 func idColumn(id outbox.ID) []byte {
 	if id == (outbox.ID{}) {
 		return []byte{}

@@ -12,9 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
-// handlerTx are the options of a handler's transaction. If a handler ends it and begins another
-// one, the savepoint is gone and the commit fails: its work is never committed without the record
-// that the event was handled.
+// handlerTx holds the options for a handler's transaction. If a handler ends it and begins another,
+// the savepoint is lost and the commit fails, so its work cannot commit without the inbox record.
 var handlerTx = pgx.TxOptions{
 	BeginQuery:  "BEGIN ISOLATION LEVEL READ COMMITTED; SAVEPOINT outboxgen_handler",
 	CommitQuery: "RELEASE SAVEPOINT outboxgen_handler; COMMIT",
@@ -33,7 +32,7 @@ func (s *Store) runHandlerWith(ctx context.Context, o pgx.TxOptions, run func(Tx
 	case <-ctx.Done():
 		return fmt.Errorf("inbox: wait for a connection: %w", ctx.Err())
 	}
-	// A transaction of the pool would release its connection as soon as a handler ended it.
+	// A pool transaction would release its connection as soon as a handler ended it.
 	conn, err := s.pool.Acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("inbox: wait for a connection: %w", err)

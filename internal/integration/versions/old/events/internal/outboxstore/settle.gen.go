@@ -110,8 +110,8 @@ func (s *Store) EnqueueDue(
 	return storage.EnqueueDueResult{Enqueued: int(r.Moved), Left: int(r.Seen - r.Moved)}, nil
 }
 
-// queued adds statements to a batch instead of sending them. Once the batch is sent, changed has
-// the number of rows that the statement has changed.
+// queued adds statements to a batch instead of sending them. After the batch is sent, changed holds
+// the number of affected rows.
 type queued struct {
 	outboxdb.DBTX // nil, since only Exec is called
 	*pgx.Batch
