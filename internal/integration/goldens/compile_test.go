@@ -20,6 +20,8 @@ const (
 	// Their Go is the same for every catalogue of a database engine.
 	postgresqlQueries = module + "/../fixtures/postgresql/prefixed/events/outboxdb"
 	sqliteQueries     = module + "/../fixtures/sqlite/prefixed/events/outboxdb"
+	// These include the queries of jobs and endpoints.
+	workQueries = module + "/../fixtures/postgresql/payments/events/outboxdb"
 )
 
 // TestGoldensCompileAndPass shows that all golden files compile and pass go vet, and that the tests
@@ -97,9 +99,12 @@ func compilable(t *testing.T, cases ...string) string {
 			for _, file := range imported {
 				copyFiles(t, filepath.Join(to, filepath.Base(filepath.Dir(file))), []string{file})
 			}
-			queries := sqliteQueries
-			if filepath.Base(filepath.Dir(events)) != "sqlite" {
-				queries = postgresqlQueries
+			queries := postgresqlQueries
+			switch filepath.Base(filepath.Dir(events)) {
+			case "sqlite":
+				queries = sqliteQueries
+			case "work":
+				queries = workQueries
 			}
 			writeAdapter(t, filepath.Dir(to))
 			copyFiles(t, filepath.Join(to, "outboxdb"), glob(t, filepath.Join(queries, "*.go")))

@@ -24,7 +24,7 @@ const (
 	// Shards is the number of outbox partitions, which the running relays share.
 	Shards = 64
 	// Retention is how long published events are kept. Zero deletes them at once.
-	Retention = 72 * time.Hour
+	Retention = time.Duration(0)
 	// DeadRetention is how long dead letters are kept. Zero keeps them for ever.
 	DeadRetention = time.Duration(0)
 )
