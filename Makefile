@@ -56,8 +56,8 @@ test-modules:
 	@$(TEST) default $(MODULES)
 
 .PHONY: test-servers
-test-servers: sqlc testdeps ## run the long tests, and those on Apache Kafka (needs Java 17 and Maven)
-	@scripts/testdeps.sh kafka
+test-servers: sqlc testdeps ## run the long tests, and those on Apache Kafka (needs Java 17, Maven and Python 3.11)
+	@scripts/testdeps.sh kafka schemathesis
 	@$(TEST) servers $(MODULES)
 
 # A run that fails prints the command that repeats its plan.

@@ -7,6 +7,7 @@
 #   scripts/testdeps.sh all              14 to 18
 #   scripts/testdeps.sh --if-needed      17, if the tests find no other server on this machine
 #   scripts/testdeps.sh kafka            Apache Kafka's jars
+#   scripts/testdeps.sh schemathesis     the OpenAPI tester; needs Python 3.11 or later with venv
 set -euo pipefail
 
 root=$(cd "$(dirname "$0")/.." && pwd)
@@ -26,7 +27,7 @@ package() {
 	pg16) echo postgresql=16.14 ;;
 	pg17) echo postgresql=17.10 ;;
 	pg18) echo postgresql=18.6 ;;
-	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, kafka or --if-needed" ;;
+	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, kafka, schemathesis or --if-needed" ;;
 	esac
 }
 
@@ -88,6 +89,19 @@ install_kafka() {
 	echo "testdeps.sh: kafka installed: $(basename "$prefix"/libs/kafka_*.jar .jar)"
 }
 
+# install_schemathesis installs the packages in schemathesis.txt into a virtual environment, which cannot be moved.
+install_schemathesis() {
+	local pins=$root/scripts/schemathesis.txt prefix=$dest/schemathesis content
+	content="$(cat "$pins") in $prefix"
+	if [ "$(cat "$prefix/PACKAGE" 2>/dev/null || true)" != "$content" ]; then
+		python3 -m venv --clear "$prefix" || fail "install Python 3.11 or later with venv"
+		"$prefix/bin/pip" install --quiet --no-compile --disable-pip-version-check --requirement "$pins" </dev/null ||
+			fail "pip cannot install schemathesis"
+		echo "$content" >"$prefix/PACKAGE"
+	fi
+	echo "testdeps.sh: schemathesis is installed"
+}
+
 # have_docker_image is true if Docker answers and has the tests' image, or can pull it.
 have_docker_image() {
 	local image=${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}
@@ -117,11 +131,12 @@ if_needed() {
 	(install pg17) || echo "testdeps.sh: going on without a server" >&2
 }
 
-[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, kafka or --if-needed"
+[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, kafka, schemathesis or --if-needed"
 for name in "$@"; do
 	case $name in
 	all) for each in pg14 pg15 pg16 pg17 pg18; do install "$each"; done ;;
 	kafka) install_kafka ;;
+	schemathesis) install_schemathesis ;;
 	--if-needed) if_needed ;;
 	*) install "$name" ;;
 	esac

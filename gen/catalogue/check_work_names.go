@@ -7,13 +7,13 @@ var (
 	queueNames    = []string{"%sQueue", "%sWorker"}
 	jobNames      = []string{"%sTx", "%sJob"}
 	endpointNames = []string{"%sTx", "%sTxFrom", "%sEndpoint", "Do%s", "%sMiddleware"}
-	routeNames    = []string{"%sRoute", "%sResponse"}
+	routeNames    = []string{"%sHandler", "%sResponse"}
 )
 
 // These names are reserved only in catalogues that have jobs, or endpoints with routes.
 var (
 	jobFixedNames      = []string{"JobTypes"}
-	endpointFixedNames = []string{"API", "NewHandler", "Client", "NewClient", "OpenAPI"}
+	endpointFixedNames = []string{"API", "NewHandler", "Client", "NewClient"}
 )
 
 // workNames claims the package-level names of queues, jobs and endpoints.

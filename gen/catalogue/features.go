@@ -17,7 +17,7 @@ const (
 
 // Features returns all features, in the order in which their tables are created.
 func Features() []Feature {
-	return []Feature{FeatureOutbox, FeatureInbox, FeatureRetention, FeatureJobs}
+	return []Feature{FeatureOutbox, FeatureInbox, FeatureRetention, FeatureJobs, FeatureIdempotency}
 }
 
 // features returns those that a catalogue uses.
@@ -31,6 +31,9 @@ func (c *Catalogue) features() []Feature {
 	}
 	if len(c.Jobs) > 0 {
 		used = append(used, FeatureJobs)
+	}
+	if len(c.Endpoints) > 0 {
+		used = append(used, FeatureIdempotency)
 	}
 	return used
 }

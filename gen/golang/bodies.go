@@ -17,7 +17,6 @@ func (g *generator) bodySources() []func() source {
 	for _, e := range g.catalogue.Endpoints {
 		sources = append(sources, func() source {
 			s := g.bodySource(e.FileName, e.Name)
-			isResponse := func(t *catalogue.Type) bool { return t.Role == "response" }
 			if e.Finish != nil && !slices.ContainsFunc(g.bodies[e.Name], isResponse) {
 				s.declarations = append(s.declarations, responseAlias(e))
 			}
@@ -26,6 +25,8 @@ func (g *generator) bodySources() []func() source {
 	}
 	return sources
 }
+
+func isResponse(t *catalogue.Type) bool { return t.Role == "response" }
 
 func (g *generator) bodySource(file, owner string) source {
 	s := source{name: file}

@@ -20,7 +20,7 @@ func (g *generator) consumerSource(c *catalogue.Consumer) source {
 }
 
 // emitMethods makes the methods that enqueue in a handler's transaction. The ID of the field named
-// cause becomes the events' causation id.
+// cause, if any, becomes the events' causation id.
 func emitMethods(c *catalogue.Consumer, cause string) (all []jen.Code) {
 	for _, e := range c.Emits {
 		all = append(append(all, emitMethod(c, e)), formerEmits(c, e)...)
@@ -303,16 +303,20 @@ func versionsParam() *jen.Statement { return jen.Id("versions").Index().Id("Even
 //		return enqueueVersions(ctx, tx.Tx, versions, opts)
 //	}
 func emit(c *catalogue.Consumer, cause string) jen.Code {
+	addCause := jen.Null()
+	if cause != "" {
+		addCause = jen.Id("opts").Op("=").Append(
+			jen.Qual("slices", "Clip").Call(jen.Id("opts")),
+			outbox("WithCausation").Call(selector("tx", cause, "ID")),
+		)
+	}
 	return comment("enqueue does not wake the relay, which happens after the commit.").Line().
 		Func().Add(txReceiver(c)).Id("enqueue").
 		Add(longParams(ctxParam(), versionsParam(),
 			jen.Id("opts").Index().Add(outbox("EnqueueOption")))).
 		Add(results(outbox("ID"), jen.Error())).
 		Block(
-			jen.Id("opts").Op("=").Append(
-				jen.Qual("slices", "Clip").Call(jen.Id("opts")),
-				outbox("WithCausation").Call(selector("tx", cause, "ID")),
-			),
+			addCause,
 			jen.Return(jen.Id("enqueueVersions").Call(
 				jen.Id("ctx"), selector("tx", "Tx"), jen.Id("versions"), jen.Id("opts"),
 			)),

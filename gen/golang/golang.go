@@ -128,6 +128,7 @@ func (g *generator) sources() []func() source {
 	sources = append(sources, g.bodySources()...)
 	sources = append(sources, g.eventSources()...)
 	sources = append(sources, g.jobSources()...)
+	sources = append(sources, g.endpointSources()...)
 	for _, c := range g.catalogue.Consumers {
 		sources = append(sources, func() source { return g.consumerSource(c) })
 	}

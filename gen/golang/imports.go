@@ -38,6 +38,7 @@ var (
 		"math":                "math",
 		"math/big":            "big",
 		"net":                 "net",
+		"net/http":            "http",
 		"net/mail":            "mail",
 		"net/netip":           "netip",
 		"net/url":             "url",
@@ -58,7 +59,8 @@ var (
 		jobsPath:    "jobs",
 		payloadPath: "payload",
 
-		reconcilePath: "reconcile",
+		reconcilePath:   "reconcile",
+		idempotencyPath: "idempotency",
 	}
 )
 

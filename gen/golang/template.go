@@ -107,6 +107,7 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 // storeImports lists the runtime packages that templates may use.
 var storeImports = []string{
 	runtimePath + "/adapter",
+	idempotencyPath,
 	jobsPath, jobsPath + "/jobstore",
 	inboxPath, inboxPath + "/pgsession",
 	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
@@ -127,6 +128,7 @@ type holes struct {
 
 	Consumers bool
 	Jobs      bool
+	Keys      bool // the table of idempotency keys exists
 	Handlers  bool // users' handlers run in the store's transactions
 	Retains   bool // the tables of published events exist
 
@@ -140,6 +142,8 @@ func (h holes) needs(name string) bool {
 		return h.Consumers
 	case "job", "jobs":
 		return h.Jobs
+	case "idempotency":
+		return h.Keys
 	case "handler":
 		return h.Handlers
 	case "retention":
@@ -169,6 +173,9 @@ func (g *generator) holes() (h holes, err error) {
 		Handlers:      len(c.Consumers)+len(c.Jobs) > 0,
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
 		Reconciles:    slices.ContainsFunc(c.Events, isReconciled),
+	}
+	if c.Database.Has(catalogue.FeatureIdempotency) { // keys expire even if the endpoints are gone
+		h.Keys, h.Handlers = true, true
 	}
 	if c.Relay.Retention == 0 {
 		h.Settle = "DeleteEvents"

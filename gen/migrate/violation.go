@@ -139,6 +139,10 @@ func (p *planner) renamed(at string) error {
 		copied = fmt.Sprintf("add a migration that runs %s; ",
 			sql.Copy("inbox", old, p.Catalogue.Database))
 	}
+	if p.Catalogue.Database.Has(catalogue.FeatureIdempotency) {
+		copied += fmt.Sprintf("stop the endpoints and run %s; ",
+			sql.Copy("idempotency_key", old, p.Catalogue.Database))
+	}
 	d := diag.New(diag.TableSameName, pos, "the tables would be %s, but %s creates %s",
 		tables(now), p.Display(at), tables(p.Database)).
 		WithHelp("revert the change to database; if no database has run the migrations, delete "+

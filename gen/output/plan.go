@@ -93,11 +93,13 @@ func unix(data []byte) []byte {
 // markerLines is how many lines of a file are searched for a marker.
 const markerLines = 10
 
-// HasMarker reports whether a comment line near the top of data consists of marker.
+// HasMarker reports whether a comment line near the top of data consists of marker. In JSON, the
+// member x-generated takes the place of the comment.
 func HasMarker(data []byte, marker string) bool {
 	for range markerLines {
 		line, rest, found := bytes.Cut(data, []byte("\n"))
-		if string(bytes.Trim(line, "/-#<!> \t\r")) == marker {
+		if string(bytes.Trim(line, "/-#<!> \t\r")) == marker ||
+			string(bytes.TrimSpace(line)) == `"x-generated": "`+marker+`",` {
 			return true
 		}
 		if !found {

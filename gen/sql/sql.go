@@ -93,7 +93,9 @@ func Channel(db catalogue.Database) string {
 }
 
 // queryFiles lists each engine's query templates in the order in which they are written.
-var queryFiles = []string{"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "jobs"}
+var queryFiles = []string{
+	"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "jobs", "idempotency",
+}
 
 // renderQueries joins the query templates, which may use each other's definitions.
 func renderQueries(db catalogue.Database, f template.FuncMap) ([]byte, error) {

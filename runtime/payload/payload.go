@@ -51,6 +51,7 @@ func Unmarshal(data []byte, v any) error { return unmarshal(data, v, parse) }
 // UnmarshalLimited is Unmarshal for untrusted input, in which each {} can stand for a large struct.
 // It returns ErrTooLarge if the lists, maps, pointers and unions of the result need more than
 // 16 MiB plus eight times len(data). It also rejects JSON nested more than 1,000 levels deep.
+// As in JSON Schema, an integer may be written as 5.0 or 5e2.
 func UnmarshalLimited(data []byte, v any) error { return unmarshal(data, v, parseLimited) }
 
 func parseLimited(data []byte) (node, error) {
@@ -62,6 +63,7 @@ func parseLimited(data []byte) (node, error) {
 		return n, errDepth
 	}
 	n.doc.budget = 16<<20 + 8*int64(len(data))
+	n.doc.wholeFloats = true
 	return n, nil
 }
 

@@ -20,10 +20,10 @@ import (
 // type with a method Valid, as Decimal is, needs no entry: codecOf treats it as an enum.
 var scalars = map[reflect.Type]codec{
 	reflect.TypeFor[bool](): plain("true or false", nil, strconv.AppendBool, same[bool]),
-	reflect.TypeFor[int32](): plain("a 32-bit integer", nil, appendInt[int32],
-		parseInt[int32]),
-	reflect.TypeFor[int64](): plain("a 64-bit integer", nil, appendInt[int64],
-		parseInt[int64]),
+	reflect.TypeFor[int32](): whole(plain("a 32-bit integer", nil, appendInt[int32],
+		parseInt[int32])),
+	reflect.TypeFor[int64](): whole(plain("a 64-bit integer", nil, appendInt[int64],
+		parseInt[int64])),
 	reflect.TypeFor[float64](): plain("a finite 64-bit number", finite, appendFloat,
 		json.Number.Float64),
 	reflect.TypeFor[json.Number](): plain("a number", nil, appendText[json.Number],

@@ -50,6 +50,7 @@ var All = []Scenario{
 	{"jobs-tx", transactionalJobs},
 	{"jobs-million", millionJobs},
 	{"jobs-snapshot", jobsUnderSnapshot},
+	{"endpoints", endpoints},
 	{"compiler", compiler},
 	{"builds", builds},
 	{"sqlite-drain", sqliteDrain},

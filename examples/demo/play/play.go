@@ -50,6 +50,7 @@ var acts = []act{
 	{"The broker takes the message, and its acknowledgement is lost", acknowledgementLost},
 	{"The relay is killed between publishing and recording that it did", relayKilled},
 	{"A consumer commits and dies before its own events went out", consumerKilled},
+	{"A response is lost, and the client retries", responseLost},
 }
 
 func run(ctx context.Context, s *stage, engine Engine, broker Broker) (err error) {

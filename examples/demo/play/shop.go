@@ -44,6 +44,8 @@ type Shop struct {
 	// PutOff is SQL that postpones every new stock.reserved event, as repeated rejections would,
 	// and EndPutOff undoes it. PutOffFor selects such an event's delay in hours.
 	PutOff, EndPutOff, PutOffFor string
+	// Payments sets up a payment endpoint, which lasts until ctx ends.
+	Payments func(ctx context.Context) (*Payments, error)
 	// Close shuts the database down.
 	Close func() error
 }

@@ -36,3 +36,8 @@ consumers:
     doc: Reserves stock for accepted orders.
     handles: [order.placed@1]
     emits: [stock.reserved@1]
+
+endpoints:
+  charge.create:
+    doc: Charges a customer.
+    scope: caller

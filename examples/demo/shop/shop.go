@@ -43,6 +43,9 @@ func open(ctx context.Context, dir string) (*play.Shop, error) {
 		PlaceOrder: func(ctx context.Context, id uuid.UUID, declined error) error {
 			return placeOrder(ctx, store, id, declined)
 		},
+		Payments: func(ctx context.Context) (*play.Payments, error) {
+			return payments(ctx, db, store)
+		},
 		PutOff: putOff, EndPutOff: "DROP TRIGGER put_off", PutOffFor: putOffFor,
 		Close: db.Close,
 	}, nil

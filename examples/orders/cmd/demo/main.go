@@ -72,6 +72,9 @@ func openShop(ctx context.Context, _ string) (*play.Shop, error) {
 				return errors.Join(taking.PlaceOrder(ctx, tx, oneMug(id)), declined)
 			})
 		},
+		Payments: func(ctx context.Context) (*play.Payments, error) {
+			return openPayments(ctx, pool.Config())
+		},
 		PutOff: putOff, EndPutOff: "DROP FUNCTION put_off CASCADE", PutOffFor: putOffFor,
 		Close: func() error { pool.Close(); return end() },
 	}, nil

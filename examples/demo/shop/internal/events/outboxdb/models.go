@@ -2,6 +2,14 @@
 
 package outboxdb
 
+type IdempotencyKey struct {
+	ID          []byte
+	Endpoint    string
+	Fingerprint []byte
+	Response    []byte
+	ExpiresAt   int64
+}
+
 type Inbox struct {
 	Consumer  string
 	EventID   []byte

@@ -697,3 +697,19 @@ DELETE FROM "inbox_dead" WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(@consumer AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
     UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
+
+-- name: ReadKey :many
+SELECT k.fingerprint, k.response, CAST(k.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS live
+FROM "idempotency_key" k WHERE k.id = @id;
+
+-- name: DeleteExpiredKey :exec
+DELETE FROM "idempotency_key" WHERE id = @id AND expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER);
+
+-- name: InsertKey :execrows
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
+VALUES (@id, @endpoint, @fingerprint, @response, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ttl_us AS INTEGER))
+ON CONFLICT DO NOTHING;
+
+-- name: SweepKeys :execrows
+DELETE FROM "idempotency_key" WHERE id IN (
+    SELECT k.id FROM "idempotency_key" k WHERE k.expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY k.expires_at LIMIT @count);

@@ -757,6 +757,15 @@ func (q *Queries) DeleteEvents(ctx context.Context, arg DeleteEventsParams) (int
 	return result.RowsAffected()
 }
 
+const deleteExpiredKey = `-- name: DeleteExpiredKey :exec
+DELETE FROM "idempotency_key" WHERE id = ?1 AND expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+`
+
+func (q *Queries) DeleteExpiredKey(ctx context.Context, id []byte) error {
+	_, err := q.db.ExecContext(ctx, deleteExpiredKey, id)
+	return err
+}
+
 const deleteRelay = `-- name: DeleteRelay :exec
 DELETE FROM "outbox_relay" WHERE relay = ?1
 `
@@ -1447,6 +1456,34 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 		arg.DelayUs,
 	)
 	return err
+}
+
+const insertKey = `-- name: InsertKey :execrows
+INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
+VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER))
+ON CONFLICT DO NOTHING
+`
+
+type InsertKeyParams struct {
+	ID          []byte
+	Endpoint    string
+	Fingerprint []byte
+	Response    []byte
+	TtlUs       int64
+}
+
+func (q *Queries) InsertKey(ctx context.Context, arg InsertKeyParams) (int64, error) {
+	result, err := q.db.ExecContext(ctx, insertKey,
+		arg.ID,
+		arg.Endpoint,
+		arg.Fingerprint,
+		arg.Response,
+		arg.TtlUs,
+	)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
 }
 
 const insertRelay = `-- name: InsertRelay :exec
@@ -2367,6 +2404,40 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 	return items, nil
 }
 
+const readKey = `-- name: ReadKey :many
+SELECT k.fingerprint, k.response, CAST(k.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS live
+FROM "idempotency_key" k WHERE k.id = ?1
+`
+
+type ReadKeyRow struct {
+	Fingerprint []byte
+	Response    []byte
+	Live        int64
+}
+
+func (q *Queries) ReadKey(ctx context.Context, id []byte) ([]*ReadKeyRow, error) {
+	rows, err := q.db.QueryContext(ctx, readKey, id)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadKeyRow
+	for rows.Next() {
+		var i ReadKeyRow
+		if err := rows.Scan(&i.Fingerprint, &i.Response, &i.Live); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const readKeys = `-- name: ReadKeys :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
@@ -2684,6 +2755,19 @@ func (q *Queries) SentAt(ctx context.Context, number int64) (int64, error) {
 	var sent_at int64
 	err := row.Scan(&sent_at)
 	return sent_at, err
+}
+
+const sweepKeys = `-- name: SweepKeys :execrows
+DELETE FROM "idempotency_key" WHERE id IN (
+    SELECT k.id FROM "idempotency_key" k WHERE k.expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY k.expires_at LIMIT ?1)
+`
+
+func (q *Queries) SweepKeys(ctx context.Context, count int64) (int64, error) {
+	result, err := q.db.ExecContext(ctx, sweepKeys, count)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
 }
 
 const takeLock = `-- name: TakeLock :exec

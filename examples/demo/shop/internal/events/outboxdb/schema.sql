@@ -254,3 +254,16 @@ SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT),
 FROM "outbox_dead";
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('retention', 1, 1);
+
+-- Completed requests. The id is derived from the endpoint, the caller and the client's key, and the response is encrypted.
+CREATE TABLE "idempotency_key" (
+    id          BLOB    NOT NULL PRIMARY KEY,
+    endpoint    TEXT    NOT NULL,
+    fingerprint BLOB    NOT NULL,
+    response    BLOB    NOT NULL,
+    expires_at  INTEGER NOT NULL
+) STRICT;
+
+CREATE INDEX "idempotency_expiry" ON "idempotency_key" (expires_at);
+
+INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('idempotency', 1, 1);

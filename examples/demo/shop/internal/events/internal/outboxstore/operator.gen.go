@@ -210,6 +210,10 @@ func (s *Store) Inspect(
 		if result.Problems = adapter.ReadProblems(ctx, s); len(result.Problems) > 0 {
 			return result, ctx.Err()
 		}
+		if _, err := s.ReadKey(ctx, nil); err != nil {
+			result.Problems = []string{err.Error() + ": compare the table with schema.sql"}
+			return result, ctx.Err()
+		}
 		result.Problems, err = s.diagnose(ctx)
 	}
 	return result, failed("outbox: inspect", err)
@@ -251,6 +255,7 @@ func editDead(db *queries, ctx context.Context, q outboxdb.EditDeadParams) (int6
 var indexes = []string{
 	"outbox_retry", "outbox_causation", "outbox_delayed_due", "outbox_dead_order",
 	"outbox_dead_type_order", "outbox_dead_key_order", "outbox_action_began",
+	"idempotency_expiry",
 	"inbox_attempt_failed", "inbox_dead_consumer", "inbox_dead_key", "inbox_dead_event",
 	"inbox_dead_waiting",
 }

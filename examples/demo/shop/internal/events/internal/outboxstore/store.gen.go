@@ -28,6 +28,7 @@ var schema = storage.Schema{
 		{Feature: "outbox", Version: 3},
 		{Feature: "inbox", Version: 2},
 		{Feature: "retention", Version: 1},
+		{Feature: "idempotency", Version: 1},
 	},
 }
 
@@ -40,6 +41,7 @@ type queries = outboxdb.Queries
 type Store struct {
 	storage.BaseStore
 	inboxBase
+	keysBase
 	engine
 	db       *queries // for reads; writes go through change or write
 	search   *queries // for reads with optional filters

@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/examples/demo/shop/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -56,6 +57,8 @@ func (s *Store) Maintain(
 	var result storage.MaintainResult
 	var errs []error
 	errs = append(errs, s.maintainSent(ctx, 72*time.Hour))
+	_, sweepErr := idempotency.Sweep(ctx, s)
+	errs = append(errs, sweepErr)
 	if deadRetention > 0 {
 		now, err := s.db.ReadClock(ctx)
 		if err == nil {

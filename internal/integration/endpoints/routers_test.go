@@ -1,0 +1,106 @@
+package endpoints_test
+
+import (
+	"database/sql"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/gin-gonic/gin"
+	"github.com/go-chi/chi/v5"
+	"github.com/google/uuid"
+	"github.com/labstack/echo/v4"
+)
+
+// routers returns handlers for POST /{status} that write a charge and answer with that status and
+// the request's body.
+func routers(t *testing.T, s service) map[string]http.Handler {
+	work := func(r *http.Request, status string) (int, []byte) {
+		if err := s.write(r.Context()); err != nil {
+			t.Error(err)
+		}
+		code, err := strconv.Atoi(status)
+		if err != nil {
+			panic(err)
+		}
+		body, _ := io.ReadAll(r.Body)
+		return code, body
+	}
+	plain := func(w http.ResponseWriter, r *http.Request) {
+		code, body := work(r, r.PathValue("status"))
+		w.WriteHeader(code)
+		_, _ = w.Write(body)
+	}
+	inEcho := func(c echo.Context) error {
+		code, body := work(c.Request(), c.Param("status"))
+		if code >= 400 {
+			return echo.NewHTTPError(code)
+		}
+		return c.JSONBlob(code, body)
+	}
+	gin.SetMode(gin.TestMode)
+	mux, c, e, g := http.NewServeMux(), chi.NewRouter(), echo.New(), gin.New()
+	mux.Handle("POST /{status}", s.middleware(http.HandlerFunc(plain)))
+	c.With(s.middleware).Post("/{status}", plain)
+	e.POST("/:status", inEcho, echo.WrapMiddleware(s.middleware), writeErrors)
+	e.POST("/unadapted/:status", inEcho, echo.WrapMiddleware(s.middleware))
+	g.POST("/:status", wrapGin(s.middleware), func(c *gin.Context) {
+		if code, body := work(c.Request, c.Param("status")); code >= 400 {
+			c.AbortWithStatus(code)
+		} else {
+			c.Data(code, "application/json", body)
+		}
+	})
+	return map[string]http.Handler{"net/http": mux, "chi": c, "echo": e, "gin": g}
+}
+
+func TestMiddlewareWorksWithEveryRouter(t *testing.T) {
+	t.Parallel()
+	url, db := createSQLite(t)
+	n := 0
+	for name, router := range routers(t, connect(t, "sqlite", url, nil)) {
+		server, key := httptest.NewServer(router), uuid.NewString()
+		defer server.Close()
+		send := func(path string) response { return post(server.URL+path, key, tenEuros) }
+		equal(t, name+" without a key", post(server.URL+"/201", "", tenEuros).status, 400)
+		equal(t, name+" refusal", send("/403").status, 403)
+		equal(t, name+" panic", send("/panic").status, 500)
+		if name == "echo" {
+			equal(t, "unwritten error", send("/unadapted/403").status, 500)
+		}
+		expectRows(t, db, n, n, n)
+		equal(t, name, send("/201"), response{201, false, tenEuros})
+		equal(t, name+" retry", send("/201"), response{201, true, tenEuros})
+		equal(t, name+" other path", send("/202").status, 422)
+		n++
+		expectRows(t, db, n, n, n)
+	}
+}
+
+func TestHandlerCannotCommit(t *testing.T) {
+	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
+		s := connect(t, name, url, nil)
+		handle := func(_ http.ResponseWriter, r *http.Request) {
+			if err := s.write(r.Context()); err != nil || s.commit(r.Context()) == nil {
+				t.Errorf("got write error %v, want none and a failed commit", err)
+			}
+		}
+		server := httptest.NewServer(s.middleware(http.HandlerFunc(handle)))
+		defer server.Close()
+		equal(t, "status", post(server.URL, uuid.NewString(), tenEuros).status, 500)
+		expectRows(t, db, 0, 0, 0)
+	})
+}
+
+func TestManualShowsTestedAdapters(t *testing.T) {
+	source, err := os.ReadFile("adapters_test.go")
+	must(t, err)
+	page, err := os.ReadFile("../../../docs/endpoints.md")
+	must(t, err)
+	_, code, _ := strings.Cut(string(source), ")\n\n")
+	equal(t, "the manual contains adapters_test.go", strings.Contains(string(page), code), true)
+}

@@ -1,0 +1,274 @@
+package idempotency
+
+import (
+	"context"
+	"crypto/hmac"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"runtime"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+)
+
+// Request identifies a call and its content.
+type Request struct {
+	// Scope is a stable id of the caller, such as an account id; never a token. Endpoints with
+	// "scope: none" leave it out of the key.
+	Scope   string
+	Key     string
+	Content Content
+}
+
+// Result is the response to a Request.
+type Result struct {
+	Body     []byte
+	Replayed bool // an earlier request produced it
+}
+
+// Do calls handle in a transaction that also stores the key and the response, or returns the
+// response stored earlier. If handle fails, panics or times out, nothing is stored; a declared
+// error with "store: true" is stored without the handler's writes. Once handle has started, the end
+// of ctx does not cancel it.
+func Do[Tx any](
+	ctx context.Context, store Store[Tx], e *Endpoint, r Request,
+	handle func(context.Context, Tx) ([]byte, error), opts ...Option,
+) (Result, error) {
+	s, start := configure(e, opts), time.Now()
+	var failure error
+	a, err := execute(ctx, store, s, r, func(ctx context.Context, tx Tx) (answer, error) {
+		a := answer{status: s.Status}
+		a.body, failure = handle(ctx, tx)
+		if declared, ok := s.declared(failure); ok {
+			return declared, nil
+		}
+		return a, failure
+	})
+	s.observe(start, a, err)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case a.status < 400:
+		return Result{Body: a.body, Replayed: a.replayed}, nil
+	case a.replayed:
+		stored := &Error{Status: a.status, Store: true}
+		_ = json.Unmarshal(a.body, stored) // Middleware stores bodies of any form
+		failure = stored
+	}
+	return Result{Replayed: a.replayed}, failure
+}
+
+type handler[Tx any] func(context.Context, Tx) (answer, error)
+
+// call is a request in progress.
+type call[Tx any] struct {
+	*settings
+	secrets
+	store       Store[Tx]
+	scope       string
+	fingerprint []byte
+	handle      handler[Tx]
+	started     bool // handle was called
+	inserted    bool // only the commit remains
+}
+
+// databaseTimeout limits the wait for a connection, and the statements before and after a handler.
+const databaseTimeout = 10 * time.Second
+
+var (
+	errRollBack = errors.New("idempotency: nothing to commit")
+	errConflict = errors.New("idempotency: the key was inserted concurrently")
+)
+
+func execute[Tx any](
+	ctx context.Context, store Store[Tx], s *settings, r Request, handle handler[Tx],
+) (a answer, err error) {
+	c := &call[Tx]{settings: s, store: store, scope: r.Scope, handle: handle}
+	if c.secrets, err = s.derive(r.Scope, r.Key); err != nil {
+		return a, err
+	}
+	if len(r.Content.body) > s.MaxRequestBytes {
+		return a, ErrTooLarge
+	}
+	content, err := r.Content.canonical(s.Ignore)
+	if err != nil {
+		return a, err
+	}
+	c.fingerprint = c.sign(content)
+	if a, err = c.await(ctx); err != nil {
+		return answer{}, err
+	}
+	if c.inserted {
+		store.Doorbell().Ring()
+		c.sweepIfDue(ctx)
+	}
+	if a.job != "" {
+		return c.awaitJob(ctx, a)
+	}
+	return a, nil
+}
+
+// await tries the key until it is free or the endpoint's wait is over.
+func (c *call[Tx]) await(ctx context.Context) (answer, error) {
+	start := time.Now()
+	for n := 1; ; n++ {
+		a, err := c.try(ctx)
+		left := max(c.Wait, c.FinishWait) - time.Since(start)
+		if err != ErrInFlight || c.started || left <= 0 {
+			return a, err
+		}
+		if !sleep(ctx, min(left, backoff.Delay(n, 10*time.Millisecond, 200*time.Millisecond))) {
+			return a, fmt.Errorf("%w: %w", ErrInFlight, ctx.Err())
+		}
+	}
+}
+
+// try makes one attempt. Duplicates within the process never queue for a transaction.
+func (c *call[Tx]) try(ctx context.Context) (answer, error) {
+	running, id := &c.store.keys().running, string(c.id)
+	if _, duplicate := running.LoadOrStore(id, nil); duplicate {
+		return c.read(ctx)
+	}
+	defer running.Delete(id)
+	a, err := c.transact(ctx)
+	switch {
+	case err == nil || errors.Is(err, errRollBack):
+		return a, nil
+	case errors.Is(err, errConflict):
+		return c.read(ctx)
+	case errors.Is(err, inbox.ErrTxEnded):
+		return a, ErrTxEnded
+	case errors.Is(err, inbox.ErrConnectionLost), c.inserted:
+		return a, unavailable(err)
+	}
+	return a, err
+}
+
+func unavailable(err error) error { return fmt.Errorf("%w: %w", ErrUnavailable, err) }
+
+func (c *call[Tx]) read(ctx context.Context) (answer, error) {
+	ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
+	defer cancel()
+	r, err := c.store.ReadKey(ctx, c.id)
+	if err != nil {
+		return answer{}, unavailable(err)
+	}
+	return c.replay(r)
+}
+
+// replay answers a request that may not run its handler.
+func (c *call[Tx]) replay(r Record) (answer, error) {
+	switch {
+	case !r.Live:
+		return answer{}, ErrInFlight
+	case !hmac.Equal(r.Fingerprint, c.fingerprint):
+		return answer{}, ErrMismatch
+	}
+	return c.open(r.Response)
+}
+
+// transact runs the transaction. The caller can cancel it only until the handler starts, and
+// waiting for a connection does not use up the handler's time.
+func (c *call[Tx]) transact(caller context.Context) (a answer, err error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(caller))
+	defer cancel()
+	detach := context.AfterFunc(caller, cancel)
+	defer detach()
+	limit := time.AfterFunc(max(databaseTimeout, c.Timeout), cancel)
+	defer limit.Stop()
+	var taken *Record
+	err = c.store.ClaimKey(ctx, ClaimParams[Tx]{
+		ID: c.id, Endpoint: c.Name, TTL: c.TTL, Idle: c.Timeout + time.Second,
+		Undoable: slices.ContainsFunc(c.Errors, func(e *Error) bool { return e.Store }),
+		Run: func(claim Claim[Tx]) (err error) {
+			if claim.Live || !claim.Locked {
+				taken = &claim.Record
+				return errRollBack
+			}
+			if !detach() || !limit.Reset(c.Timeout+databaseTimeout) {
+				return context.Canceled
+			}
+			a, err = c.apply(ctx, claim)
+			return err
+		},
+	})
+	switch {
+	case taken != nil:
+		return c.replay(*taken)
+	case !c.started:
+		return a, unavailable(errors.Join(err, caller.Err()))
+	}
+	return a, err
+}
+
+// apply runs the handler and stores its answer.
+func (c *call[Tx]) apply(ctx context.Context, claim Claim[Tx]) (a answer, err error) {
+	makeRoom := func() error {
+		if claim.Fingerprint == nil {
+			return nil
+		}
+		return claim.DeleteExpired()
+	}
+	if err := makeRoom(); err != nil {
+		return a, err
+	}
+	switch a, err = c.runHandler(ctx, claim.Tx); {
+	case err != nil:
+		return a, err
+	case len(a.body) > c.MaxResponseBytes:
+		return a, errResponseSize
+	case a.transient:
+		return a, errRollBack
+	case a.status >= 400:
+		if err := claim.Undo(); err != nil {
+			return a, err
+		}
+		if err := makeRoom(); err != nil { // Undo restored the expired row
+			return a, err
+		}
+	}
+	record := Record{Fingerprint: c.fingerprint, Response: c.seal(a, c.Headers)}
+	inserted, err := claim.Insert(record)
+	if err == nil && !inserted {
+		err = errConflict
+	}
+	c.inserted = err == nil
+	return a, err
+}
+
+var errResponseSize = errors.New("idempotency: the response exceeds max_response_bytes")
+
+func (c *call[Tx]) runHandler(ctx context.Context, tx Tx) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(context.WithValue(ctx, scopeKey{}, c.scope), c.Timeout)
+	defer cancel()
+	defer func() {
+		if v := recover(); v != nil {
+			switch v.(type) {
+			case runtime.Error, misuse:
+			default:
+				v = fmt.Sprintf("a %T", v) // the value may hold personal data
+			}
+			c.log(ctx, slog.LevelError, "the handler panicked", "stack", string(debug.Stack()))
+			err = fmt.Errorf("idempotency: the handler panicked with %v", v)
+		} else if ctx.Err() != nil {
+			err = unavailable(fmt.Errorf("the handler exceeded %v: %w", c.Timeout, ctx.Err()))
+		}
+	}()
+	c.started = true
+	return c.handle(ctx, tx)
+}
+
+// sleep reports whether ctx is still alive after d.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,112 @@
+// Package idempotency applies a request once, however often it arrives. The idempotency key, the
+// handler's writes and the response commit in one transaction, and retries get the stored response.
+//
+// Applications use it through the code generated for a catalogue's endpoints, in three layers: [Do]
+// for any transport, [Middleware] for existing HTTP handlers, and [Handler] with [Client].
+package idempotency
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+)
+
+// Endpoint is an endpoint's declaration in the catalogue.
+type Endpoint struct {
+	Name     string
+	Unscoped bool     // all callers share one set of keys
+	TextKey  bool     // keys are printable ASCII rather than UUIDs
+	Ignore   []string // JSON members left out of the fingerprint; dots separate nested names
+	Headers  []string // response headers stored in addition to the standard ones
+	Errors   []*Error
+
+	TTL              time.Duration // how long a key lasts; defaults to 24 hours
+	Timeout          time.Duration // of the handler; defaults to 10 seconds
+	Wait             time.Duration // for a running request with the same key
+	FinishWait       time.Duration // for the job that finishes a request
+	MaxRequestBytes  int           // defaults to 1 MiB
+	MaxResponseBytes int           // defaults to 256 KiB
+
+	Method, Path string
+	Params       []Param
+	Status       int // of a success; defaults to 200
+	// NewResponse, if set, returns a pointer to the struct that a job's result is reduced to.
+	NewResponse func() any
+}
+
+// Param is a request field that is sent in the path.
+type Param struct {
+	Name   string // in the path, without braces
+	Member string // in JSON
+	Number bool   // the member is a JSON number
+}
+
+// An Option configures how an endpoint reports.
+type Option func(*settings)
+
+// WithLogger sets the logger for failures and warnings. The default is slog.Default.
+func WithLogger(l *slog.Logger) Option { return func(s *settings) { s.logger = l } }
+
+// WithObserver sets the receiver of the endpoint's metrics.
+func WithObserver(o metrics.Observer) Option { return func(s *settings) { s.observer = o } }
+
+// settings is an endpoint with its defaults and options applied.
+type settings struct {
+	Endpoint
+	logger   *slog.Logger
+	observer metrics.Observer
+}
+
+func configure(e *Endpoint, opts []Option) *settings {
+	s := &settings{Endpoint: *e}
+	s.TTL = cmp.Or(e.TTL, 24*time.Hour)
+	s.Timeout = cmp.Or(e.Timeout, 10*time.Second)
+	s.MaxRequestBytes = cmp.Or(e.MaxRequestBytes, 1<<20)
+	s.MaxResponseBytes = cmp.Or(e.MaxResponseBytes, 256<<10)
+	s.Status = cmp.Or(e.Status, 200)
+	for _, apply := range opts {
+		apply(s)
+	}
+	return s
+}
+
+func (s *settings) log(ctx context.Context, level slog.Level, message string, args ...any) {
+	cmp.Or(s.logger, slog.Default()).With("endpoint", s.Name).
+		Log(ctx, level, "idempotency: "+message, args...)
+}
+
+// observe counts a request that began at start.
+func (s *settings) observe(start time.Time, a answer, err error) {
+	if s.observer == nil {
+		return
+	}
+	outcome, status := "created", a.status
+	if err != nil {
+		status = problemOf(err).Status
+	}
+	switch {
+	case err == ErrMismatch:
+		outcome = "payload_conflict"
+	case err == ErrInFlight:
+		outcome = "in_flight"
+	case (err != nil || a.transient) && status < 500:
+		outcome = "rejected"
+	case err != nil || a.transient:
+		outcome = "failed"
+	case a.replayed:
+		outcome = "replayed"
+	}
+	s.observer.Observe(metrics.Requests.With(1, s.Name, outcome))
+	s.observer.Observe(metrics.RequestTime.With(time.Since(start).Seconds(), s.Name, outcome))
+}
+
+type scopeKey struct{}
+
+// ScopeFrom returns the scope of the request whose handler received ctx.
+func ScopeFrom(ctx context.Context) string {
+	scope, _ := ctx.Value(scopeKey{}).(string)
+	return scope
+}

@@ -1,0 +1,83 @@
+package idempotency
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/payload"
+)
+
+// FinishHandler is like [Handler] for an endpoint with "finish". handle returns the arguments of a
+// job, which is enqueued in its transaction. The job's result is the response.
+func FinishHandler[Tx, In, Args any](
+	store Store[Tx], e *Endpoint, scope func(*http.Request) string,
+	handle func(context.Context, Tx, In) (Args, error),
+	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error), opts ...Option,
+) http.Handler {
+	s := configure(e, opts)
+	return typed(store, s, scope, func(ctx context.Context, tx Tx, in In) (answer, error) {
+		args, err := handle(ctx, tx, in)
+		if err != nil {
+			return answer{}, err
+		}
+		// The margin keeps the result at least as long as the key, which is inserted later.
+		ref, err := enqueue(ctx, tx, args, jobs.Retain(s.TTL+s.Timeout+databaseTimeout))
+		return answer{job: ref.ID.String()}, err
+	})
+}
+
+// awaitJob completes an answer with the result of its job.
+func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
+	store, ok := c.store.(jobs.Store)
+	id, err := uuid.Parse(a.job)
+	if !ok || err != nil {
+		return a, unavailable(errors.New("a job finishes this request, and this release has none"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.FinishWait+databaseTimeout)
+	defer cancel()
+	waiting, stop := context.WithTimeout(ctx, c.FinishWait)
+	defer stop()
+	job, err := jobs.Wait(waiting, store, id)
+	if err != nil { // the wait may have been too short for a single read
+		job, err = jobs.Find(ctx, store, id)
+	}
+	switch {
+	case errors.Is(err, jobs.ErrNotFound):
+		return a, fmt.Errorf("idempotency: job %s was discarded", id)
+	case err != nil:
+		return a, unavailable(err)
+	case job.State == jobs.StateDead:
+		return a, fmt.Errorf("idempotency: job %s is dead; replay it to finish the request", id)
+	case job.State != jobs.StateDone:
+		return a, ErrInFlight
+	}
+	return c.withResult(a, job)
+}
+
+func (e *Endpoint) withResult(a answer, job jobs.Status) (_ answer, err error) {
+	if len(job.Failure) > 0 {
+		var failure Error
+		if json.Unmarshal(job.Failure, &failure) != nil || failure.Status < 400 ||
+			failure.Status > 599 {
+			return a, fmt.Errorf("idempotency: job %s ended with an undeclared error", a.job)
+		}
+		failed := failure.answer()
+		failed.replayed = a.replayed
+		return failed, nil
+	}
+	if a.body = job.Result; len(a.body) == 0 {
+		a.body = []byte("{}")
+	}
+	if e.NewResponse != nil {
+		response := e.NewResponse()
+		if err = payload.Unmarshal(a.body, response); err == nil {
+			a.body, err = payload.Marshal(response)
+		}
+	}
+	return a, err
+}

@@ -1,0 +1,117 @@
+package idempotency
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// The HTTP headers of the protocol.
+const (
+	KeyHeader      = "Idempotency-Key"
+	ReplayedHeader = "Idempotency-Replayed"
+)
+
+// serve answers an HTTP request. prepare runs before the transaction, and returns its handler.
+func serve[Tx any](
+	store Store[Tx], s *settings, scope func(*http.Request) string,
+	w http.ResponseWriter, r *http.Request, prepare func(*Content) handler[Tx],
+) {
+	start, a := time.Now(), answer{}
+	request, err := s.readRequest(w, r)
+	if err == nil {
+		if scope != nil {
+			request.Scope = scope(r)
+		}
+		handle := prepare(&request.Content)
+		a, err = execute(r.Context(), store, s, request, handle)
+	}
+	s.observe(start, a, err)
+	if err != nil {
+		if a = problemOf(err).answer(); a.status >= 500 {
+			s.log(r.Context(), slog.LevelError, "the request failed", "error", err)
+		}
+		if a.status == http.StatusConflict || a.status == http.StatusServiceUnavailable {
+			a.header.Set("Retry-After", "1")
+		}
+	}
+	a.send(w)
+}
+
+func (a answer) send(w http.ResponseWriter) {
+	for name, values := range a.header {
+		if name == "Set-Cookie" || name == "Vary" { // keep those of outer middleware
+			values = append(w.Header()[name], values...)
+		}
+		w.Header()[name] = values
+	}
+	if a.replayed {
+		w.Header().Set(ReplayedHeader, "true")
+	}
+	w.WriteHeader(a.status)
+	if a.status != http.StatusNoContent && a.status != http.StatusResetContent {
+		_, _ = w.Write(a.body) // a client that has gone retries
+	}
+}
+
+func (s *settings) readRequest(w http.ResponseWriter, r *http.Request) (Request, error) {
+	key, err := s.checkKey(keyOf(r.Header))
+	if err != nil {
+		return Request{}, err
+	}
+	if r.ContentLength > int64(s.MaxRequestBytes) {
+		return Request{}, ErrTooLarge
+	}
+	var body []byte
+	if r.Body != nil {
+		body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, int64(s.MaxRequestBytes)))
+	}
+	if errors.As(err, new(*http.MaxBytesError)) {
+		return Request{}, ErrTooLarge
+	} else if err != nil {
+		return Request{}, detailed(ErrContent, "the body is incomplete")
+	}
+	return Request{Key: key, Content: contentOf(r, body)}, nil
+}
+
+// keyOf returns the key, which is bare or a quoted string of RFC 9651, or "" if it is malformed.
+func keyOf(h http.Header) string {
+	values := h.Values(KeyHeader)
+	if len(values) != 1 {
+		return ""
+	}
+	if !strings.HasPrefix(values[0], `"`) {
+		return values[0]
+	}
+	// For printable ASCII, Go quotes exactly as the RFC does.
+	if key, _ := strconv.Unquote(values[0]); strconv.Quote(key) == values[0] {
+		return key
+	}
+	return ""
+}
+
+func contentOf(r *http.Request, body []byte) Content {
+	c := Bytes(body)
+	media, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
+	media = strings.ToLower(strings.TrimSpace(media))
+	encoding := r.Header.Get("Content-Encoding")
+	if (media == "application/json" || strings.HasSuffix(media, "+json")) &&
+		(encoding == "" || encoding == "identity") {
+		c = JSON(body)
+	}
+	// Routers strip prefixes from r.URL, which would make different paths equal.
+	target, err := url.ParseRequestURI(r.RequestURI)
+	if err != nil {
+		target = r.URL
+	}
+	c.method, c.path, c.query = r.Method, target.EscapedPath(), target.RawQuery
+	if query, err := url.ParseQuery(c.query); err == nil {
+		c.query = query.Encode()
+	}
+	return c
+}

@@ -1,0 +1,100 @@
+package idempotency
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Store keeps idempotency keys. Generated code implements it, and embeds [BaseStore].
+type Store[Tx any] interface {
+	Sweeper
+	// ReadKey returns a key's row, or the zero Record. It takes no lock.
+	ReadKey(ctx context.Context, id []byte) (Record, error)
+	// ClaimKey begins a transaction, tries the key's lock, then reads the key and calls p.Run. It
+	// commits if Run returns nil. It may pass a live record to Run without a transaction.
+	ClaimKey(ctx context.Context, p ClaimParams[Tx]) error
+	Doorbell() *storage.Doorbell
+	keys() *BaseStore
+}
+
+// Sweeper deletes expired keys.
+type Sweeper interface {
+	// SweepKeys deletes up to limit expired keys, skipping locked ones, and returns their number.
+	SweepKeys(ctx context.Context, limit int) (int, error)
+}
+
+// Record is a stored key.
+type Record struct {
+	Fingerprint, Response []byte
+	Live                  bool // the row exists and has not expired
+}
+
+// ClaimParams are the parameters of Store.ClaimKey.
+type ClaimParams[Tx any] struct {
+	ID       []byte
+	Endpoint string
+	TTL      time.Duration // counted from the insert
+	Idle     time.Duration // after which the database should end a silent transaction
+	Undoable bool          // Run may call Claim.Undo
+	Run      func(Claim[Tx]) error
+}
+
+// Claim is a transaction that has tried to lock a key. Undo and Insert return inbox.ErrTxEnded if
+// the handler has ended the transaction.
+type Claim[Tx any] struct {
+	Record
+	Tx     Tx
+	Locked bool
+	// DeleteExpired deletes the key's row if it has expired.
+	DeleteExpired func() error
+	// Undo rolls back all writes and keeps the lock.
+	Undo func() error
+	// Insert stores the key, and reports false if a row exists.
+	Insert func(Record) (bool, error)
+}
+
+// BaseStore holds a store's state within the process. The zero value is ready for use.
+type BaseStore struct {
+	running   sync.Map // the ids of running requests
+	created   atomic.Int64
+	lastSweep atomic.Int64 // in Unix seconds
+}
+
+func (b *BaseStore) keys() *BaseStore { return b }
+
+const (
+	sweepChunk   = 1000
+	sweepEvery   = 100 // new keys
+	sweepTimeout = 2 * time.Second
+)
+
+// Sweep deletes all expired keys, in short transactions, and returns their number. Relays call it
+// once a minute, and endpoints delete expired keys as they add new ones.
+func Sweep(ctx context.Context, s Sweeper) (total int, err error) {
+	for {
+		n, err := s.SweepKeys(ctx, sweepChunk)
+		if total += n; err != nil || n < sweepChunk {
+			return total, err
+		}
+	}
+}
+
+// sweepIfDue keeps the table bounded in a service without a relay. It runs within a request, so
+// there is no goroutine to stop and short-lived processes sweep too.
+func (c *call[Tx]) sweepIfDue(ctx context.Context) {
+	b, now := c.store.keys(), time.Now().Unix()
+	if b.created.Add(1)%sweepEvery != 0 && now-b.lastSweep.Load() < 60 {
+		return
+	}
+	b.lastSweep.Store(now)
+	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
+	defer cancel()
+	if _, err := c.store.SweepKeys(ctx, sweepChunk); err != nil && ctx.Err() == nil {
+		c.log(ctx, slog.LevelWarn, "expired keys were not deleted", "error", err)
+	}
+}

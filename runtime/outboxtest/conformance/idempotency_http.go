@@ -1,0 +1,135 @@
+package conformance
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"reflect"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
+)
+
+func oneAccount(*http.Request) string { return "account-ann" }
+
+// wrap returns the middleware around a handler that writes a row and then calls respond.
+func (s *keySuite[Tx]) wrap(respond func(http.ResponseWriter)) http.Handler {
+	return idempotency.Middleware(s.store, &s.endpoint, oneAccount, unlogged)(
+		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			s.is(s.write(r.Context(), idempotency.TxFrom[Tx](r.Context(), &s.endpoint)), nil)
+			respond(w)
+		}))
+}
+
+// post sends the suite's key with a body of unknown length, and checks the status.
+func (s *keySuite[Tx]) post(
+	h http.Handler, target, body string, want int,
+) *httptest.ResponseRecorder {
+	s.Helper()
+	w := httptest.NewRecorder()
+	r := httptest.NewRequest(http.MethodPost, target, io.NopCloser(strings.NewReader(body)))
+	r.Header.Set("Content-Type", "application/json; charset=utf-8")
+	r.Header[idempotency.KeyHeader] = strings.Fields(s.request.Key)
+	if h.ServeHTTP(w, r); w.Code != want {
+		s.Errorf("%s %.40s: got %d %.200s, want %d", target, body, w.Code, w.Body, want)
+	}
+	return w
+}
+
+func (s *keySuite[Tx]) testHeaders() {
+	s.endpoint.Headers = []string{"X-Declared", "Set-Cookie"}
+	h := s.wrap(func(w http.ResponseWriter) {
+		for name := range strings.FieldsSeq("Content-Type ETag X-Declared X-Other Set-Cookie") {
+			w.Header().Set(name, "v")
+		}
+		w.WriteHeader(201)
+		_, _ = io.WriteString(w, "\xffdone")
+	})
+	if got := s.post(h, "/a?x=1&y=2", `{"a":1,"b":2}`, 201).Header(); len(got) != 5 {
+		s.Errorf("got headers %v, want the handler's five", got)
+	}
+	s.request.Key = `"` + s.request.Key + `"`
+	got := s.post(h, "/a?y=2&x=1", `{"b": 2.0, "a": 1}`, 201)
+	want := http.Header{
+		"Content-Type": {"v"}, "Etag": {"v"}, "X-Declared": {"v"}, "Idempotency-Replayed": {"true"},
+	}
+	if !reflect.DeepEqual(got.Header(), want) || got.Body.String() != "\xffdone" {
+		s.Errorf("got headers %v and body %q, want %v", got.Header(), got.Body, want)
+	}
+	s.post(h, "/b?x=1&y=2", `{"a":1,"b":2}`, 422)
+	s.post(h, "/a?x=1&y=3", `{"a":1,"b":2}`, 422)
+	s.post(http.StripPrefix("/v2", h), "/v2/a?x=1&y=2", `{"a":1,"b":2}`, 422)
+	s.rows(1, 1)
+}
+
+// The request of one endpoint in two releases.
+type (
+	oldCharge struct {
+		Amount int64 `json:"amount"`
+	}
+	newCharge struct {
+		Amount   int64  `json:"amount"`
+		Currency string `json:"currency"`
+		Channel  string `json:"channel" default:"web"`
+	}
+)
+
+func echoHandler[T, Tx any](s *keySuite[Tx], store idempotency.Store[Tx]) http.Handler {
+	return idempotency.Handler(store, &s.endpoint, oneAccount,
+		func(ctx context.Context, tx Tx, in T) (T, error) { return in, s.write(ctx, tx) }, unlogged)
+}
+
+func (s *keySuite[Tx]) testBadRequests() {
+	h, key := echoHandler[oldCharge](s, s.store), s.request.Key
+	for _, s.request.Key = range []string{"", "42", `"` + key, key + " " + key, "{" + key + "}"} {
+		s.post(h, "/", `{"amount":1}`, 400)
+	}
+	s.request.Key = key
+	for body, want := range map[string]int{
+		``: 400, `{`: 400, `[]`: 400, `{"amount":"1"}`: 400, `{"amount":1} x`: 400, "\"\xff\"": 400,
+		`{"amount":1,"x":` + strings.Repeat("[", 128) + strings.Repeat("]", 128) + `}`: 400,
+		strings.Repeat("[", 1<<20): 400, strings.Repeat(" ", 1<<20) + "1": 413,
+	} {
+		got := s.post(h, "/", body, want).Header().Get("Content-Type")
+		if got != "application/problem+json" {
+			s.Errorf("%.40s: got content type %q, want a problem", body, got)
+		}
+	}
+	s.rows(0, 0)
+	s.post(h, "/", `{"amount":1}`, 200)
+	s.rows(1, 1)
+}
+
+func (s *keySuite[Tx]) testBadResponses() {
+	for _, respond := range []func(http.ResponseWriter){
+		func(w http.ResponseWriter) { _, _ = w.Write(make([]byte, 256<<10+1)) },
+		func(w http.ResponseWriter) { _ = http.NewResponseController(w).Flush() },
+		func(w http.ResponseWriter) { w.WriteHeader(201); panic("late") },
+	} {
+		s.post(s.wrap(respond), "/", "", 500)
+	}
+	for _, status := range []int{400, 429, 502, 402} {
+		s.rows(0, 0)
+		s.post(s.wrap(func(w http.ResponseWriter) { w.WriteHeader(status) }), "/", "", status)
+	}
+	s.post(s.wrap(func(http.ResponseWriter) {}), "/", "", 402)
+	s.rows(0, 1)
+}
+
+func (s *keySuite[Tx]) testReleases() {
+	older, newer := echoHandler[oldCharge](s, s.store), echoHandler[newCharge](s, s.other)
+	replays := func(first, second http.Handler, body string) {
+		s.request = newKeyRequest()
+		want := s.post(first, "/", body, 200).Body.String()
+		if got := s.post(second, "/", body, 200).Body.String(); got != want {
+			s.Errorf("got %s, want %s", got, want)
+		}
+	}
+	s.post(newer, "/", `{"amount":1}`, 400)
+	replays(older, newer, `{"amount":1}`)
+	replays(s.wrap(func(http.ResponseWriter) {}), newer, `{"amount":1}`)
+	replays(newer, older, `{"amount":1,"currency":"EUR"}`)
+	s.post(older, "/", `{"amount":1,"currency":"USD"}`, 422)
+	s.rows(3, 3)
+}
