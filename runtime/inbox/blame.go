@@ -14,6 +14,17 @@ const (
 	transactionTimeout = "25P04"
 )
 
+const insufficientPrivilege = "42501"
+
+// sqlState returns the SQLSTATE code in err, or "".
+func sqlState(err error) string {
+	var server interface{ SQLState() string }
+	if errors.As(err, &server) {
+		return server.SQLState()
+	}
+	return ""
+}
+
 // isTheMessages reports whether the message is to blame for the failure. A handler that took too
 // long is, even if the server closed its connection for that. A deadlock's victim is not, nor is a
 // handler whose process is stopping.
@@ -21,14 +32,11 @@ func (e *HandlerError) isTheMessages(ctx context.Context) bool {
 	if !e.Called || errors.Is(ctx.Err(), context.Canceled) {
 		return false
 	}
-	var server interface{ SQLState() string }
-	if errors.As(e, &server) {
-		switch server.SQLState() {
-		case deadlockDetected:
-			return false
-		case idleTimeout, transactionTimeout:
-			return true
-		}
+	switch sqlState(e) {
+	case deadlockDetected:
+		return false
+	case idleTimeout, transactionTimeout:
+		return true
 	}
 	return !errors.Is(e, ErrConnectionLost)
 }

@@ -90,6 +90,9 @@ const recordTimeout = 10 * time.Second
 func (i *Inbox[Tx]) record(ctx context.Context, limit int, d DeadMessage) (dead bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
+	if d, err = i.withOwnRow(ctx, d); err != nil && !errors.Is(err, storage.ErrUnsupported) {
+		return false, err
+	}
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
 		if limit > 0 {
 			r, err := i.store.CountFailure(ctx, tx, CountFailureParams{

@@ -145,6 +145,8 @@ func (i *Inbox[Tx]) deliverUnhandled(ctx context.Context, m *outbox.Message) (Ou
 		return OutcomeIgnored, nil
 	}
 	switch wanted, err := i.isWanted(ctx, m); {
+	case sqlState(err) == insufficientPrivilege: // no replica can leave notices; Upkeep reports it
+		return OutcomeIgnored, nil
 	case err != nil && !errors.Is(err, storage.ErrUnsupported):
 		return OutcomeFailed, i.failure(m, false, err)
 	case wanted:

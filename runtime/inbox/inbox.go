@@ -69,6 +69,7 @@ type Inbox[Tx any] struct {
 	batches    *batches         // nil if each message is handled by itself
 	settings   []string         // see KeepSettings
 	fleet      fleet
+	attempts   attempts
 
 	upkeep    sync.Mutex // held while Upkeep runs
 	forgot    time.Time  // when old events were looked for

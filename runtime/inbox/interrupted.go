@@ -44,7 +44,12 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 	// A handler may give another message to an inbox, which would wait for this one.
 	ctx = context.WithValue(ctx, redeliveryKey{}, false)
 	p := BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
+	a := i.enter(ctx, p)
+	defer i.attempts.leave(a) // a handler may end the goroutine
 	begun, err := i.beginAttempt(ctx, p)
+	if !begun.Begun {
+		err = cmp.Or(err, i.refund(ctx, i.attempts.leave(a)...))
+	}
 	if err == nil && !begun.Begun {
 		// Another delivery that is at work has not failed, and is not to be counted twice.
 		if busy, err := i.isInFlight(ctx, m); busy || err != nil {
@@ -57,7 +62,9 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 			return OutcomeFailed, i.failure(m, false, ctx.Err())
 		}
 		p.Below = i.config.MaxAttempts
-		begun, err = i.beginAttempt(ctx, p)
+		if err = i.refundOverlapped(ctx, p); err == nil {
+			begun, err = i.beginAttempt(ctx, p)
+		}
 	}
 	switch {
 	case errors.Is(err, storage.ErrUnsupported): // generated before there was one
@@ -69,12 +76,21 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 			return ErrInterrupted
 		})
 	}
+	return i.runAttempt(ctx, m, a)
+}
+
+// runAttempt handles m after its attempt has been counted.
+func (i *Inbox[Tx]) runAttempt(
+	ctx context.Context, m *outbox.Message, a *attempt,
+) (Outcome, error) {
 	end := EndAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
 	outcome, failed := i.apply(ctx, m, i.call)
+	refunds := i.attempts.leave(a)
 	// The refund has its own transaction: the handler may have changed its role or search path.
 	if failed == nil || i.judge(ctx, failed) != count {
-		i.refund(ctx, end)
+		refunds = append(refunds, end)
 	}
+	_ = i.refund(ctx, refunds...)
 	if failed != nil {
 		return i.fail(ctx, m, failed)
 	}
@@ -113,11 +129,19 @@ func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (busy boo
 
 // refund takes back an attempt that was counted before it began. If that fails, the message looks
 // like one that has ended the process: it has used up one attempt, and is isolated the next time.
-func (i *Inbox[Tx]) refund(ctx context.Context, p EndAttemptParams) {
+func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
+	if len(all) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	_, _ = i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
-		_, err := i.store.EndAttempt(ctx, tx, p)
-		return err
+	_, err := i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
+		for _, p := range all {
+			if _, err := i.store.EndAttempt(ctx, tx, p); err != nil {
+				return err
+			}
+		}
+		return nil
 	}})
+	return err
 }

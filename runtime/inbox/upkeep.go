@@ -199,7 +199,7 @@ func (i *Inbox[Tx]) reconsider(ctx context.Context, d DeadMessage) (done bool, e
 func (i *Inbox[Tx]) replayOne(ctx context.Context, d DeadMessage) (done bool, err error) {
 	handling, cancel := context.WithTimeout(withArrival(ctx), replayTimeout)
 	defer cancel()
-	outcome, failed := i.apply(handling, &d.Message, i.call)
+	outcome, failed := i.apply(handling, d.event(), i.call)
 	switch {
 	case failed == nil:
 		if outcome == OutcomeApplied && i.observer != nil {

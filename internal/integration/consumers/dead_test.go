@@ -5,9 +5,12 @@ import (
 	"crypto/rand"
 	"math"
 	"reflect"
+	"runtime"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -135,5 +138,69 @@ func (s *suite[Tx]) testAppliedAfterAll() {
 	expect(s.T, restarted, parked, inbox.OutcomeApplied)
 	expect(s.T, restarted, blocked, inbox.OutcomeApplied)
 	equal(s.T, "dead and blocking", measure(), "[0 0]")
+	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
+}
+
+// crashing is a store whose process ends once some deliveries are about to start their handlers.
+type crashing[Tx any] struct {
+	inbox.Store[Tx]
+	deliveries *sync.WaitGroup
+}
+
+func (c crashing[Tx]) InTx(context.Context, inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
+	c.deliveries.Done()
+	c.deliveries.Wait()
+	runtime.Goexit()
+	return inbox.InTxResult{}, nil
+}
+
+func (s *suite[Tx]) testCrashAmongOthers() {
+	all := []*outbox.Message{message(0), message(1), message(2), message(3)}
+	redeliver := func(i inbox.Handler) {
+		var running sync.WaitGroup
+		for _, m := range all {
+			running.Go(func() { _, _ = i.Handle(inbox.ContextWithRedelivery(s.Context()), m) })
+		}
+		running.Wait()
+	}
+	var deliveries sync.WaitGroup
+	deliveries.Add(len(all))
+	redeliver(consumer(crashing[Tx]{s.store, &deliveries}, parking, s.book))
+	crashes := 0
+	for range 3 {
+		redeliver(consumer(s.store, parking,
+			func(ctx context.Context, tx Tx, m *outbox.Message) error {
+				if m.ID == all[2].ID {
+					crashes++
+					runtime.Goexit()
+				}
+				return s.book(ctx, tx, m)
+			}))
+	}
+	equal(s.T, "effects", s.effects(), "[0 1 3]")
+	equal(s.T, "crashes in isolation", crashes, 1)
+	dead := s.dead(inbox.Filter{})
+	equal(s.T, "only the cause is dead", len(dead) == 1 && dead[0].ID == all[2].ID, true)
+}
+
+func (s *suite[Tx]) testDeadReplays() {
+	m, first, second := message(1), uuid.New(), uuid.New()
+	m.OnlyFor = "books"
+	for _, m.ReplayID = range []outbox.ID{first, second, first, second} {
+		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
+	}
+	book := func(ctx context.Context, tx Tx, got *outbox.Message) error {
+		equal(s.T, "id and headers", []any{got.ID, len(got.Headers)}, []any{m.ID, 0})
+		return s.book(ctx, tx, got)
+	}
+	for _, route := range []inbox.Route[Tx]{s.refuse, book} {
+		dead := s.dead(inbox.Filter{})
+		equal(s.T, "dead messages", len(dead), 2)
+		for _, d := range dead {
+			s.replay(&d.Message)
+		}
+		must(s.T, consumer(s.store, parking, route).Upkeep(s.Context()))
+	}
+	equal(s.T, "effects", s.effects(), "[1 1]")
 	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
 }

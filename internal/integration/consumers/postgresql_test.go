@@ -73,3 +73,23 @@ func TestForgetSkipsNothingBesideAnotherProcess(t *testing.T) {
 	must(t, holder.Rollback())
 	equal(t, "of the same consumer", <-forgotten+<-forgotten, 2)
 }
+
+func TestConsumerWithoutRightsOnAttemptsStillWorks(t *testing.T) {
+	t.Parallel()
+	pool, db := openPostgreSQL(t, func(*pgxpool.Config) {})
+	execute(t, db, "GRANT SELECT, INSERT ON inbox TO pg_monitor")
+	config := pool.Config()
+	config.ConnConfig.RuntimeParams["role"] = "pg_monitor"
+	limited, err := pgxpool.NewWithConfig(t.Context(), config)
+	must(t, err)
+	defer limited.Close()
+	store, other := events.NewStore(limited), message(2)
+	other.Type = "thing.ignored"
+	for _, s := range []inbox.Store[pgx.Tx]{store, notRegenerated[pgx.Tx]{store}} {
+		i := consumer(s, inbox.Config{Sources: []string{"things"}},
+			func(context.Context, pgx.Tx, *outbox.Message) error { return nil })
+		expect(t, i, message(1), inbox.OutcomeApplied)
+		expect(t, i, other, inbox.OutcomeIgnored)
+		equal(t, "upkeep reports it", i.Upkeep(t.Context()) != nil, true)
+	}
+}

@@ -26,6 +26,8 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 	t.Run("model", func(t *testing.T) { testModel(t, e) })
 	for name, test := range map[string]func(*suite[Tx]){
 		"batch survives a handler that ends it":   (*suite[Tx]).testBatchEnded,
+		"crash is charged only to its cause":      (*suite[Tx]).testCrashAmongOthers,
+		"dead replays of one event are all kept":  (*suite[Tx]).testDeadReplays,
 		"waiting costs no attempt":                (*suite[Tx]).testWaiting,
 		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
 		"crashing message stays blocked":          (*suite[Tx]).testCrashBlocks,

@@ -1,0 +1,44 @@
+package inbox
+
+import (
+	"context"
+	"maps"
+
+	"github.com/google/uuid"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// The dead inbox has one row per event and version. If a replay occupies it, another replay of that
+// event is stored under its replay id, with the event's id in this header. It is a stored format.
+const eventHeader = "outboxgen-event"
+
+// withOwnRow returns d in a form that does not replace another dead replay of its event.
+func (i *Inbox[Tx]) withOwnRow(ctx context.Context, d DeadMessage) (DeadMessage, error) {
+	if d.RecordID() == d.ID {
+		return d, nil
+	}
+	filter := storage.Filter{IDs: []outbox.ID{d.ID, d.ReplayID}, Version: d.Version}
+	r, err := i.store.ListDeadMessages(ctx,
+		ListDeadMessagesParams{Filter: Filter{Filter: filter, Consumer: i.consumer}, Limit: 2})
+	for _, row := range r.Messages {
+		if row.ID == d.ReplayID || row.ReplayID != uuid.Nil && row.ReplayID != d.ReplayID {
+			headers := map[string]string{}
+			maps.Copy(headers, d.Headers)
+			headers[eventHeader] = d.ID.String()
+			d.ID, d.Headers = d.ReplayID, headers
+			break
+		}
+	}
+	return d, err
+}
+
+// event returns the message for the handler, undoing withOwnRow.
+func (d DeadMessage) event() *outbox.Message {
+	if id, err := uuid.Parse(d.Headers[eventHeader]); err == nil && d.ID == d.ReplayID {
+		d.ID, d.Headers = id, maps.Clone(d.Headers)
+		delete(d.Headers, eventHeader)
+	}
+	return &d.Message
+}
