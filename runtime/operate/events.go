@@ -84,6 +84,7 @@ type retained struct {
 	storage.Position
 	at     time.Time
 	policy *storage.Policy
+	key    uint64 // a hash, or 0 without a key
 }
 
 func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
@@ -100,12 +101,24 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 		if shared[policy] == nil {
 			shared[policy] = &policy
 		}
-		events = append(events, retained{e.Position, e.At, shared[policy]})
+		events = append(events, retained{e.Position, e.At, shared[policy], hashKey(e.Key)})
 	})
+	restoreKeyOrder(events)
 	return events, err
 }
 
-func (r *replay) enqueue(ctx context.Context, events []retained) (int, error) {
+// enqueue republishes events in the given order. A store may sort the events of one call by time.
+func (r *replay) enqueue(ctx context.Context, events []retained) (total int, err error) {
+	for len(events) > 0 && err == nil {
+		var n int
+		run := ascendingRun(events)
+		n, err = r.republish(ctx, events[:run])
+		total, events = total+n, events[run:]
+	}
+	return total, err
+}
+
+func (r *replay) republish(ctx context.Context, events []retained) (int, error) {
 	p := storage.RepublishEventsParams{Consumer: r.consumer}
 	for _, e := range events {
 		p.Events = append(p.Events, storage.RepublishedEvent{

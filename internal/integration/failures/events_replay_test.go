@@ -88,3 +88,21 @@ func TestEventsReplayKeepsTheCataloguePolicy(t *testing.T) {
 		query[string](w, `SELECT string_agg(policy, ', ' ORDER BY seq) FROM messaging.app_outbox`),
 		"strict attempts=3 onlyfor=books, onlyfor=books")
 }
+
+func TestEventsReplayKeepsKeyOrderAfterClockOrSequenceWentBack(t *testing.T) {
+	t.Parallel()
+	w, store := retaining(t)
+	w.exec(`INSERT INTO messaging.app_outbox_sent (shard, seq, id, type, version, topic, key,
+			payload, content_type, attempts, created_at, sent_at)
+		SELECT 0, seq, ('00000000-0000-7000-8000-00000000000' || n)::uuid, 'thing.happened', 1,
+			'things', key, '{}', '', 0, now(), now() - age * interval '1 second'
+		FROM (VALUES (1, 'clock', 11, 3), (2, 'clock', 12, 1), (3, 'clock', 13, 4),
+			(4, 'clock', 14, 2), (5, 'sequence', 20, 3), (6, 'sequence', 1, 2)
+		) AS v (n, key, seq, age)`)
+	operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+		Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
+		Stdout: t.Output(), Stderr: t.Output(), User: "operator",
+	})
+	w.equal("order", query[string](w, `SELECT string_agg(right(id::text, 1), '' ORDER BY key, seq)
+		FROM messaging.app_outbox`), "123456")
+}
