@@ -12,7 +12,7 @@ import (
 )
 
 // Subscriber delivers messages to a consumer. If it also has the method
-// CheckOrder(context.Context) error, verify calls it and reports any error as a warning.
+// CheckOrder(context.Context) error, verify --consumers reports its error as a warning.
 type Subscriber interface {
 	// Run blocks until it fails, or until ctx is done and the running handlers have returned.
 	Run(ctx context.Context) error

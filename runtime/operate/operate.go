@@ -50,7 +50,7 @@ type Config struct {
 	// Relay configures the relay command.
 	Relay outbox.Config
 	// Consumers maps each consumer's name to a function that connects it to the broker. The consume
-	// command runs the subscribers. Verify calls the functions but does not run the subscribers.
+	// command runs the subscribers. Verify calls the functions only with --consumers.
 	Consumers map[string]func(context.Context) (Subscriber, error)
 	// Setup, if set, prepares the broker, for example by creating topics. The relay and consume
 	// commands call it first, with a timeout of one minute. They log and retry errors that wrap
@@ -64,6 +64,7 @@ type Config struct {
 // TopicChecker is implemented by publishers that can check a topic on the broker.
 type TopicChecker interface {
 	// CheckTopic returns an error if the broker would reject, or could lose, the topic's messages.
+	// Verify fails unless the error has a method Warning() bool that returns true.
 	CheckTopic(ctx context.Context, topic string) error
 }
 

@@ -163,11 +163,18 @@ func (w *world) withConsumer() operate.Config {
 func TestVerifyWarnsOfUnprotectedOrder(t *testing.T) {
 	w := newWorld(t)
 	run := func(line string) string { return w.runWith(w.withConsumer(), operate.ExitOK, line) }
-	w.contains(run("verify"), "WARNING  consumers: consumer stock: order is not protected")
-	w.contains(run("verify --json"), `"warning":"consumer stock: order`)
-	if out := run("verify --consumers=false"); strings.Contains(out, "stock") {
-		t.Errorf("the consumer was checked:\n%s", out)
+	w.contains(run("verify --consumers"), "WARNING  consumers: consumer stock: order is not")
+	w.contains(run("verify --consumers --json"), `"warning":"consumer stock: order`)
+}
+
+func TestVerifyConnectsNoConsumerByDefault(t *testing.T) {
+	w := newWorld(t)
+	config := w.withConsumer()
+	config.Consumers["stock"] = func(context.Context) (operate.Subscriber, error) {
+		t.Error("the consumer was connected")
+		return unordered{}, nil
 	}
+	w.contains(w.runWith(config, operate.ExitOK, "verify"), "key order was not checked")
 }
 
 func TestEventsReplayReportsAnUncheckedConsumer(t *testing.T) {

@@ -27,6 +27,7 @@ const (
 type verification struct {
 	*call
 	problems int
+	connect  bool // whether to call Config.Consumers
 }
 
 // findingJSON is how --json prints a result of verify.
@@ -85,15 +86,12 @@ func (v *verification) warn(check string, warnings []string) error {
 func runVerify(ctx context.Context, c *call) error {
 	sample := c.flags.Int("sample", 1000,
 		"maximum number of `payloads` to check per type and state; 0 for all")
-	consumers := c.flags.Bool("consumers", true,
-		"connect the consumers, without running them, and check that they keep key order")
+	connect := c.flags.Bool("consumers", false,
+		"also connect the consumers to check key order; this may create them on the broker")
 	if err := c.parseAlone(); err != nil {
 		return err
 	}
-	if !*consumers {
-		c.Consumers = nil
-	}
-	v := &verification{call: c}
+	v := &verification{call: c, connect: *connect}
 	state, err := c.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
 	switch {
 	case errors.Is(err, storage.ErrUnusable):
@@ -158,39 +156,69 @@ func (v *verification) topics(ctx context.Context) error {
 	if err != nil {
 		return v.report("broker", err.Error())
 	}
-	problems := v.checkTopics(ctx, publisher)
+	problems, warnings := v.checkTopics(ctx, publisher)
 	if len(problems) == 0 { // or they would only say the same
 		problems, err = outbox.OversizedTypes(ctx, publisher, v.Types)
 		if err != nil {
 			problems = append(problems, err.Error())
 		}
 	}
-	return v.report("broker", problems...)
+	warnings = append(warnings, v.orderWarnings(ctx, publisher)...)
+	if err := v.report("broker", problems...); err != nil || len(warnings) == 0 {
+		return err
+	}
+	return v.warn("broker", warnings)
 }
 
-func (v *verification) checkTopics(
-	ctx context.Context, publisher outbox.Publisher,
-) (problems []string) {
-	checker, ok := publisher.(TopicChecker)
+// orderWarnings asks the broker which of its consumers do not protect key order.
+func (v *verification) orderWarnings(ctx context.Context, publisher outbox.Publisher) []string {
+	checker, ok := publisher.(interface {
+		OrderWarnings(ctx context.Context, topics, consumers []string) ([]string, error)
+	})
 	if !ok {
 		return nil
 	}
+	warnings, err := checker.OrderWarnings(ctx, v.topicNames(),
+		slices.Collect(maps.Keys(v.Consumers)))
+	if err != nil {
+		return []string{"key order was not checked: " + err.Error()}
+	}
+	return warnings
+}
+
+func (v *verification) topicNames() []string {
 	topics := map[string]bool{}
 	for _, t := range v.Types {
 		topics[t.Topic] = true
 	}
-	for _, topic := range slices.Sorted(maps.Keys(topics)) {
-		if err := checker.CheckTopic(ctx, topic); err != nil {
+	return slices.Sorted(maps.Keys(topics))
+}
+
+func (v *verification) checkTopics(
+	ctx context.Context, publisher outbox.Publisher,
+) (problems, warnings []string) {
+	checker, ok := publisher.(TopicChecker)
+	if !ok {
+		return nil, nil
+	}
+	for _, topic := range v.topicNames() {
+		err := checker.CheckTopic(ctx, topic)
+		if w, ok := err.(interface{ Warning() bool }); ok && w.Warning() {
+			warnings = append(warnings, fmt.Sprintf("topic %s: %v", topic, err))
+		} else if err != nil {
 			problems = append(problems, fmt.Sprintf("topic %s: %v", topic, err))
 		}
 	}
-	return problems
+	return problems, warnings
 }
 
 // subscribers connects each consumer, without running it, and checks that it keeps key order.
 func (v *verification) subscribers(ctx context.Context) error {
-	if len(v.Consumers) == 0 {
+	switch {
+	case len(v.Consumers) == 0, !v.connect && v.Publisher != nil:
 		return nil
+	case !v.connect:
+		return v.warn("consumers", []string{"key order was not checked; pass --consumers"})
 	}
 	var warnings []string
 	for _, name := range slices.Sorted(maps.Keys(v.Consumers)) {

@@ -166,7 +166,7 @@ func consumeAndExit(t *testing.T, kind, url string) {
 		check(t, err)
 		check(t, s.Run(ctx))
 	} else {
-		c, err := js.Consumer(ctx, "ORDERS", "stock")
+		c, err := outboxnats.EnsureConsumer(ctx, js, "ORDERS", orderedConfig(1).Consumer)
 		check(t, err)
 		s, err := outboxnats.NewSubscriber(c, h, outboxnats.SubscriberConfig{})
 		check(t, err)

@@ -65,7 +65,11 @@ func (w *world) consumer(t *testing.T, cfg jetstream.ConsumerConfig) jetstream.C
 	}
 	c, err := w.stream.CreateOrUpdateConsumer(t.Context(), cfg)
 	check(t, err)
-	return c
+	ensured, err := outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS", c.CachedInfo().Config)
+	if err != nil {
+		return c // some tests need a consumer that EnsureConsumer refuses
+	}
+	return ensured
 }
 
 // look returns the state of the consumer. It does not ask by the value that a subscriber has,

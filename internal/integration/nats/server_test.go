@@ -85,9 +85,7 @@ func TestMessagesThatExpiredUnreadAreLogged(t *testing.T) {
 	var log record
 	config.Subscriber.Logger = log.logger(slog.LevelError)
 	startOrdered(t, w.js, config, k.handler())
-	if !log.has("MaxAge") {
-		t.Errorf("got log %q, want an error about MaxAge", log.all())
-	}
+	eventually(t, "an error", func() bool { return log.has("MaxAge") })
 }
 
 func TestCheckTopicReportsAsyncPersistence(t *testing.T) {
@@ -101,6 +99,12 @@ func TestCheckTopicReportsAsyncPersistence(t *testing.T) {
 func TestEnsureConsumerRefusesConsumersThatSkipMessages(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
+	w.consumer(t, jetstream.ConsumerConfig{
+		DeliverPolicy: jetstream.DeliverNewPolicy, MaxAckPending: -1,
+	})
+	w.publish(t, event("k", "1"), event("k", "2"))
+	_, err := outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS", orderedConfig(1).Consumer)
+	check(t, err) // it skips nothing
 	for name, config := range map[string]jetstream.ConsumerConfig{
 		"last":    {DeliverPolicy: jetstream.DeliverLastPolicy},
 		"subject": {DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy},

@@ -30,7 +30,8 @@ func TestSubscriber(t *testing.T) {
 					h inbox.Handler, cfg outboxnats.SubscriberConfig,
 				) (conformance.Member, error) {
 					nc, js := w.connect(t)
-					own, err := js.Consumer(t.Context(), "ORDERS", "stock")
+					own, err := outboxnats.EnsureConsumer(t.Context(), js, "ORDERS",
+						jetstream.ConsumerConfig{Durable: "stock", MaxAckPending: 1000})
 					check(t, err)
 					s, err := outboxnats.NewSubscriber(own, h, cfg)
 					return conformance.Member{Subscriber: s, Crash: nc.Close}, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -19,7 +20,7 @@ import (
 //
 // An existing stream is never changed. EnsureStream returns an error that names the fix if the
 // stream or config would lose or refuse events, or if the stream lacks one of config's subjects or
-// has fewer replicas. Other differences are ignored.
+// has fewer replicas. It logs a warning for AsyncPersistMode. Other differences are ignored.
 func EnsureStream(
 	ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig,
 ) (jetstream.Stream, error) {
@@ -46,6 +47,9 @@ func EnsureStream(
 		found.Replicas, config.Replicas)
 	if err := problem("stream", config.Name, problems); err != nil {
 		return nil, err
+	}
+	if err := streamWarning(found); err != nil {
+		slog.WarnContext(ctx, err.Error())
 	}
 	return stream, nil
 }
@@ -88,19 +92,54 @@ func EnsureConsumer(
 		(config.MaxAckPending < 0 || found.MaxAckPending < config.MaxAckPending)
 	add(stalls, "delivery stops once %d messages wait behind failing events: set "+
 		"MaxAckPending to %d", found.MaxAckPending, config.MaxAckPending)
-	// Once a consumer is in use, refusing it would not bring the skipped messages back.
-	skips := config.DeliverPolicy == jetstream.DeliverAllPolicy &&
-		found.DeliverPolicy != jetstream.DeliverAllPolicy &&
-		consumer.CachedInfo().Delivered.Consumer == 0
-	add(skips, "its DeliverPolicy %q skips messages: recreate it with DeliverAllPolicy, or set "+
-		"the same policy in the config", found.DeliverPolicy)
+	if config.DeliverPolicy == jetstream.DeliverAllPolicy {
+		problems = append(problems, policyProblems(ctx, js, consumer.CachedInfo())...)
+	}
 	missing := uncovered(filters(found), filters(config))
 	add(len(missing) > 0, "it does not receive %s: add it to its filter",
 		strings.Join(missing, ", "))
 	if err := problem("consumer", config.Durable, problems); err != nil {
 		return nil, err
 	}
-	return consumer, nil
+	return connected{consumer, js}, nil
+}
+
+// policyProblems checks a consumer that should deliver the whole stream. Another policy is refused
+// only if the consumer was never used and is about to skip a stored message, and else logged.
+func policyProblems(
+	ctx context.Context, js jetstream.JetStream, c *jetstream.ConsumerInfo,
+) []string {
+	if c.Config.DeliverPolicy == jetstream.DeliverAllPolicy {
+		return nil
+	}
+	text := fmt.Sprintf("its DeliverPolicy %q skips messages: recreate it with DeliverAllPolicy, "+
+		"or set the same policy in the config", c.Config.DeliverPolicy)
+	if c.Delivered.Consumer == 0 && c.NumWaiting == 0 && skipsStored(ctx, js, c) {
+		return []string{text}
+	}
+	slog.WarnContext(ctx, "outboxnats: consumer "+c.Name+": "+text)
+	return nil
+}
+
+// skipsStored reports whether the stream is known to hold more messages for an unused consumer than
+// it will deliver.
+func skipsStored(ctx context.Context, js jetstream.JetStream, c *jetstream.ConsumerInfo) bool {
+	ctx, cancel := context.WithTimeout(ctx, maxLatency)
+	defer cancel()
+	stream, err := js.Stream(ctx, c.Stream)
+	if err != nil {
+		return false
+	}
+	var stored uint64
+	for _, filter := range filters(c.Config) {
+		if info, err := stream.Info(ctx, jetstream.WithSubjectFilter(filter)); err == nil {
+			for _, n := range info.State.Subjects {
+				stored += n
+			}
+		}
+	}
+	now, err := stream.Consumer(ctx, c.Name) // counts messages published meanwhile
+	return err == nil && stored > now.CachedInfo().NumPending+now.CachedInfo().Delivered.Consumer
 }
 
 // durableProblems are those of a consumer that has to remember what it has handled.

@@ -40,7 +40,7 @@ func messageID(m *outbox.Message) string {
 }
 
 // eventOf is the inverse of messageOf, and also reads other producers' messages.
-func eventOf(msg jetstream.Msg, at *jetstream.MsgMetadata) (*outbox.Message, error) {
+func eventOf(msg message, at *jetstream.MsgMetadata) (*outbox.Message, error) {
 	return binding.DecodeRecord(cloudevents.Record{
 		Topic: msg.Subject(), Headers: headers(msg.Headers()), Body: msg.Data(),
 		MessageID: msg.Headers().Get(jetstream.MsgIDHeader),

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -112,6 +113,8 @@ func (s *OrderedSubscriber) ensurePartitions(
 	for p := range config.Partitions {
 		c := config.Consumer
 		c.Name, c.Durable = "", partitionName(c.Durable, p, config.Partitions)
+		c.Metadata = map[string]string{orderedMark: "true"}
+		maps.Copy(c.Metadata, config.Consumer.Metadata)
 		if found := existing[c.Durable]; previous.names != nil ||
 			found != nil && found.Config.OptStartSeq > 0 {
 			c.DeliverPolicy = jetstream.DeliverByStartSequencePolicy
@@ -121,15 +124,16 @@ func (s *OrderedSubscriber) ensurePartitions(
 		if err != nil {
 			return err
 		}
-		s.reportExpired(ctx, consumer.CachedInfo())
-		s.partitions = append(s.partitions, newSource(consumer, orderedPullWait))
+		source := newSource(consumer, orderedPullWait, s.log)
+		source.floor = s.floor
+		s.partitions = append(s.partitions, source)
 	}
 	return nil
 }
 
 // wasHandled reports whether a previous layout acknowledged a message. The timestamp guards against
 // a recreated stream, whose sequences start again.
-func (s *OrderedSubscriber) wasHandled(msg jetstream.Msg) bool {
+func (s *OrderedSubscriber) wasHandled(msg message) bool {
 	meta, err := msg.Metadata()
 	return err == nil && meta.Sequence.Stream <= s.floor &&
 		!meta.Timestamp.After(s.stream.CachedInfo().State.LastTime)
@@ -188,14 +192,4 @@ func (s *OrderedSubscriber) checkRemembered(
 		}
 	}
 	return nil
-}
-
-// reportExpired logs an error if the stream has dropped messages beyond a consumer's position.
-func (s *OrderedSubscriber) reportExpired(ctx context.Context, c *jetstream.ConsumerInfo) {
-	stream, next := s.stream.CachedInfo(), max(c.Delivered.Stream, s.floor)+1
-	if stream.Config.MaxAge > 0 && c.Delivered.Consumer > 0 && stream.State.FirstSeq > next {
-		s.log.ErrorContext(ctx, "outboxnats: messages expired before the consumer read them, so "+
-			"events may be lost; raise the stream's MaxAge",
-			"durable", c.Name, "from", next, "to", stream.State.FirstSeq-1)
-	}
 }

@@ -38,9 +38,9 @@ type reader struct {
 
 	// These belong to the goroutine that fetches.
 	initial    *jetstream.ConsumerInfo
-	delivered  uint64                   // the last consumer sequence seen
-	buffer     map[uint64]jetstream.Msg // received but not passed on, by stream sequence
-	missing    int                      // initially pending messages that have not arrived
+	delivered  uint64             // the last consumer sequence seen
+	buffer     map[uint64]message // received but not passed on, by stream sequence
+	missing    int                // initially pending messages that have not arrived
 	isCaughtUp bool
 	isBroken   bool
 
@@ -54,7 +54,7 @@ var _ subscribe.ExclusiveSource = (*reader)(nil)
 func newReader(s *OrderedSubscriber, partition int, stop context.CancelFunc) *reader {
 	return &reader{
 		source: s.partitions[partition], owner: s, partition: partition, stop: stop,
-		buffer:  map[uint64]jetstream.Msg{},
+		buffer:  map[uint64]message{},
 		unknown: map[uint64]time.Time{}, due: map[uint64]time.Time{},
 	}
 }
@@ -81,7 +81,7 @@ func (r *reader) Fetch(ctx context.Context, n int, deliver func(*subscribe.Deliv
 		r.deliverBuffer(deliver)
 		return nil
 	}
-	return r.pull(ctx, n*len(r.owner.partitions), func(msg jetstream.Msg) {
+	return r.pull(ctx, n*len(r.owner.partitions), func(msg message) {
 		if r.receive(msg); !r.isBroken {
 			r.deliverBuffer(deliver)
 		}
@@ -131,7 +131,7 @@ func (r *reader) catchUp(ctx context.Context) error {
 }
 
 // receive buffers a message, and stops the reader if an earlier delivery did not arrive.
-func (r *reader) receive(msg jetstream.Msg) {
+func (r *reader) receive(msg message) {
 	meta, err := msg.Metadata()
 	if err != nil {
 		return // not a delivery of the consumer; the pull reports the error
@@ -153,7 +153,7 @@ func (r *reader) receive(msg jetstream.Msg) {
 // answer cannot be sent, the message is redelivered and answered then.
 func (r *reader) deliverBuffer(deliver func(*subscribe.Delivery)) {
 	buffer := r.buffer
-	r.buffer = map[uint64]jetstream.Msg{}
+	r.buffer = map[uint64]message{}
 	for _, sequence := range slices.Sorted(maps.Keys(buffer)) {
 		msg := buffer[sequence]
 		partition := partitionOf(msg.Headers(), msg.Data(), sequence, len(r.owner.partitions))

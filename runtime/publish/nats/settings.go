@@ -19,8 +19,6 @@ func streamProblems(c jetstream.StreamConfig) (problems []string) {
 		"restart: recreate it with FileStorage")
 	add(c.Retention == jetstream.InterestPolicy, "it drops messages published while there "+
 		"is no consumer: set Retention to LimitsPolicy")
-	add(c.PersistMode == jetstream.AsyncPersistMode, "it acknowledges messages before writing "+
-		"them, so a crash loses events: recreate it without AsyncPersistMode")
 	full := c.MaxMsgs > 0 || c.MaxBytes > 0
 	add(full && c.Discard != jetstream.DiscardNew, "once it is full it removes the oldest "+
 		"messages, handled or not: set Discard to DiscardNew, so that events wait in the outbox")
@@ -29,7 +27,21 @@ func streamProblems(c jetstream.StreamConfig) (problems []string) {
 	return problems
 }
 
-// consumerProblems does the same for a consumer. Without these settings a subscriber loses events.
+// warning is a finding that verify reports without failing.
+type warning struct{ error }
+
+func (warning) Warning() bool { return true }
+
+// streamWarning describes a risk that the stream's owner may have chosen, or returns nil.
+func streamWarning(c jetstream.StreamConfig) error {
+	if c.PersistMode != jetstream.AsyncPersistMode {
+		return nil
+	}
+	return warning{fmt.Errorf("outboxnats: stream %s acknowledges messages before writing them, "+
+		"so a crash loses events: recreate it without AsyncPersistMode", c.Name)}
+}
+
+// consumerProblems describes the settings of a consumer with which a subscriber loses events.
 func consumerProblems(c jetstream.ConsumerConfig) (problems []string) {
 	add := problemList(&problems)
 	add(c.AckPolicy != jetstream.AckExplicitPolicy, "its acknowledgement policy is %s: recreate "+

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"sync"
 	"time"
@@ -28,21 +29,27 @@ const (
 
 // source pulls messages from a consumer.
 type source struct {
-	name     string
-	consumer jetstream.Consumer
-	ackWait  time.Duration
-	maxWait  time.Duration // of one pull
-	maxFetch int           // messages in one pull
-	infoMu   sync.Mutex    // Consumer.Info is not safe for concurrent use
+	name, stream string
+	js           jetstream.JetStream // nil unless the consumer came from EnsureConsumer
+	log          *slog.Logger
+	floor        uint64 // messages up to this sequence were handled by other consumers
+	expiry       expiry
+	consumer     jetstream.Consumer
+	ackWait      time.Duration
+	maxWait      time.Duration // of one pull
+	maxFetch     int           // messages in one pull
+	infoMu       sync.Mutex    // Consumer.Info is not safe for concurrent use
 }
 
-func newSource(consumer jetstream.Consumer, maxWait time.Duration) *source {
+func newSource(consumer jetstream.Consumer, maxWait time.Duration, log *slog.Logger) *source {
 	c := consumer.CachedInfo().Config
 	ackWait := c.AckWait
 	for _, wait := range c.BackOff {
 		ackWait = min(ackWait, wait)
 	}
+	ensured, _ := consumer.(connected)
 	return &source{
+		js: ensured.js, stream: consumer.CachedInfo().Stream, log: log,
 		name: consumer.CachedInfo().Name, consumer: consumer, ackWait: ackWait,
 		maxWait:  min(maxWait, cmp.Or(c.MaxRequestExpires, maxWait)),
 		maxFetch: cmp.Or(c.MaxRequestBatch, math.MaxInt),
@@ -71,20 +78,21 @@ func (s *source) info(ctx context.Context) (*jetstream.ConsumerInfo, error) {
 }
 
 // pull passes up to n messages to receive. Its errors are those of subscribe.Source.
-func (s *source) pull(ctx context.Context, n int, receive func(jetstream.Msg)) error {
-	began, some := time.Now(), false
-	batch, err := s.consumer.Fetch(min(n, s.maxFetch), jetstream.FetchMaxWait(s.maxWait))
-	if err == nil {
-		for msg := range batch.Messages() {
-			receive(msg)
-			some = true
-		}
-		err = batch.Error()
+func (s *source) pull(ctx context.Context, n int, receive func(message)) error {
+	fetch := s.fetch
+	if s.js != nil {
+		s.reportExpired(ctx)
+		fetch = s.request
 	}
+	began, wanted := time.Now(), min(n, s.maxFetch)
+	err := fetch(wanted, func(msg message) { wanted--; receive(msg) })
 	switch {
-	case err == nil && (some || time.Since(began) < s.maxWait+pullGrace):
+	case err == nil:
+		if wanted > 0 {
+			s.expiry.noteCaughtUp(began)
+		}
 		return nil
-	case err == nil, errors.Is(err, jetstream.ErrConsumerLeadershipChanged):
+	case isAny(err, []error{subscribe.ErrNoAnswer, jetstream.ErrConsumerLeadershipChanged}):
 		return subscribe.ErrNoAnswer
 	case isAny(err, closed), errors.Is(err, nats.ErrNoResponders) && s.isGone(ctx):
 		return fmt.Errorf("outboxnats: pull: %w: %w", subscribe.ErrConsumerGone, err)
@@ -107,7 +115,7 @@ func (s *source) isGone(ctx context.Context) bool {
 
 var missing = []error{jetstream.ErrConsumerNotFound, jetstream.ErrStreamNotFound}
 
-func deliveryOf(msg jetstream.Msg) *subscribe.Delivery {
+func deliveryOf(msg message) *subscribe.Delivery {
 	d := &subscribe.Delivery{Topic: msg.Subject(), Receipt: receipt{msg}}
 	meta, err := msg.Metadata()
 	if err != nil { // which no message of a consumer has
@@ -120,7 +128,7 @@ func deliveryOf(msg jetstream.Msg) *subscribe.Delivery {
 }
 
 // receipt answers by publishing to the message's reply subject, and waits for nothing.
-type receipt struct{ msg jetstream.Msg }
+type receipt struct{ msg message }
 
 // Ack implements subscribe.Receipt.
 func (r receipt) Ack(context.Context) error { return r.msg.Ack() }

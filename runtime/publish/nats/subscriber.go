@@ -56,7 +56,9 @@ func NewSubscriber(
 		log.Warn("outboxnats: delivery stops once MaxAckPending messages wait behind failing "+
 			"events; set it to -1", "max_ack_pending", c.MaxAckPending)
 	}
-	source := &sharedSource{source: newSource(consumer, pullWait), isSerial: c.MaxAckPending == 1}
+	source := &sharedSource{
+		source: newSource(consumer, pullWait, log), isSerial: c.MaxAckPending == 1,
+	}
 	if !source.isSerial {
 		log.Warn(errUnordered.Error())
 	}
@@ -82,7 +84,7 @@ type sharedSource struct {
 
 // Fetch implements subscribe.Source.
 func (s *sharedSource) Fetch(ctx context.Context, n int, deliver func(*subscribe.Delivery)) error {
-	return s.pull(ctx, n, func(msg jetstream.Msg) { deliver(deliveryOf(msg)) })
+	return s.pull(ctx, n, func(msg message) { deliver(deliveryOf(msg)) })
 }
 
 // Unanswered implements subscribe.AccountingSource.

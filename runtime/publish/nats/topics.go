@@ -1,6 +1,7 @@
 package outboxnats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	return problem("stream", config.Name, streamProblems(config))
+	return cmp.Or(problem("stream", config.Name, streamProblems(config)), streamWarning(config))
 }
 
 // MaxPayload implements outbox.SizeLimiter, using the lower of the server's and the stream's limit.

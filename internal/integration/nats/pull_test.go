@@ -1,0 +1,73 @@
+package servertest
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
+)
+
+func TestLateDeliveriesAreNotDropped(t *testing.T) {
+	t.Parallel()
+	w, k := newWorld(t), newKeyOrder(t)
+	proxy, js := w.connectByProxy(t)
+	config := orderedConfig(1)
+	config.Consumer.AckWait = time.Hour
+	startOrdered(t, js, config, k.handler())
+	k.publish(w, 1)
+	k.await()
+	proxy.Delay(2 * time.Second)
+	w.publish(t, event("late", "0"))
+	k.published["late"]++
+	k.await()
+	proxy.Delay(0)
+}
+
+func TestMessageThatResemblesAStatusDoesNotStall(t *testing.T) {
+	t.Parallel()
+	w, k := newWorld(t), newKeyOrder(t)
+	_, err := w.js.PublishMsg(t.Context(),
+		&nats.Msg{Subject: "orders.placed", Header: nats.Header{"Status": {"paid"}}})
+	check(t, err)
+	k.publish(w, 1)
+	startOrdered(t, w.js, orderedConfig(1), k.handler())
+	k.await()
+}
+
+func TestConsumerWithoutEnsureReceivesMessages(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	c, err := w.stream.CreateConsumer(t.Context(), orderedConfig(1).Consumer)
+	check(t, err)
+	w.publish(t, event("k", "1"))
+	start(t, c, outboxnats.SubscriberConfig{}, failWith(nil))
+	eventually(t, "the acknowledgement", func() bool { return unsettled(t, w) == 0 })
+}
+
+func TestMessagesThatExpireBehindASlowHandlerAreLogged(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(c *jetstream.StreamConfig) { c.MaxAge = time.Second })
+	var log record
+	stalled, resume := context.WithCancel(t.Context())
+	defer resume()
+	start(t, w.consumer(t, orderedConfig(1).Consumer),
+		outboxnats.SubscriberConfig{Concurrency: 1, Logger: log.logger(slog.LevelError)},
+		func(context.Context, *outbox.Message) error { <-stalled.Done(); return nil })
+	eventually(t, "a full queue", func() bool {
+		w.publish(t, event("k", "1"))
+		return w.look(t).Delivered.Consumer >= 4
+	})
+	w.publish(t, event("k", "unread"))
+	eventually(t, "expiry", func() bool {
+		info, err := w.stream.Info(t.Context())
+		return err == nil && info.State.Msgs == 0
+	})
+	resume()
+	eventually(t, "an error", func() bool { return log.has("expired before") })
+}

@@ -1,0 +1,56 @@
+package outboxnats
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// expiry schedules a source's checks for messages that MaxAge removed before they were read.
+type expiry struct {
+	mu       sync.Mutex
+	maxAge   time.Duration // at the last check
+	caughtUp time.Time     // when the last pull began that found no further messages
+	next     time.Time     // the earliest time of the next check
+}
+
+func (e *expiry) noteCaughtUp(at time.Time) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.caughtUp = at
+}
+
+// reportExpired logs an error if the stream has dropped messages beyond the consumer's position. It
+// must run before a pull, which moves that position. A consumer that keeps up is not checked.
+func (s *source) reportExpired(ctx context.Context) {
+	e := &s.expiry
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if time.Now().Before(e.next) || time.Since(e.caughtUp) < e.maxAge {
+		return
+	}
+	c, err := s.info(ctx)
+	if err != nil {
+		return // the pull reports it
+	}
+	e.next = time.Now().Add(10 * time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	stream, err := s.js.Stream(ctx, s.stream)
+	if err != nil {
+		return // a subscriber does not need the right to read the stream's info
+	}
+	config, first := stream.CachedInfo().Config, stream.CachedInfo().State.FirstSeq
+	if config.MaxAge == 0 || config.Retention != jetstream.LimitsPolicy {
+		return // under other policies, acknowledgements also remove messages
+	}
+	e.maxAge, e.next = config.MaxAge, time.Now().Add(min(config.MaxAge/10, 10*time.Second))
+	unread := max(c.Delivered.Stream, s.floor) + 1
+	if first > unread && (c.Delivered.Consumer > 0 || time.Since(c.Created) > config.MaxAge) {
+		s.log.ErrorContext(ctx, "outboxnats: messages expired before the consumer read them, so "+
+			"events may be lost; raise the stream's MaxAge",
+			"durable", s.name, "from", unread, "to", first-1)
+	}
+}
