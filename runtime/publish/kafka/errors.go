@@ -78,3 +78,8 @@ func brokerError(code int16, message *string) error {
 	}
 	return fmt.Errorf("%w (the broker reported %q)", err, *message)
 }
+
+// warning is a finding that verify reports without failing.
+type warning struct{ error }
+
+func (warning) Warning() bool { return true }

@@ -70,7 +70,7 @@ type SubscriberStats struct {
 func NewSubscriber(
 	options []kgo.Opt, handler inbox.Handler, config SubscriberConfig,
 ) (*Subscriber, error) {
-	parts, err := subscribe.New(nil, handler, config)
+	parts, err := subscribe.New(standby{}, handler, config)
 	if err != nil {
 		return nil, fmt.Errorf("outboxkafka: %w", err)
 	}
@@ -103,6 +103,11 @@ const leaveTimeout = 5 * time.Second
 // the inbox reports outbox.ErrUnusable, Run returns an error that wraps it. Run may be called again
 // after it returns.
 func (s *Subscriber) Run(ctx context.Context) error {
+	var maintaining sync.WaitGroup
+	defer maintaining.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	maintaining.Go(func() { _ = s.parts.Run(ctx) }) // a standby source cannot fail
 	for {
 		if err := s.runMember(ctx); !errors.Is(err, errTopicDeleted) {
 			return err
@@ -146,5 +151,16 @@ func (s *Subscriber) runMember(ctx context.Context) error {
 		errors.Is(cause, errTopicDeleted) {
 		return cause
 	}
+	return nil
+}
+
+// standby is a source without messages. Running it maintains the inbox of a member that has no
+// partition yet, so that the other members do not skip events that only its release handles.
+type standby struct{}
+
+func (standby) AckWait() time.Duration { return 0 }
+
+func (standby) Fetch(ctx context.Context, _ int, _ func(*subscribe.Delivery)) error {
+	<-ctx.Done()
 	return nil
 }

@@ -89,12 +89,12 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 		return fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
 	}
 	problems := found.problems()
-	if found.replicas < 3 && found.settings[minInSync] == "1" {
+	if len(problems) == 0 && found.replicas < 3 && found.settings[minInSync] == "1" {
 		// Only verify reports this: a service must still start on a topic that it once created.
 		if least, _ := defaultsOf(ctx, p.client, found.brokers); least.inSync > 1 {
-			problems = append(problems, fmt.Sprintf("it is less durable than the cluster's "+
+			return warning{fmt.Errorf("outboxkafka: topic %s is less durable than the cluster's "+
 				"default: give it %d replicas and set min.insync.replicas to %d",
-				max(least.replicas, least.inSync), least.inSync))
+				topic, max(least.replicas, least.inSync), least.inSync)}
 		}
 	}
 	return problem(topic, problems)

@@ -1,0 +1,32 @@
+package servertest
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+)
+
+type maintainedInbox struct {
+	inbox.Handler
+	maintained atomic.Bool
+}
+
+func (*maintainedInbox) Config() inbox.Config { return inbox.Config{} }
+
+func (m *maintainedInbox) Upkeep(context.Context) error {
+	m.maintained.Store(true)
+	return nil
+}
+
+// Upkeep announces the events that a release handles.
+func TestMemberWithoutPartitionsMaintainsItsInbox(t *testing.T) {
+	t.Parallel()
+	var h maintainedInbox
+	newWorld(t).start(t, outboxkafka.SubscriberConfig{}, &h, kgo.ConsumeTopics("missing"))
+	eventually(t, "upkeep", h.maintained.Load)
+}
