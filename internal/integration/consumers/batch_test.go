@@ -150,3 +150,22 @@ func TestBatchKeepsSessionSettingsOfPool(t *testing.T) {
 		equal(t, "transactions", column(t, db, countTransactions)[0], transactions)
 	}
 }
+
+func TestBatchOnSessionWithRoleAndTemporarySchema(t *testing.T) {
+	t.Parallel()
+	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) {
+		c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+			_, err := conn.Exec(ctx, `SELECT set_config('role', current_user, false);
+				CREATE TEMP TABLE scratch () ON COMMIT DROP`)
+			return err
+		}
+	})
+	for third, transactions := range map[string]int{
+		"SET LOCAL ROLE pg_monitor": 1, "CREATE TEMP TABLE effect (n integer) ON COMMIT DROP": 5,
+	} {
+		execute(t, db, "DELETE FROM effect")
+		deliverBatch(t, bookAfter(pool, third,
+			"DO $$ BEGIN ASSERT current_setting('role') = session_user; END $$").KeepSettings())
+		equal(t, third, column(t, db, countTransactions)[0], transactions)
+	}
+}

@@ -24,23 +24,20 @@ var Query = `SELECT pg_current_xact_id()::text, session_user::text, current_sett
 	(SELECT coalesce(string_agg(DISTINCT
 			format('%s.%I', connamespace::regnamespace, conname), ', '), '')
 		FROM pg_constraint WHERE condeferred AND has_schema_privilege(connamespace, 'USAGE')
-			AND NOT pg_is_other_temp_schema(connamespace))`
-
-// CheckQuery selects the row for State.Check.
-var CheckQuery = `SELECT pg_current_xact_id()::text, session_user::text,
-	pg_my_temp_schema() <> 0 AND EXISTS (SELECT FROM pg_depend
-		WHERE refclassid = 'pg_namespace'::regclass AND refobjid = pg_my_temp_schema())`
+			AND NOT pg_is_other_temp_schema(connamespace)),
+	pg_my_temp_schema() <> 0`
 
 // State is the state of a session before the first handler of a transaction.
 type State struct {
 	transaction, user, role string
 	settings                string // a JSON object, or ""
 	deferred                string // the quoted names of initially deferred constraints
+	hasTempSchema           bool
 }
 
 // Fields returns the destinations for scanning the row of Query.
 func (s *State) Fields() []any {
-	return []any{&s.transaction, &s.user, &s.role, &s.settings, &s.deferred}
+	return []any{&s.transaction, &s.user, &s.role, &s.settings, &s.deferred, &s.hasTempSchema}
 }
 
 // Reset calls queue with each of the statements that restore the state.
@@ -49,7 +46,11 @@ func (s *State) Reset(queue func(sql string, args ...any)) {
 	queue("SET CONSTRAINTS ALL IMMEDIATE")
 	queue("CLOSE ALL")
 	queue("RESET ALL")
-	queue("SELECT set_config('role', $1, true)", s.role)
+	if s.role == "none" {
+		queue("SET LOCAL ROLE NONE") // cheaper than a query
+	} else {
+		queue("SELECT set_config('role', $1, true)", s.role)
+	}
 	if s.settings != "" {
 		queue("SELECT set_config(key, value, false) FROM json_each_text($1::text::json)",
 			s.settings)
@@ -57,6 +58,17 @@ func (s *State) Reset(queue func(sql string, args ...any)) {
 	if s.deferred != "" {
 		queue("SET CONSTRAINTS " + s.deferred + " DEFERRED")
 	}
+}
+
+// CheckQuery selects the row for Check. It reads the catalogue only in a session that has used
+// temporary objects before.
+func (s *State) CheckQuery() string {
+	const query = "SELECT pg_current_xact_id()::text, session_user::text, "
+	if !s.hasTempSchema {
+		return query + "pg_my_temp_schema() <> 0"
+	}
+	return query + `EXISTS (SELECT FROM pg_depend
+		WHERE refclassid = 'pg_namespace'::regclass AND refobjid = pg_my_temp_schema())`
 }
 
 // Check scans the row of CheckQuery, and returns an error if a handler left state that Reset cannot

@@ -207,7 +207,7 @@ func (tx resettingTx) Exec(
 	}
 	var batch pgx.Batch
 	tx.session.Reset(func(sql string, args ...any) { batch.Queue(sql, args...) })
-	batch.Queue(pgsession.CheckQuery).
+	batch.Queue(tx.session.CheckQuery()).
 		QueryRow(func(row pgx.Row) error { return tx.session.Check(row.Scan) })
 	batch.Queue(sql, args...).Exec(func(t pgconn.CommandTag) error { tag = t; return nil })
 	err = tx.SendBatch(ctx, &batch).Close()
