@@ -172,3 +172,26 @@ sql:
         omit_sqlc_version: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
+  - engine: postgresql
+    schema: internal/fixtures/postgresql/reconciled/events/outboxdb/schema.sql
+    queries: internal/fixtures/postgresql/reconciled/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: internal/fixtures/postgresql/reconciled/events/outboxdb
+        sql_package: pgx/v5
+        omit_sqlc_version: true
+        emit_exported_queries: true
+        emit_result_struct_pointers: true
+        overrides:
+          - {db_type: timestamptz, go_type: time.Time}
+  - engine: sqlite
+    schema: internal/fixtures/sqlite/reconciled/events/outboxdb/schema.sql
+    queries: internal/fixtures/sqlite/reconciled/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: internal/fixtures/sqlite/reconciled/events/outboxdb
+        omit_sqlc_version: true
+        emit_result_struct_pointers: true
+        emit_pointers_for_null_types: true
