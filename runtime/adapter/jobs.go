@@ -65,12 +65,16 @@ func (s *SQLite) ReserveForJobs(
 	ctx context.Context, in func(*sql.Tx) jobstore.Statements,
 ) (jobstore.Reserved, error) {
 	transact, release := s.Transact, func() {}
-	if p := s.pool.Stats(); p.MaxOpenConnections-p.InUse > 2 {
+	if s.pool.Stats().MaxOpenConnections > 0 && s.pin() {
 		conn, err := s.pool.Conn(ctx)
 		if err != nil {
+			s.pinned.Add(-1)
 			return jobstore.Reserved{}, err
 		}
-		release = func() { _ = conn.Close() }
+		release = func() {
+			_ = conn.Close()
+			s.pinned.Add(-1)
+		}
 		transact = func(ctx context.Context, f func(*sql.Tx) error) error {
 			defer s.holdTurn()()
 			return s.transactOn(ctx, conn, f)

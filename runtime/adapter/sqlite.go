@@ -20,6 +20,7 @@ type SQLite struct {
 	schema   storage.Schema
 	takeLock func(context.Context, *sql.Tx) error
 	writer   chan struct{} // full while Transact runs
+	pinned   atomic.Int64  // connections that listeners and job runners keep
 	opened   atomic.Pointer[openedFile]
 }
 

@@ -127,14 +127,25 @@ func (s *SQLite) Checkpoint(ctx context.Context) error {
 	})
 }
 
+// pin counts a connection that the caller will keep, unless that leaves the pool fewer than two.
+func (s *SQLite) pin() bool {
+	pinned, limit := s.pinned.Add(1), int64(s.pool.Stats().MaxOpenConnections)
+	if limit > 0 && limit-pinned < 2 {
+		s.pinned.Add(-1)
+		return false
+	}
+	return true
+}
+
 // commitPoll is how often Listen looks for other connections' commits.
 const commitPoll = 2 * time.Millisecond
 
 // Listen implements storage.Store.Listen by polling data_version on a dedicated connection.
 func (s *SQLite) Listen(ctx context.Context, p storage.ListenParams) error {
-	if n := s.pool.Stats().MaxOpenConnections; n == 1 || n == 2 {
+	if !s.pin() {
 		return storage.ErrUnsupported
 	}
+	defer s.pinned.Add(-1)
 	conn, err := s.pool.Conn(ctx)
 	if err != nil {
 		return err

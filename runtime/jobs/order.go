@@ -143,7 +143,7 @@ func ending(j jobstore.Ref, from, to State) jobstore.Move {
 func move(
 	ctx context.Context, s jobstore.Statements, jobs []jobstore.Ref, m jobstore.Move,
 ) (seqs []int64, err error) {
-	if m.To == StateDone && len(jobs) > 0 {
+	if m.To == StateDone && !m.Retained && len(jobs) > 0 {
 		seqs, err = s.Delete(ctx, jobs, m.From)
 		jobs = without(jobs, seqs)
 	}

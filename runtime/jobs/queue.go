@@ -138,7 +138,10 @@ func (q *queue) claim(ctx context.Context, k *keeper) (progress bool, err error)
 		for p := range q.lanes {
 			q.lanes[p].found, q.lanes[p].after = true, jobstore.Position{}
 		}
-		defer func() { q.nextRescan = time.Now().Add(time.Second) }()
+		defer func(began time.Time) { // slow rescans happen less often
+			pause := min(max(time.Second, 20*time.Since(began)), 5*time.Second)
+			q.nextRescan = time.Now().Add(pause)
+		}(time.Now())
 	}
 	for p := prioritySuspect; p <= priorityLow && q.free() > 0 && err == nil; p++ {
 		l := &q.lanes[p]

@@ -160,7 +160,7 @@ func (a *Attempt) limit(
 // fence applies m, or returns ErrLeaseLost. It waits while a renewal has the row locked.
 func (a *Attempt) fence(ctx context.Context, s jobstore.Statements, m jobstore.Move) error {
 	a.completing.Store(m.To != StateRunning)
-	if m.To == StateDone && a.route.Type.Retention == 0 {
+	if m.To == StateDone && !m.Retained {
 		if deleted, err := s.Complete(ctx, a.job.Ref); deleted || err != nil {
 			return err
 		}

@@ -77,6 +77,7 @@ func (a *Attempt) again(o outcome, delay time.Duration, text string) verdict {
 // completion returns the move that stores a handler's result or Failure, or else an error.
 func (a *Attempt) completion(result any, err error) (jobstore.Move, error) {
 	m := ending(a.job.Ref, StateRunning, StateDone)
+	m.Retained = a.job.Retained
 	if err != nil {
 		var failure Failure
 		if !errors.As(err, &failure) {

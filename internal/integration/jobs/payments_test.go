@@ -167,3 +167,16 @@ func TestRunnerReportsMetrics(t *testing.T) {
 		})
 	}
 }
+
+func TestRunnersShareASmallSQLitePool(t *testing.T) {
+	t.Parallel()
+	for size := 1; size <= 4; size++ {
+		w := newWorld(t, "sqlite")
+		w.db.SetMaxOpenConns(size)
+		for n := range int64(3) {
+			w.start(jobs.Config{}, w.chores(nil))
+			w.enqueue(events.ChoreWriteV1{}, events.ChoreCallV1{})
+			w.await("SELECT count(*) FROM effect", 2*(n+1))
+		}
+	}
+}

@@ -71,7 +71,7 @@ type Claimed struct {
 	ID                     outbox.ID
 	Type                   string // with its version
 	Attempts               int
-	Cancel                 bool
+	Cancel, Retained       bool
 	Payload                []byte
 	Headers, Cursor, Error string
 	DueAt, LeaseEnd        time.Time
@@ -90,10 +90,11 @@ type Move struct {
 	From, To, Outcome State
 	// Delay sets AvailableAt from now. Done jobs add their retention, and cancelled jobs that
 	// become ready have no delay.
-	Delay   time.Duration
-	OnlyDue bool // skip jobs whose AvailableAt is in the future
-	Refund  bool // take back one attempt
-	Reset   bool // clear the attempts and the cancellation
+	Delay    time.Duration
+	OnlyDue  bool // skip jobs whose AvailableAt is in the future
+	Refund   bool // take back one attempt
+	Reset    bool // clear the attempts and the cancellation
+	Retained bool // the jobs are known to have a retention; stores ignore this
 
 	// Zero values leave these columns unchanged.
 	Priority                       int
