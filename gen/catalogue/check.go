@@ -50,6 +50,7 @@ var checks = []func(*checker){
 	(*checker).formerNames,
 	(*checker).fieldNames,
 	(*checker).eventMethods,
+	(*checker).jobMethods,
 	(*checker).packageNames,
 	(*checker).fileNames,
 }

@@ -85,3 +85,16 @@ func (k *checker) eventMethods() {
 		}
 	}
 }
+
+// jobMethods checks that no argument has the name of the method that every job needs.
+func (k *checker) jobMethods() {
+	for _, j := range k.Jobs {
+		for _, f := range j.Args {
+			if f.GoName == "OutboxJob" {
+				k.add(diag.New(diag.NameReserved, f.Pos,
+					"field %s has the Go name %s, which conflicts with a method of %s",
+					f.Name, f.GoName, j.GoName).WithHelp("give it a go_name"))
+			}
+		}
+	}
+}

@@ -61,7 +61,7 @@ var (
 // withoutEvents are the tables whose rows are no events.
 var withoutEvents = []string{
 	"outbox_meta", "outbox_schema", "outbox_relay", "outbox_shard", "outbox_retention",
-	"outbox_action", "inbox_attempt", "idempotency_key",
+	"outbox_action", "inbox_attempt", "idempotency_key", "job", "job_control",
 }
 
 // stateOfTable is the state in which the events of a table are. Those of outbox have several, which

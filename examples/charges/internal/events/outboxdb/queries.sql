@@ -460,7 +460,7 @@ WHERE seq IN (SELECT j.seq FROM "job" j
       AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(@types AS TEXT)) AS v)
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || CAST(@queue AS TEXT) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT @count)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at;
+RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us;
 
 -- name: ListJobCandidates :many
 -- Queues with keys or a limit choose their jobs under the control row's lock.
@@ -482,7 +482,7 @@ UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(@fence
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@lease_us AS INTEGER),
     unique_key = CASE WHEN unique_while <> 'pending' THEN unique_key END
 WHERE seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at;
+RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us;
 
 -- name: ListJobHeads :many
 -- Returns each key's first blocked job, unless another job holds the key.

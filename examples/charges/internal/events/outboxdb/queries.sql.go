@@ -83,7 +83,7 @@ WHERE seq IN (SELECT j.seq FROM "job" j
       AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(?7 AS TEXT)) AS v)
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || CAST(?3 AS TEXT) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT ?8)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at
+RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
 `
 
 type ClaimJobsParams struct {
@@ -112,6 +112,7 @@ type ClaimJobsRow struct {
 	LastError   string
 	DueAt       int64
 	AvailableAt int64
+	RetentionUs int64
 }
 
 func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJobsRow, error) {
@@ -147,6 +148,7 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 			&i.LastError,
 			&i.DueAt,
 			&i.AvailableAt,
+			&i.RetentionUs,
 		); err != nil {
 			return nil, err
 		}
@@ -2653,7 +2655,7 @@ UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(?1 AS 
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?2 AS INTEGER),
     unique_key = CASE WHEN unique_while <> 'pending' THEN unique_key END
 WHERE seq IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at
+RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
 `
 
 type StartJobsParams struct {
@@ -2677,6 +2679,7 @@ type StartJobsRow struct {
 	LastError   string
 	DueAt       int64
 	AvailableAt int64
+	RetentionUs int64
 }
 
 func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJobsRow, error) {
@@ -2703,6 +2706,7 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 			&i.LastError,
 			&i.DueAt,
 			&i.AvailableAt,
+			&i.RetentionUs,
 		); err != nil {
 			return nil, err
 		}

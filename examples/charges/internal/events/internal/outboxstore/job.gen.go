@@ -134,6 +134,7 @@ func claimedJob[R outboxdb.ClaimJobsRow | outboxdb.StartJobsRow](row *R) jobstor
 		Type: storage.TypeName(r.Type, int(r.Version)), Attempts: int(r.Attempts),
 		Cancel: fromBool(r.Cancel), Payload: r.Payload, Headers: r.Headers, Cursor: r.Cursor,
 		Error: r.LastError, DueAt: fromTime(r.DueAt), LeaseEnd: fromTime(r.AvailableAt),
+		Retained: r.RetentionUs > 0,
 	}
 }
 
