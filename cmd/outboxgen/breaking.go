@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"maps"
 	"time"
@@ -35,6 +36,7 @@ func runBreaking(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
+	f.warnOfEmptyBaseline()
 	s, err := c.open(ctx, args, false)
 	if err != nil {
 		return exitFailed, err
@@ -103,4 +105,14 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		maps.Copy(result.sources, old.text.Files)
 	}
 	return result, nil
+}
+
+// warnOfEmptyBaseline reports --against "", which usually comes from an unset variable in CI.
+func (f flags) warnOfEmptyBaseline() {
+	f.Visit(func(given *flag.Flag) {
+		if given.Name == "against" && given.Value.String() == "" {
+			fmt.Fprintln(f.env.Stderr, "outboxgen: warning: --against is empty, so changes that "+
+				"are already generated are not checked")
+		}
+	})
 }

@@ -30,6 +30,7 @@ func runCheck(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
+	f.warnOfEmptyBaseline()
 	s, err := c.open(ctx, args, false)
 	if err != nil {
 		return exitFailed, err

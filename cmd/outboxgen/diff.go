@@ -23,6 +23,7 @@ func runDiff(ctx context.Context, args []string, env Env) (int, error) {
 		return exitFailed, err
 	}
 	c := &compile{env: env, format: newChoice("text")}
+	f.warnOfEmptyBaseline()
 	s, err := c.open(ctx, args, false)
 	if err != nil {
 		return exitFailed, err

@@ -70,3 +70,8 @@ func (p place) lockOf(service string) *lock.Lock {
 	}
 	return l
 }
+
+func (s *session) isRevision(ctx context.Context, ref string) bool {
+	_, err := remote.Repository(filepath.Dir(s.path)).Commit(ctx, ref)
+	return err == nil
+}

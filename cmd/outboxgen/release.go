@@ -20,6 +20,7 @@ type release struct {
 	text       *catalogue.Text // nil if there is only its lock
 	model      lock.Model
 	migrations []lock.Migration
+	lockedFrom string // if read from a lock, the file name of its catalogue
 }
 
 // place is where an earlier state is.
@@ -42,14 +43,36 @@ func (s *session) earlier(ctx context.Context, against, service string) (*releas
 	}
 	switch info, err := os.Stat(absolute(s.env, against)); {
 	case err == nil && info.Mode().IsRegular():
-		return s.onDisk(filepath.Dir(against)).release(filepath.Base(against))
+		r, err := s.onDisk(filepath.Dir(against)).file(filepath.Base(against))
+		// A file such as the executable "main" must not hide the branch of that name.
+		if err == nil || !s.isRevision(ctx, against) {
+			return r, err
+		}
 	case err == nil && info.IsDir():
 		there := s.onDisk(against)
 		if _, err := fs.Stat(there.files, name); !errors.Is(err, fs.ErrNotExist) {
 			return there.release(name)
 		}
+		if there.lockOf(service) != nil {
+			return there.lockOnly()
+		}
 	}
 	return s.revision(ctx, against, name, service)
+}
+
+// file reads a catalogue or a lock, whatever its name.
+func (p place) file(name string) (*release, error) {
+	data, err := p.read(name)
+	if err != nil {
+		return nil, err
+	}
+	if l, err := lock.Parse(data); err == nil && l.Model.Service != "" {
+		return lockedRelease(l), nil
+	}
+	if name == lock.Name && len(data) > 0 {
+		return p.lockOnly()
+	}
+	return p.release(name)
 }
 
 func (s *session) onDisk(dir string) place {
@@ -61,9 +84,6 @@ func (s *session) onDisk(dir string) place {
 
 // release reads a catalogue and the lock beside it.
 func (p place) release(name string) (*release, error) {
-	if name == lock.Name {
-		return p.lockOnly()
-	}
 	data, err := p.read(name)
 	if err != nil {
 		return nil, err
@@ -82,7 +102,7 @@ func (p place) release(name string) (*release, error) {
 		m := lock.Normalise(c)
 		m.Removed = r.model.Removed
 		r.model = m
-	case locked == nil:
+	case locked == nil || locked.lockedFrom != name: // a lock replaces only its own catalogue
 		return nil, fmt.Errorf("cannot compare with %s, which has errors: line %d: %s",
 			r.text.Name, list[0].Pos.Line, list[0].Message)
 	}
@@ -114,5 +134,9 @@ func (p place) lockOnly() (*release, error) {
 	if l.Model.Service == "" {
 		return nil, nil
 	}
-	return &release{model: l.Model, migrations: l.Migrations}, nil
+	return lockedRelease(l), nil
+}
+
+func lockedRelease(l *lock.Lock) *release {
+	return &release{model: l.Model, migrations: l.Migrations, lockedFrom: l.Catalogue}
 }
