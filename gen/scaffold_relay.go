@@ -62,7 +62,6 @@ type consumerView struct {
 	*catalogue.Consumer
 	Handler     string // name of the Go type
 	Group       string // includes the service, as two services may use one consumer name
-	Topics      []string
 	ManualLifts []*catalogue.Lift
 }
 
@@ -73,14 +72,12 @@ func (v *relayView) addConsumer(c *catalogue.Consumer) {
 		Consumer: c, Handler: string(name) + "Handler", Group: v.Topic() + "." + c.Identity(),
 	}
 	for _, e := range c.Handles {
-		view.Topics = appendNew(view.Topics, e.Topic)
 		if e.Import != nil {
 			v.Imports = appendNew(v.Imports,
 				packageAlias(e)+" "+strconv.Quote(path.Join(v.Import, e.Import.Name)))
 		}
 	}
 	for _, l := range c.Lifts {
-		view.Topics = appendNew(view.Topics, l.From.Topic)
 		if l.Copied == nil {
 			view.ManualLifts = append(view.ManualLifts, l)
 		}

@@ -146,7 +146,21 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 		return integer(n).Op("*").Qual("time", unit)
 	})
 	add(c.Batch > 1, "Batch", number(c.Batch))
+	fields = append(fields, pair("Topics", texts(topicsOf(c))))
 	return jen.Dot("Configure").Call(inbox("Config").Add(valueLines(fields...)))
+}
+
+// topicsOf returns the sorted topics of the events that c handles or lifts.
+func topicsOf(c *catalogue.Consumer) []string {
+	var topics []string
+	for _, e := range c.Handles {
+		topics = append(topics, e.Topic)
+	}
+	for _, l := range c.Lifts {
+		topics = append(topics, l.From.Topic)
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }
 
 // importedNames makes the following, or nil if no import of the consumer lists its events:

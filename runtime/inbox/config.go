@@ -40,6 +40,9 @@ type Config struct {
 	// are being handled form a batch, without waiting for it to fill. If one fails, each is handled
 	// separately. Defaults to 1.
 	Batch int
+	// Topics lists the topics of the events that the consumer handles or lifts, for setting up its
+	// subscriptions. The inbox does not filter by topic.
+	Topics []string
 }
 
 // Catalogue lists the events of a service that a release knows.
