@@ -119,6 +119,12 @@ func alike(fields map[string]lock.Field, f lock.Field, same func(a, b lock.Field
 func (c *comparer) addedField(o owner, name string, f lock.Field) {
 	subject, at := o.name+"."+name, below(o.at, name)
 	switch {
+	case f.Rest && mayLack(f) && len(o.reserved) > 0 && !acceptsAnyMember(f):
+		c.breaks(diag.FieldSameType, NewReaders, at, subject,
+			fmt.Sprintf("new rest field %s can reject removed fields that stored events still "+
+				"have: %s", subject, list(o.reserved)),
+			"use {string: json} without constraints; or "+o.help)
+		c.last().was = nowhere
 	case f.Rest && mayLack(f):
 		c.fine(at, subject, fmt.Sprintf("%s keeps the members that %s does not declare", subject,
 			o.name))
@@ -142,6 +148,11 @@ func (c *comparer) addedField(o owner, name string, f lock.Field) {
 			"make it optional; or set it in every producer and add an exception (breaking.allow)")
 		c.last().was = nowhere
 	}
+}
+
+// acceptsAnyMember reports whether a rest field accepts any number of members of any type.
+func acceptsAnyMember(rest lock.Field) bool {
+	return parseShape(rest.Type).elem.name == "json" && len(limits(rest.Constraints)) == 0
 }
 
 // hasZeroDefault reports whether a field's default, if any, is the value that a producer writes
