@@ -260,12 +260,16 @@ func (k *checker) unknownEvent(w word, what string) {
 		near = k.nearest(wanted, slices.DeleteFunc(slices.Clone(k.eventNames),
 			func(name string) bool { return isForeign && !strings.HasPrefix(name, service+":") }))
 	}
+	isUnfetched := func(i *Import) bool { return i.Name == service && len(i.Offers) == 0 }
 	switch now := k.calledNow(w.text); {
 	case now != "":
 		d = d.WithHelp("it was renamed to %s, whose handler also receives messages with the old "+
 			"name", now)
 	case len(versions) > 0 && !versioned:
 		d = d.WithHelp("add the version: %s", listed(versions, " or "))
+	case isForeign && versioned && slices.ContainsFunc(k.Imports, isUnfetched):
+		d = d.WithHelp("the local copy of %s does not have it; run outboxgen generate to fetch it",
+			service)
 	case len(versions) > 0:
 		d = d.WithHelp("its versions are %s", listed(versions, " and "))
 	case near != "":
