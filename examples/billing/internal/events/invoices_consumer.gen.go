@@ -41,6 +41,7 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[*sql.Tx] {
 			"stock.reserved",
 		}},
 		Sources: []string{"shop/orders"},
+		Topics:  []string{"shop.orders"},
 	})
 }
 

@@ -28,6 +28,7 @@ func NewWalker(store *Store, c WalkerConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"steps"},
 	})
 }
 

@@ -70,6 +70,7 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 		Sources:     []string{"shop/orders", "shop/returns"},
 		Retention:   720 * time.Hour,
 		Batch:       100,
+		Topics:      []string{"consumers"},
 	})
 }
 

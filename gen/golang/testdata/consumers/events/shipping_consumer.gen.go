@@ -49,6 +49,7 @@ func NewShipping(store *Store, c ShippingConsumer) *inbox.Inbox[pgx.Tx] {
 		OnFailure: inbox.PolicyPark,
 		Unknown:   inbox.PolicyPark,
 		Retention: 36 * time.Hour,
+		Topics:    []string{"consumers"},
 	})
 }
 

@@ -26,6 +26,7 @@ func NewAudit(store *Store, c AuditConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"shop"},
 	})
 }
 

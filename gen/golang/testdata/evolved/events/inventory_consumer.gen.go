@@ -40,6 +40,7 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"evolved"},
 	})
 }
 

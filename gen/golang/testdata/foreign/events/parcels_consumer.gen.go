@@ -52,6 +52,7 @@ func NewParcels(store *Store, c ParcelsConsumer) *inbox.Inbox[pgx.Tx] {
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
 		Sources:   []string{"shop/orders", "shop/payments", "foreign"},
+		Topics:    []string{"foreign", "shop.orders", "shop.payments"},
 	})
 }
 

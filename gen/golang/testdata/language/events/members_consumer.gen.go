@@ -49,6 +49,7 @@ func NewMembers(store *Store, c MembersConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"language"},
 	})
 }
 

@@ -33,6 +33,7 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"shop.orders"},
 	})
 }
 

@@ -29,6 +29,7 @@ func NewArchive(store *Store, c ArchiveConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Topics:    []string{"kiosk"},
 	})
 }
 
