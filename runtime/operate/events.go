@@ -67,6 +67,10 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 		fmt.Fprintf(c.Stderr, "The name %q is unchecked: this program does not run that consumer. "+
 			"If it is misspelt, every consumer ignores the replay.\n", r.consumer)
 	}
+	probe := storage.PurgeParams{What: storage.PurgePublished, CountOnly: true}
+	if _, err := c.Store.Purge(ctx, probe); errors.Is(err, storage.ErrUnsupported) {
+		fmt.Fprintln(c.Stderr, "Published events are not kept; set relay.retention.")
+	}
 	selection := "consumer=" + r.consumer
 	if r.again {
 		selection += " again"

@@ -197,3 +197,9 @@ func TestStatusMissesARelayOnlyIfThereAreEvents(t *testing.T) {
 	out, _ := w.run(operate.ExitOK, "status")
 	w.contains(out, "No relay is running")
 }
+
+func TestEventsReplayNamesMissingRetention(t *testing.T) {
+	w := newWorld(t)
+	w.contains(w.runWith(w.withConsumer(), operate.ExitOK, "events replay --all --consumer stock"),
+		"relay.retention")
+}

@@ -48,3 +48,14 @@ func TestVerifyWarnsOfRisksWithoutFailing(t *testing.T) {
 		return !strings.Contains(verify(), "key order")
 	})
 }
+
+func TestCheckTopicReportsAMissingConnection(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	p := publisher(t, w.js)
+	w.nc.Close()
+	if err := p.CheckTopic(t.Context(), "orders.placed"); err == nil ||
+		!strings.Contains(err.Error(), "not connected") {
+		t.Errorf("got %v", err)
+	}
+}

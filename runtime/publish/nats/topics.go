@@ -49,6 +49,9 @@ func (p *Publisher) streamOf(
 	if err == nil {
 		stream, err = p.js.Stream(ctx, name)
 	}
+	if err != nil && !p.js.Conn().IsConnected() {
+		err = fmt.Errorf("not connected to NATS: %w", err)
+	}
 	if err != nil {
 		return c, fmt.Errorf("outboxnats: find the stream of %s: %w", topic, err)
 	}
