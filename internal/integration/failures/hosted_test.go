@@ -72,3 +72,12 @@ func TestDirectConnectionListensDespiteAnotherProcessID(t *testing.T) {
 	relay, _ := w.run(events.NewStore(pool), &outboxtest.RecordingPublisher{}, config)
 	w.eventually("the relay listens", func() bool { return relay.Stats().Listening })
 }
+
+func TestRelayNamesAnotherOwnerBeforeMissingMigrations(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.exec(`UPDATE outbox_meta SET service = 'shop/other';
+		DELETE FROM outbox_schema WHERE feature = 'inbox'`)
+	_, err := w.relayPass(w.store)
+	w.equal("the error names the owner", strings.Contains(fmt.Sprint(err), "shop/other"), true)
+}

@@ -137,9 +137,9 @@ func (s *Store) inspect(ctx context.Context) error {
 
 // checkTables returns an error unless the tables suit this code and belong to this service.
 func checkTables(ctx context.Context, db *queries) error {
-	if err := checkSchema(ctx, db); err != nil {
-		return err
-	}
 	owner, err := db.OwningService(ctx)
-	return cmp.Or(err, adapter.CheckOwner(owner, service))
+	if err == nil && owner != service { // first: nobody should migrate another service's tables
+		return adapter.CheckOwner(owner, service)
+	}
+	return cmp.Or(checkSchema(ctx, db), err)
 }

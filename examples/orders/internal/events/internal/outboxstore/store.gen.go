@@ -146,11 +146,11 @@ func checkMigrated(ctx context.Context, db *queries) error {
 
 // inspect returns an error if a relay cannot use the database.
 func (s *Store) inspect(ctx context.Context) error {
-	if err := checkMigrated(ctx, s.db); err != nil {
-		return err
-	}
+	migrated := checkMigrated(ctx, s.db)
 	d, err := s.db.InspectDatabase(ctx)
-	if err != nil {
+	// The owner comes first: nobody should migrate another service's tables.
+	owned := adapter.CheckOwner(cmp.Or(d.Service, service), service)
+	if err := cmp.Or(owned, migrated, err); err != nil {
 		return err
 	}
 	behind, err := s.db.SequenceIsBehind(ctx)
