@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
@@ -184,7 +183,6 @@ func (c *call[Tx]) transact(caller context.Context) (a answer, err error) {
 	var taken *Record
 	err = c.store.ClaimKey(ctx, ClaimParams[Tx]{
 		ID: c.id, Endpoint: c.Name, TTL: c.TTL, Idle: c.Timeout + time.Second,
-		Undoable: slices.ContainsFunc(c.Errors, func(e *Error) bool { return e.Store }),
 		Run: func(claim Claim[Tx]) (err error) {
 			if claim.Live || !claim.Locked {
 				taken = &claim.Record

@@ -40,7 +40,6 @@ type ClaimParams[Tx any] struct {
 	Endpoint string
 	TTL      time.Duration // counted from the insert
 	Idle     time.Duration // after which the database should end a silent transaction
-	Undoable bool          // Run may call Claim.Undo
 	Run      func(Claim[Tx]) error
 }
 
@@ -54,7 +53,7 @@ type Claim[Tx any] struct {
 	DeleteExpired func() error
 	// Undo rolls back all writes and keeps the lock.
 	Undo func() error
-	// Insert stores the key, and reports false if a row exists.
+	// Insert stores the key, and reports false if a row exists. It comes last, and may commit.
 	Insert func(Record) (bool, error)
 }
 

@@ -106,3 +106,23 @@ func TestFrozenHandlerLosesItsKey(t *testing.T) {
 	equal(t, "the frozen request failed", errors.Is(err, idempotency.ErrUnavailable), true)
 	expectRows(t, db, 1, 0, 1)
 }
+
+func TestTransactionIsClosedAfterItsRequest(t *testing.T) {
+	t.Parallel()
+	url, db := createPostgreSQL(t)
+	store := postgresStore(t, url)
+	for _, nested := range []bool{false, true, false} {
+		var kept pgx.Tx
+		_, err := store.DoChargeCreate(t.Context(),
+			idempotency.Request{Scope: "ann", Key: uuid.NewString()},
+			func(ctx context.Context, tx events.ChargeCreateTx) (_ []byte, err error) {
+				if kept = tx; nested {
+					kept, err = tx.Begin(ctx)
+				}
+				return nil, err
+			})
+		must(t, err)
+		equal(t, "late use", execPostgreSQL(t.Context(), kept, "SELECT 1"), pgx.ErrTxClosed)
+	}
+	expectRows(t, db, 0, 0, 3)
+}

@@ -42,7 +42,7 @@ func (s *Store) ClaimKey(ctx context.Context, p idempotency.ClaimParams[Tx]) err
 			return p.Run(keyClaim{Record: r})
 		}
 	}
-	return s.runHandler(ctx, func(tx Tx) error {
+	return runRequest(s, ctx, func(tx Tx) error {
 		c := keyClaim{Tx: tx}
 		c.DeleteExpired = func() error { return outboxdb.New(tx).DeleteExpiredKey(ctx, p.ID) }
 		if err := s.lockKey(ctx, &c, p); err != nil {
@@ -58,7 +58,7 @@ func (s *Store) SweepKeys(ctx context.Context, limit int) (int, error) {
 	return int(n), failed("idempotency: sweep", err)
 }
 
-var checkKeyTables = checkTables
+var checkKeyTables, runRequest = checkTables, (*Store).runHandler
 
 func (s *Store) handlerMayQueue() bool { return true }
 
