@@ -195,3 +195,13 @@ sql:
         omit_sqlc_version: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
+  - engine: sqlite
+    schema: examples/charges/internal/events/outboxdb/schema.sql
+    queries: examples/charges/internal/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: examples/charges/internal/events/outboxdb
+        omit_sqlc_version: true
+        emit_result_struct_pointers: true
+        emit_pointers_for_null_types: true
