@@ -30,14 +30,17 @@ func Render(c *catalogue.Catalogue, marker string) ([]byte, error) {
 	if len(paths) == 0 {
 		return nil, nil
 	}
+	order := orderOf(c)
 	text, err := json.MarshalIndent(struct {
-		Marker     string            `json:"x-generated"`
-		Version    string            `json:"openapi"`
-		Info       object            `json:"info"`
-		Paths      map[string]object `json:"paths"`
-		Components object            `json:"components"`
-	}{marker, "3.1.0", object{"title": c.Service, "version": "1"}, paths, object{"schemas": s}},
-		"", "  ")
+		Marker     string  `json:"x-generated"`
+		Version    string  `json:"openapi"`
+		Info       object  `json:"info"`
+		Paths      ordered `json:"paths"`
+		Components object  `json:"components"`
+	}{
+		marker, "3.1.0", object{"title": c.Service, "version": "1"},
+		ordered{order, paths}, object{"schemas": ordered{order, s}},
+	}, "", "  ")
 	return append(text, '\n'), err
 }
 
