@@ -11,9 +11,10 @@ shift
 short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conformance))'
 # These packages run only in the servers tier.
 long='/(integration/(faults|install)|skew/generated1)$'
-# These are single-threaded, or spend their time in other processes.
+# These are single-threaded, or spend their time in other processes. The tests of cmd/outboxgen
+# run the generator's concurrent parts under the race detector.
 unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/api'
-unraced+='|integration(/(faults|goldens|install|migrations))?)$'
+unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations))?)$'
 
 # SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
 race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false

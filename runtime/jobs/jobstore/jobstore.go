@@ -48,6 +48,8 @@ type Base struct{}
 
 func (Base) base() {}
 
+var _ interface{ base() } = Base{}
+
 // Statements are the operations on the job tables. All times are by the database's clock.
 type Statements interface {
 	base()
