@@ -43,7 +43,7 @@ func Parse(expression, zone string) (*Schedule, error) {
 		expression = expanded
 	}
 	f := strings.Fields(expression)
-	if len(f) != 5 || !gronx.IsValid(expression) {
+	if len(f) != 5 || !gronx.IsValid(expression) || !itemsMatch(f) {
 		return nil, errors.New("not a cron expression; expected minute (0-59), hour (0-23), " +
 			"day (1-31), month (1-12) and weekday (0-7)")
 	}
@@ -58,6 +58,23 @@ func Parse(expression, zone string) (*Schedule, error) {
 		return nil, errors.New("the cron expression matches no date")
 	}
 	return s, nil
+}
+
+// itemsMatch reports whether every list item in the five fields matches some time. gronx.IsValid
+// checks a list only up to the item that matches the time at which the process started.
+func itemsMatch(fields []string) bool {
+	for i, field := range fields {
+		for item := range strings.SplitSeq(field, ",") {
+			alone, found := strings.Repeat("* ", i)+item+strings.Repeat(" *", 4-i), false
+			for n := 0; n < 366 && !found; n++ {
+				found = matches(alone, time.Date(2024, 1, 1+n, n%24, n%60, 0, 0, time.UTC))
+			}
+			if !found {
+				return false
+			}
+		}
+	}
+	return true
 }
 
 func matches(expression string, wall time.Time) bool {

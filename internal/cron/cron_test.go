@@ -42,6 +42,7 @@ func TestParseRejectsInvalidSchedules(t *testing.T) {
 	for _, c := range [][2]string{
 		{""}, {"* * * *"}, {"* * * * * *"}, {"60 * * * *"}, {"0,61 * * * *"}, {"*/0 * * * *"},
 		{"0 0 30 2 *"}, {"0 0 * * 8"}, {"a b c d e"}, {"@daily", "Local"}, {"@daily", "Mars"},
+		{"0-59,61 * * * *"}, {"0 0 * * 0-6,9"}, {"0 0 1-31,x * *"}, {"0,70/5 * * * *"},
 	} {
 		if _, err := Parse(c[0], c[1]); err == nil {
 			t.Errorf("Parse(%q) succeeded", c)
