@@ -91,7 +91,8 @@ func (a *Attempt) handle() error {
 	ctx, cancel := context.WithDeadline(a.ctx, a.startClock())
 	defer cancel()
 	err = a.route.Run(ctx, a, args)
-	if unstored := a.unstored.Load(); err == nil && unstored != nil {
+	unstored := a.unstored.Load()
+	if unstored != nil && (err == nil || errors.As(err, new(Failure))) {
 		return *unstored // the job must not be done without the writes of Complete
 	}
 	return err
@@ -100,6 +101,11 @@ func (a *Attempt) handle() error {
 // exhausted reports whether the job's last permitted attempt ended with an expired lease.
 func (a *Attempt) exhausted() bool {
 	return a.suspect && a.Info.MaxAttempts > 0 && a.job.Attempts > a.Info.MaxAttempts
+}
+
+// early reports whether this is one of the job's first three attempts, and not its last.
+func (a *Attempt) early() bool {
+	return a.job.Attempts <= 3 && a.job.Attempts != a.Info.MaxAttempts
 }
 
 func (a *Attempt) timeout() time.Duration {

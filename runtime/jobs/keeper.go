@@ -26,7 +26,8 @@ type keeper struct {
 	mu      sync.Mutex
 	held    map[*Attempt]time.Time // when each lease was last requested
 	pending []settlement
-	suspect *Attempt // the attempt for which Runner.suspect is set
+	suspect *Attempt  // the attempt for which Runner.suspect is set
+	turnEnd time.Time // a lease after suspect started
 }
 
 // settlement is an outcome that has not been stored yet.
@@ -61,7 +62,7 @@ func (k *keeper) start(q *queue, claimed []jobstore.Claimed, sent time.Time, sus
 		k.mu.Lock()
 		k.held[a] = sent
 		if suspect {
-			k.suspect = a
+			k.suspect, k.turnEnd = a, sent.Add(k.r.config.Lease)
 		}
 		k.mu.Unlock()
 		select {
@@ -135,6 +136,9 @@ func (k *keeper) watch(ctx context.Context) {
 				k.admitNextSuspect(a) // the handler may never return
 			}
 		}
+		if k.suspect != nil && k.suspect.early() && time.Now().After(k.turnEnd) {
+			k.admitNextSuspect(k.suspect) // one long job must not delay all the interrupted ones
+		}
 		k.mu.Unlock()
 	}
 }
@@ -185,9 +189,12 @@ func (k *keeper) connect(ctx context.Context) error {
 	return err
 }
 
+// disconnect waits only briefly, because pgx takes 15 s to close an unresponsive connection.
 func (k *keeper) disconnect() {
-	if k.conn.Close != nil {
-		k.conn.Close()
+	if closeConn := k.conn.Close; closeConn != nil {
+		closing, closed := context.WithCancel(k.base)
+		go func() { closeConn(); closed() }()
+		sleep(closing, min(k.r.config.Lease/30, time.Second))
 	}
 	k.conn = jobstore.Reserved{}
 }

@@ -42,7 +42,11 @@ func (s *schedule) due(last, now time.Time) bool {
 	return !s.next.IsZero() && !s.next.After(now)
 }
 
-// tick enqueues the jobs of due schedules. It locks only rows that are missing or look due.
+// stale reports whether a schedule's row should be advanced even without a tick. Otherwise, a
+// release with a new expression would take its past ticks for missed ones, and run the job again.
+func stale(c jobstore.Control, now time.Time) bool { return now.Sub(c.LastTick) > 2*missedAfter }
+
+// tick enqueues the jobs of due schedules. It locks only rows that are missing, due or stale.
 func (r *Runner) tick(ctx context.Context) error {
 	if len(r.schedules) == 0 {
 		return nil
@@ -57,7 +61,7 @@ func (r *Runner) tick(ctx context.Context) error {
 	}
 	for _, s := range r.schedules {
 		i := slices.IndexFunc(rows, func(c jobstore.Control) bool { return c.Name == s.name })
-		if i < 0 || s.due(rows[i].LastTick, now) {
+		if i < 0 || s.due(rows[i].LastTick, now) || stale(rows[i], now) {
 			err = errors.Join(err, r.advance(ctx, s, now))
 			r.store.Doorbell().Ring()
 		}
@@ -69,8 +73,13 @@ func (r *Runner) tick(ctx context.Context) error {
 func (r *Runner) advance(ctx context.Context, s *schedule, now time.Time) error {
 	return r.db.Transact(ctx, r.config.Lease/3, func(tx jobstore.Statements) error {
 		c, err := tx.Lock(ctx, s.name)
-		if err != nil || !s.due(c.LastTick, now) {
+		due := err == nil && s.due(c.LastTick, now)
+		if err != nil || !due && !stale(c, now) {
 			return err
+		}
+		if !due {
+			c.LastTick = now.Add(-missedAfter) // another running release may have a later tick
+			return tx.SetControl(ctx, c)
 		}
 		c.LastTick = s.Last(now)
 		skip := s.skipMissed && now.Sub(c.LastTick) > missedAfter+r.config.PollInterval

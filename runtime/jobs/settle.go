@@ -26,7 +26,7 @@ func (k *keeper) run(ctx context.Context) {
 	interval := min(k.r.config.Lease/30, 100*time.Millisecond)
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
-	for {
+	for failed := false; ; {
 		r := round{skipped: map[*Attempt]bool{}, owned: map[int64]jobstore.Job{}}
 		select {
 		case <-ctx.Done():
@@ -38,9 +38,9 @@ func (k *keeper) run(ctx context.Context) {
 		if len(r.renewals)+len(r.groups) == 0 {
 			continue
 		}
-		err := k.send(ctx, &r)
+		err := k.send(ctx, &r, k.roundTimeout(failed))
 		k.applySettlements(&r, err)
-		if err == nil {
+		if failed = err != nil; !failed {
 			k.applyRenewals(&r)
 			continue
 		}
@@ -82,8 +82,17 @@ func (k *keeper) takePending() map[verdict][]*Attempt {
 	return groups
 }
 
-func (k *keeper) send(ctx context.Context, r *round) error {
-	ctx, cancel := context.WithTimeout(ctx, k.r.callTimeout())
+// roundTimeout leaves time to replace an unresponsive connection before the leases expire. A retry
+// gets longer, in case the database is merely slow.
+func (k *keeper) roundTimeout(retry bool) time.Duration {
+	if retry || k.r.db.SingleWriter() {
+		return k.r.callTimeout()
+	}
+	return max(k.r.config.Lease/6, 2*time.Second)
+}
+
+func (k *keeper) send(ctx context.Context, r *round, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := k.connect(ctx); err != nil {
 		return err

@@ -135,5 +135,5 @@ type Count struct {
 type Control struct {
 	Name     string
 	Paused   bool
-	LastTick time.Time // initially the time of the row's creation
+	LastTick time.Time // ticks up to this time are handled; initially the row's creation
 }

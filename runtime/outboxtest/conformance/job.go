@@ -70,6 +70,21 @@ var jobBasics = jobTests{
 		w.drain(txJobs(w.write, "keyed"), jobs.Stats{Done: 2})
 		w.wantEffects(0, 1, 9)
 	},
+	"FailureAfterAFailedCompleteIsRetried": func(w *jobWorld) {
+		w.enqueue(jobArgs{N: 1})
+		w.start(w.store, jobs.Config{},
+			longJobs(func(ctx context.Context, job *jobs.Attempt, a jobArgs) error {
+				err := job.Complete(ctx, func(tx any) (any, error) {
+					if job.Info.Attempt == 1 {
+						return nil, errJob
+					}
+					return nil, w.write(ctx, tx, a)
+				})
+				return errors.Join(jobDeclined{errJob}, err)
+			}))
+		w.awaitEmpty()
+		w.wantEffects(1)
+	},
 	"FailuresRollBackAndEndAsDeadJobs": func(w *jobWorld) {
 		w.start(w.store, jobs.Config{}, txJobs(func(ctx context.Context, tx any, a jobArgs) error {
 			w.want("write", w.write(ctx, tx, a), nil)

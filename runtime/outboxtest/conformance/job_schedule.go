@@ -21,12 +21,17 @@ func (tickArgs) OutboxJob() jobs.Spec {
 // clocks change on 29 March and 25 October of that year.
 func (w *jobWorld) wantTicks(skipMissed bool, at string, want ...string) {
 	w.t.Helper()
+	w.wantTicksOf(tickArgs{}.OutboxJob().Type.Cron, skipMissed, at, want...)
+}
+
+func (w *jobWorld) wantTicksOf(cron string, skipMissed bool, at string, want ...string) {
+	w.t.Helper()
 	now, err := time.Parse("2006 Jan 2 15:04", "2099 "+at)
 	w.must(err)
 	var mu sync.Mutex
 	var got []string
 	route := jobs.Route{Type: tickArgs{}.OutboxJob().Type}
-	route.Type.SkipMissed = skipMissed
+	route.Type.Cron, route.Type.SkipMissed = cron, skipMissed
 	route.Run = func(_ context.Context, job *jobs.Attempt, _ jobs.Args) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -56,6 +61,13 @@ var jobSchedules = jobTests{
 		w.wantTicks(false, "Oct 25 00:31", "Oct 25 00:30")
 		w.wantTicks(false, "Oct 24 00:31") // the clock was set back
 		w.wantTicks(false, "Oct 25 01:31")
+	},
+	"ChangedScheduleRunsNoPastTick": func(w *jobWorld) {
+		w.wantTicks(false, "Jan 1 01:30", "Jan 1 01:30")
+		w.wantTicks(false, "Jan 1 14:00")
+		w.wantTicksOf("0 2,4 * * *", false, "Jan 1 14:01")
+		w.wantTicks(false, "Jan 2 01:00") // the old release is still running
+		w.wantTicksOf("0 2,4 * * *", false, "Jan 2 01:00", "Jan 2 01:00")
 	},
 	"ScheduleSkipsMissedAndPausedTicks": func(w *jobWorld) {
 		w.wantTicks(true, "Jan 1 09:00")

@@ -1,0 +1,93 @@
+package jobs
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// leaseDB has one running job. Its first connections never answer, and are as slow to close as
+// pgx's.
+type leaseDB struct {
+	jobstore.DB
+	silent int
+}
+
+func (*leaseDB) SingleWriter() bool { return false }
+
+func (d *leaseDB) Reserve(context.Context) (jobstore.Reserved, error) {
+	d.silent--
+	return jobstore.Reserved{
+		Run: func(ctx context.Context, f func(jobstore.Statements) error) error {
+			if d.silent < 0 {
+				return f(d)
+			}
+			<-ctx.Done()
+			return ctx.Err()
+		},
+		Close: func() { time.Sleep(15 * time.Second) },
+	}, nil
+}
+
+func (*leaseDB) Move(context.Context, []jobstore.Ref, jobstore.Move) ([]int64, error) {
+	return []int64{0}, nil
+}
+
+func (*leaseDB) Get(context.Context, []outbox.ID, bool) ([]jobstore.Job, error) {
+	return []jobstore.Job{{State: StateRunning}}, nil
+}
+
+type noArgs struct{}
+
+func (noArgs) OutboxJob() Spec { return Spec{} }
+
+// restartLongJob runs an interrupted job that takes an hour, with the default configuration.
+func restartLongJob(t *testing.T, db *leaseDB, attempt, maxAttempts int) *Runner {
+	c := Config{Logger: slog.New(slog.DiscardHandler), MaxAttempts: maxAttempts}
+	r := &Runner{db: db, config: c.withDefaults()}
+	q := newQueue(r, Queue{Routes: []Route{{
+		Type: &Type{Name: "long", Version: 1, Args: noArgs{}, Timeout: 2 * time.Hour},
+		Run: func(ctx context.Context, _ *Attempt, _ Args) error {
+			sleep(ctx, time.Hour)
+			return ctx.Err()
+		},
+	}}})
+	k := startKeeper(t.Context(), r)
+	t.Cleanup(func() { k.stop(); time.Sleep(time.Minute) })
+	r.suspect.Store(true)
+	job := jobstore.Claimed{Type: "long@1", Payload: []byte("{}"), Attempts: attempt}
+	k.start(q, []jobstore.Claimed{job}, time.Now(), true)
+	return r
+}
+
+func TestLeaseSurvivesAnUnresponsiveConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := restartLongJob(t, &leaseDB{silent: 1}, 2, 20)
+		if time.Sleep(2 * time.Minute); r.Stats() != (Stats{}) {
+			t.Errorf("got %+v, want the job to be still running", r.Stats())
+		}
+	})
+}
+
+func TestLongInterruptedJobLetsOthersRestart(t *testing.T) {
+	for _, c := range []struct {
+		attempt, maxAttempts int
+		after                time.Duration
+		alone                bool
+	}{
+		{2, 20, 20 * time.Second, true}, {2, 20, time.Minute, false},
+		{2, 2, time.Minute, true}, {4, 20, time.Minute, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			r := restartLongJob(t, &leaseDB{}, c.attempt, c.maxAttempts)
+			if time.Sleep(c.after); r.suspect.Load() != c.alone {
+				t.Errorf("%+v: got alone = %v", c, !c.alone)
+			}
+		})
+	}
+}
