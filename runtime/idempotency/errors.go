@@ -37,6 +37,11 @@ var (
 	errMediaType = newProblem(415, "request_media_type", "send uncompressed application/json")
 )
 
+var ownErrors = []error{
+	ErrKey, ErrContent, ErrInFlight, ErrTooLarge, ErrMismatch, ErrScope, ErrTxEnded, ErrUnavailable,
+	errInternal, errMediaType,
+}
+
 // Problem is an error response in the form of RFC 9457. With errors.Is it matches any Problem or
 // [Error] with the same code.
 type Problem struct {
@@ -51,8 +56,13 @@ func newProblem(status int, code, detail string) *Problem {
 	return &Problem{"about:blank", http.StatusText(status), status, code, detail}
 }
 
+// Error includes the detail only for this package's errors. Others may hold personal data.
 func (p *Problem) Error() string {
-	return "idempotency: " + cmp.Or(p.Code, "request failed") + ": " + cmp.Or(p.Detail, p.Title)
+	text := p.Title
+	if slices.ContainsFunc(ownErrors, p.Is) {
+		text = cmp.Or(p.Detail, text)
+	}
+	return "idempotency: " + cmp.Or(p.Code, "request failed") + ": " + text
 }
 
 // Is reports whether target has the same code.

@@ -49,6 +49,8 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 	switch {
 	case errors.Is(err, jobs.ErrNotFound):
 		return a, fmt.Errorf("idempotency: job %s was discarded", id)
+	case err != nil && errors.Is(ctx.Err(), context.Canceled): // the client stopped waiting
+		return a, ErrInFlight
 	case err != nil:
 		return a, unavailable(err)
 	case job.State == jobs.StateDead:

@@ -1,6 +1,7 @@
 package idempotency
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"log/slog"
@@ -26,7 +27,9 @@ func serve[Tx any](
 	request, err := s.readRequest(w, r)
 	if err == nil {
 		if scope != nil {
-			request.Scope = scope(r)
+			own := *r // a form that scope parses must not replace the handler's
+			own.Body = io.NopCloser(bytes.NewReader(request.Content.body))
+			request.Scope = scope(&own)
 		}
 		handle := prepare(&request.Content)
 		a, err = execute(r.Context(), store, s, request, handle)
@@ -76,8 +79,18 @@ func (s *settings) readRequest(w http.ResponseWriter, r *http.Request) (Request,
 	} else if err != nil {
 		return Request{}, detailed(ErrContent, "the body is incomplete")
 	}
+	switch { // a body that was read earlier would give all requests the same fingerprint
+	case len(body) > 0:
+	case len(r.PostForm) > 0 && r.MultipartForm == nil:
+		body = []byte(r.PostForm.Encode())
+	case r.ContentLength > 0 || r.MultipartForm != nil:
+		return Request{}, errBodyRead
+	}
 	return Request{Key: key, Content: contentOf(r, body)}, nil
 }
+
+var errBodyRead = errors.New(
+	"idempotency: earlier middleware read the request's body, and must restore Request.Body")
 
 // keyOf returns the key, which is bare or a quoted string of RFC 9651, or "" if it is malformed.
 func keyOf(h http.Header) string {

@@ -39,6 +39,7 @@ func TestIdempotency[Tx any](t *testing.T, open func(*testing.T) KeyDatabase[Tx]
 		"dump has no personal data":                (*keySuite[Tx]).testDump,
 		"primary key holds without the lock":       (*keySuite[Tx]).testLostLock,
 		"replay has stored headers and no cookies": (*keySuite[Tx]).testHeaders,
+		"body read by other middleware":            (*keySuite[Tx]).testBodyReadEarlier,
 		"bad request stores nothing":               (*keySuite[Tx]).testBadRequests,
 		"unstorable response rolls back":           (*keySuite[Tx]).testBadResponses,
 		"releases replay each other's requests":    (*keySuite[Tx]).testReleases,

@@ -63,6 +63,32 @@ func (s *keySuite[Tx]) testHeaders() {
 	s.rows(1, 1)
 }
 
+func (s *keySuite[Tx]) testBodyReadEarlier() {
+	form := func(before func(*http.Request), h http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			before(r)
+			h.ServeHTTP(w, r)
+		})
+	}
+	h := s.wrap(func(http.ResponseWriter) {})
+	drain := func(r *http.Request) { r.ContentLength, _ = io.Copy(io.Discard, r.Body) }
+	s.post(form(drain, h), "/", "amount=1", 500)
+	h = form(func(r *http.Request) { s.is(r.ParseForm(), nil) }, h)
+	s.post(h, "/", "amount=1", 200)
+	s.post(h, "/", "amount=1", 200)
+	s.post(h, "/", "amount=2", 422)
+	s.rows(1, 1)
+
+	scope := func(r *http.Request) string { return r.FormValue("account") }
+	h = idempotency.Middleware(s.store, &s.endpoint, scope, unlogged)(http.HandlerFunc(
+		func(w http.ResponseWriter, r *http.Request) { w.Header().Set("ETag", r.FormValue("n")) }))
+	got := s.post(form(func(*http.Request) {}, h), "/?account=bob", "n=3", 200).Header()
+	if got.Get("ETag") != "3" {
+		s.Errorf("got the form value %q, want 3", got.Get("ETag"))
+	}
+}
+
 // The request of one endpoint in two releases.
 type (
 	oldCharge struct {
