@@ -1,6 +1,7 @@
 package endpoints_test
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"net/http/httptest"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -46,4 +48,39 @@ func TestFinishReportsPendingDeadAndDeclinedJob(t *testing.T) {
 		equal(t, "detail in "+got.body, strings.Contains(got.body, "card expired"), true)
 		expectRows(t, db, 1, 2, 1)
 	})
+}
+
+func TestDisconnectDuringFinishIsNotAFailure(t *testing.T) {
+	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
+		ctx, disconnect := context.WithCancel(t.Context())
+		defer disconnect()
+		s, err := engines[name].connect(url, hooks{reached: func(string) { disconnect() }})
+		must(t, err)
+		defer s.close()
+		w := httptest.NewRecorder()
+		s.ServeHTTP(w, idempotencytest.NewRequest("POST", "/payments", tenEuros).WithContext(ctx))
+		equal(t, "status", w.Code, 409)
+		expectRows(t, db, 1, 1, 1)
+	})
+}
+
+func TestFinishNeedsOnlyOnePooledConnection(t *testing.T) {
+	t.Parallel()
+	url, db := createPostgreSQL(t)
+	s := connect(t, "postgresql", url+"&pool_max_conns=1",
+		func(id uuid.UUID) (string, error) { return id.String(), nil })
+	server := httptest.NewServer(s)
+	defer server.Close()
+	runner, err := jobs.NewRunner(s.store, jobs.Config{}, s.queue)
+	must(t, err)
+	done, statuses := make(chan error), make(chan int, 5)
+	go func() { done <- runner.Run(t.Context()) }()
+	t.Cleanup(func() { <-done })
+	for range 5 {
+		go func() { statuses <- settle(server.URL+"/payments", uuid.NewString()).status }()
+	}
+	for range 5 {
+		equal(t, "status", <-statuses, 201)
+	}
+	expectRows(t, db, 5, 10, 5)
 }

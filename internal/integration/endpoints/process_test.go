@@ -61,8 +61,8 @@ func serve(engine, url, provider, killAt string) error {
 	return err
 }
 
-// start runs serve in another process. killed waits for it to die.
-func start(t *testing.T, engine, url, provider, killAt string) (address string, killed func()) {
+// launch runs serve in another process.
+func launch(t *testing.T, engine, url, provider, killAt string) (_ *exec.Cmd, address string) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "serve", engine, url, provider, killAt)
 	cmd.Stderr = t.Output()
 	_, err := cmd.StdinPipe()
@@ -73,6 +73,12 @@ func start(t *testing.T, engine, url, provider, killAt string) (address string, 
 	t.Cleanup(func() { _ = cmd.Wait() })
 	_, err = fmt.Fscanln(out, &address)
 	must(t, err)
+	return cmd, address
+}
+
+// start is like launch. killed waits for the process to die.
+func start(t *testing.T, engine, url, provider, killAt string) (address string, killed func()) {
+	cmd, address := launch(t, engine, url, provider, killAt)
 	return address, func() {
 		defer time.AfterFunc(time.Minute, func() { _ = cmd.Process.Signal(os.Interrupt) }).Stop()
 		equal(t, "exit", fmt.Sprint(cmd.Wait()), "signal: killed")
