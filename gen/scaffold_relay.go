@@ -19,17 +19,17 @@ var Brokers = []string{"nats", "none", "kafka"}
 // Relay returns a program that runs the service's relay and operator commands. Its directory is
 // relative to the catalogue.
 func (s Scaffold) Relay(dir, broker string) (output.Write, error) {
-	files, err := s.RelayWithConsumers(dir, broker, nil)
+	files, err := s.RelayWithHandlers(dir, broker, nil, nil)
 	if err != nil {
 		return output.Write{}, err
 	}
 	return files[0], nil
 }
 
-// RelayWithConsumers is like Relay, but the program also runs consumers if it has a broker. Their
-// handlers are in a second file, and return errors until the user implements them.
-func (s Scaffold) RelayWithConsumers(
-	dir, broker string, consumers []*catalogue.Consumer,
+// RelayWithHandlers is like Relay, but the program also runs job queues and, if it has a broker,
+// consumers. Their handlers are in further files, and return errors until they are implemented.
+func (s Scaffold) RelayWithHandlers(
+	dir, broker string, consumers []*catalogue.Consumer, queues []*catalogue.Queue,
 ) ([]output.Write, error) {
 	if !slices.Contains(Brokers, broker) {
 		return nil, fmt.Errorf("scaffold: unknown broker %q; use one of %s", broker,
@@ -41,13 +41,21 @@ func (s Scaffold) RelayWithConsumers(
 			v.addConsumer(c)
 		}
 	}
-	code, err := s.renderGo("relay.go.tmpl", v)
-	files := []output.Write{{Path: path.Join(dir, "main.go"), Data: code}}
-	if err != nil || len(v.Consumers) == 0 {
-		return files, err
+	v.Queues = slices.DeleteFunc(slices.Clone(queues),
+		func(q *catalogue.Queue) bool { return len(q.Jobs) == 0 })
+	var files []output.Write
+	var err error
+	add := func(name, template string, needed bool) {
+		if needed && err == nil {
+			f := output.Write{Path: path.Join(dir, name)}
+			f.Data, err = s.renderGo(template, v)
+			files = append(files, f)
+		}
 	}
-	code, err = s.renderGo("consumers.go.tmpl", v)
-	return append(files, output.Write{Path: path.Join(dir, "consumers.go"), Data: code}), err
+	add("main.go", "relay.go.tmpl", true)
+	add("consumers.go", "consumers.go.tmpl", len(v.Consumers) > 0)
+	add("jobs.go", "jobs.go.tmpl", len(v.Queues) > 0)
+	return files, err
 }
 
 // relayView is the data for the relay's templates.
@@ -55,6 +63,7 @@ type relayView struct {
 	Scaffold
 	Command, Broker string
 	Consumers       []consumerView
+	Queues          []*catalogue.Queue
 	Imports         []string // import specs for other services' events
 }
 
@@ -66,10 +75,9 @@ type consumerView struct {
 }
 
 func (v *relayView) addConsumer(c *catalogue.Consumer) {
-	name := []rune(c.GoName)
-	name[0] = unicode.ToLower(name[0])
 	view := consumerView{
-		Consumer: c, Handler: string(name) + "Handler", Group: v.Topic() + "." + c.Identity(),
+		Consumer: c, Handler: unexported(c.GoName) + "Handler",
+		Group: v.Topic() + "." + c.Identity(),
 	}
 	for _, e := range c.Handles {
 		if e.Import != nil {
@@ -96,6 +104,15 @@ func (v relayView) EventsImport() string {
 
 // Type returns the qualified Go type of an event.
 func (relayView) Type(e *catalogue.Event) string { return packageAlias(e) + "." + e.GoName }
+
+// Worker returns the name of the type that runs a queue's jobs.
+func (relayView) Worker(q *catalogue.Queue) string { return unexported(q.GoName) + "Worker" }
+
+func unexported(name string) string {
+	runes := []rune(name)
+	runes[0] = unicode.ToLower(runes[0])
+	return string(runes)
+}
 
 func packageAlias(e *catalogue.Event) string {
 	if e.Import == nil {

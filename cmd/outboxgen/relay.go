@@ -29,7 +29,7 @@ func writeRelay(ctx context.Context, env Env, file, dir, broker string) error {
 	}
 	dir = path.Clean(filepath.ToSlash(dir))
 	c, _ := text.Parse() // ScaffoldOf has reported any error
-	files, err := s.RelayWithConsumers(dir, broker, c.Consumers)
+	files, err := s.RelayWithHandlers(dir, broker, c.Consumers, c.Queues)
 	if err != nil {
 		return err
 	}
@@ -40,9 +40,10 @@ func writeRelay(ctx context.Context, env Env, file, dir, broker string) error {
 		fmt.Fprintln(env.Stdout, "wrote", f.Path)
 	}
 	fmt.Fprintf(env.Stdout, relaySteps, dir, brokerSteps[broker])
-	if len(files) > 1 {
-		fmt.Fprintf(env.Stdout, "Implement the handlers in %s, then run the consume command.\n",
-			files[1].Path)
+	commands := map[string]string{"consumers.go": "consume", "jobs.go": "work"}
+	for _, f := range files[1:] {
+		fmt.Fprintf(env.Stdout, "Implement the handlers in %s, then run the %s command.\n",
+			f.Path, commands[path.Base(f.Path)])
 	}
 	return nil
 }

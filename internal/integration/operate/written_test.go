@@ -19,7 +19,7 @@ func TestWrittenProgramsCompile(t *testing.T) {
 	overlay := struct{ Replace map[string]string }{map[string]string{}}
 	args := []string{"list", "-export", "-overlay", filepath.Join(t.TempDir(), "overlay.json")}
 	for engine, example := range map[string]string{
-		"postgresql": "postgresql/plain", "sqlite": "sqlite/plain",
+		"postgresql": "postgresql/plain", "sqlite": "sqlite/plain", "jobs": "postgresql/payments",
 	} {
 		dir := filepath.Join("../../fixtures", example)
 		data, err := os.ReadFile(filepath.Join(dir, "outbox.yaml"))
@@ -39,7 +39,8 @@ func TestWrittenProgramsCompile(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			full, err := s.RelayWithConsumers("consuming/"+engine+"/"+broker, broker, c.Consumers)
+			full, err := s.RelayWithHandlers("consuming/"+engine+"/"+broker, broker,
+				c.Consumers, c.Queues)
 			if err != nil {
 				t.Fatal(err)
 			}
