@@ -1,4 +1,4 @@
-//go:build unix
+//go:build servers && unix
 
 package endpoints_test
 
@@ -121,7 +121,7 @@ func (l *ledger) check(t *testing.T) (payments int) {
 	return payments
 }
 
-func TestEachRequestPaysOnceUnderFaults(t *testing.T) {
+func TestServersEachRequestPaysOnceUnderFaults(t *testing.T) {
 	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
 		l, random := new(ledger), rand.New(rand.NewPCG(*seed, 0))
 		provider := httptest.NewServer(l)
