@@ -40,6 +40,10 @@ func (k *checker) ignoredMember(e *endpointDraft, w word) []string {
 	if len(e.Request) == 0 {
 		return path
 	}
+	if strings.Contains(e.Path, "{"+w.text+"}") {
+		k.add(diag.New(diag.EndpointIgnore, w.pos, "%q is in the path, which is always compared",
+			w.text).WithHelp("remove it from ignore, or send it in the body"))
+	}
 	fields := e.request.fieldDrafts
 	for i, name := range path {
 		f := findField(fields, name)

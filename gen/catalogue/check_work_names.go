@@ -1,6 +1,10 @@
 package catalogue
 
-import "github.com/outboxgen/outboxgen/gen/diag"
+import (
+	"slices"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+)
 
 // The Go names of jobs and endpoints, apart from their bodies. %s is the Go name, or a job's stem.
 var (
@@ -15,6 +19,34 @@ var (
 	jobFixedNames      = []string{"JobTypes"}
 	endpointFixedNames = []string{"API", "NewHandler", "Client", "NewClient"}
 )
+
+// clientFields are the fields of the generated Client, which also has a method for each route.
+var clientFields = []string{
+	"Client", "BaseURL", "HTTP", "Header", "MaxAttempts", "MinDelay", "MaxDelay",
+}
+
+// problemCodes are the codes of the errors that package idempotency sends. Clients identify errors
+// by code, so a declared error needs another.
+var problemCodes = []string{
+	"idempotency_key_in_flight", "idempotency_key_invalid", "idempotency_key_reused",
+	"idempotency_scope_missing", "idempotency_transaction_ended", "request_failed",
+	"request_invalid", "request_media_type", "request_too_large", "request_unconfirmed",
+}
+
+// reservedEndpointNames reports names that conflict with those of package idempotency.
+func (k *checker) reservedEndpointNames(e *Endpoint) {
+	if e.Path != "" && slices.Contains(clientFields, e.GoName) {
+		k.add(diag.New(diag.NameReserved, e.Pos,
+			"endpoint %s conflicts with the field %s of the generated client", e.Name, e.GoName).
+			WithHelp("add a verb, such as %s.create", e.Name))
+	}
+	for _, x := range e.Errors {
+		if slices.Contains(problemCodes, x.Name) {
+			k.add(diag.New(diag.NameReserved, x.Pos, "%s is the code of a built-in error", x.Name).
+				WithHelp("choose another name, so that clients can tell them apart"))
+		}
+	}
+}
 
 // workNames claims the package-level names of queues, jobs and endpoints.
 func (k *checker) workNames(claim func(patterns []string, name, what, help string, pos diag.Pos)) {
@@ -34,6 +66,7 @@ func (k *checker) workNames(claim func(patterns []string, name, what, help strin
 		claim(jobNames, j.Stem, "job "+j.TypeName(), help, j.Pos)
 	}
 	for _, e := range k.Endpoints {
+		k.reservedEndpointNames(e)
 		claim(endpointNames, e.GoName, "endpoint "+e.Name, help, e.Pos)
 		if e.Path != "" {
 			fixed(endpointFixedNames, "part of the generated HTTP API")
