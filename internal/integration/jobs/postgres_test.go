@@ -85,6 +85,17 @@ func TestSwallowedStatementErrorFailsTheJob(t *testing.T) {
 	w.await("SELECT attempts FROM job WHERE state = 'dead'", 2)
 }
 
+func TestRunnerNeedsRightsOnlyOnJobTables(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	w.exec(`GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor;
+		ALTER TABLE outbox ENABLE ROW LEVEL SECURITY`)
+	r, err := jobs.NewRunner(open(t, w.url+"&role=pg_monitor").store, jobs.Config{}, w.chores(nil))
+	w.must(err)
+	_, err = r.RunOnce(t.Context())
+	w.must(err)
+}
+
 func TestRunnerRefusesUnusableTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
