@@ -146,19 +146,28 @@ func checkMigrated(ctx context.Context, db *queries) error {
 
 // inspect returns an error if a relay cannot use the database.
 func (s *Store) inspect(ctx context.Context) error {
+	d, err := s.describe(ctx)
+	if err != nil {
+		return err
+	}
+	d.SequenceIsBehind, err = s.db.SequenceIsBehind(ctx)
+	return cmp.Or(d.Check(service), err)
+}
+
+// describe returns the properties of the database that every role may read.
+func (s *Store) describe(ctx context.Context) (adapter.Postgres, error) {
 	migrated := checkMigrated(ctx, s.db)
 	d, err := s.db.InspectDatabase(ctx)
 	// The owner comes first: nobody should migrate another service's tables.
 	owned := adapter.CheckOwner(cmp.Or(d.Service, service), service)
 	if err := cmp.Or(owned, migrated, err); err != nil {
-		return err
+		return adapter.Postgres{}, err
 	}
-	behind, err := s.db.SequenceIsBehind(ctx)
-	return cmp.Or(adapter.Postgres{
+	return adapter.Postgres{
 		Service: d.Service, Version: d.Version, ServerEncoding: d.ServerEncoding,
 		ClientEncoding: d.ClientEncoding, Standby: d.Standby, ReadOnly: d.ReadOnly, Role: d.Role,
-		InOrder: d.InOrder, Forgets: d.Forgets, Hidden: d.Hidden, SequenceIsBehind: behind,
-	}.Check(service), err)
+		InOrder: d.InOrder, Forgets: d.Forgets, Hidden: d.Hidden,
+	}, nil
 }
 
 // planned sends the settings outboxdb.PlanRead or outboxdb.PlanWrite before each statement, so that
