@@ -52,7 +52,7 @@ func TestEachFeatureBringsItsMigrationsWhenItIsUsed(t *testing.T) {
 
 	w.catalogue.Database.Features = catalogue.Features()
 	w.generate()
-	rest, _ := numbered(t, next+1, catalogue.FeatureInbox, catalogue.FeatureRetention)
+	rest, _ := numbered(t, next+1, catalogue.Features()[1:]...)
 	want := outbox + "\n" + rest
 	if got := w.written(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)

@@ -85,6 +85,8 @@ func (s *settings) readRequest(w http.ResponseWriter, r *http.Request) (Request,
 		body = []byte(r.PostForm.Encode())
 	case r.ContentLength > 0 || r.MultipartForm != nil:
 		return Request{}, errBodyRead
+	case r.ContentLength < 0 && r.Header.Get("Content-Type") != "": // read earlier, or empty
+		return Request{}, detailed(ErrContent, "an empty body needs Content-Length: 0")
 	}
 	return Request{Key: key, Content: contentOf(r, body)}, nil
 }
