@@ -10,7 +10,14 @@ shift
 # The patterns match import paths.
 short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conformance))'
 # These packages run only in the servers tier.
-long='/(integration/(faults|install)|skew/generated1)$'
+long='/(integration/(faults|install)|skew/generated1|bench/.*|orders/cmd/demo)$'
+# So do these tests, which wait for real timeouts, move many events or build whole programs.
+slow='TestATopicThatDoesNotAnswerDelaysNoOther|TestAnOutageIsTwoLinesInTheLog'
+slow+='|TestNoQueryReadsMoreForWhatTheStatisticsSay|TestAnEventThatIsResetByHandIsFound'
+slow+='|TestManyHeldKeysGoOnAsABacklog|TestAnEventThatGetsNoAnswerAlone|TestListeningSaysWhatIsTrue'
+slow+='|TestSubscriberWithAssignmentsOfTheBroker|TestAPoisonMessageStopsNobodyElse|TestPrefixedStore'
+slow+='|TestGettingStartedCommandsWork|TestTheReadmesQuickStartWorks'
+slow+='|TestTheNextRunCompletesOneThatWasKilled'
 # These are single-threaded, or spend their time in other processes. The tests of cmd/outboxgen
 # run the generator's concurrent parts under the race detector.
 unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/api'
@@ -45,20 +52,20 @@ tier_short() {
 }
 
 tier_default() {
-	packages=$(list) && pick -v "$long" | run -skip /ncruces
+	packages=$(list) && pick -v "$long" | run -skip "$slow|/ncruces"
 }
 
-# One package runs at a time, because each starts heavy servers.
+# The long packages run one at a time, because they start heavy servers.
 tier_servers() {
 	local status=0 package dir
 	packages=$(list -tags servers) || return
 	pick "$long" | run -p 1 -tags servers || status=1
 	pick '/integration/sqlite$' | run -run /ncruces || status=1
 	go list -tags servers -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
-		if ! [[ $package =~ $long ]] && grep -qs '^//go:build.*servers' "$dir"/*_test.go; then
+		if ! [[ $package =~ $long ]] && grep -Eqs "^func (TestServers|$slow)" "$dir"/*_test.go; then
 			echo "$package"
 		fi
-	done | run -p 1 -tags servers -run '^TestServers' || status=1
+	done | run -tags servers -run "^TestServers|$slow" || status=1
 	return $status
 }
 
