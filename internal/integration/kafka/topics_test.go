@@ -74,6 +74,17 @@ func TestTheTopicAndTheClientLimitAPayload(t *testing.T) {
 	}
 }
 
+func TestMaxPayloadFollowsTheClientsLimitForTheTopic(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.create(t, "large", map[string]string{"max.message.bytes": "100000000"})
+	limit := func(topic string) int32 { return int32(1+len(topic)) << 20 }
+	got, err := w.publisher(t, kgo.ProducerBatchMaxBytesFn(limit)).MaxPayload(t.Context(), "large")
+	if want := int(limit("large")) - outbox.MaxEnvelopeBytes; err != nil || got != want {
+		t.Errorf("got %d, %v, want %d", got, err, want)
+	}
+}
+
 // create creates a topic of one partition and three replicas.
 func (w *world) create(t *testing.T, name string, settings map[string]string) {
 	t.Helper()

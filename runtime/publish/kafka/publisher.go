@@ -18,7 +18,7 @@ import (
 // PublisherConfig configures a Publisher. A zero field selects its default.
 type PublisherConfig struct {
 	// DeliveryTimeout is how long the client tries to deliver a message, even after Publish has
-	// returned. A request already in flight may take as long again. It must be between 200 ms and
+	// returned. A request already in flight may take as long again. It must be between 1 s and
 	// 30 min, and defaults to 10 s.
 	DeliveryTimeout time.Duration
 }
@@ -53,9 +53,9 @@ var promises = map[string]any{
 // such as kgo.RequiredAcks.
 func NewPublisher(options []kgo.Opt, config PublisherConfig) (*Publisher, error) {
 	timeout := cmp.Or(config.DeliveryTimeout, 10*time.Second)
-	if timeout < 200*time.Millisecond || timeout > 30*time.Minute {
+	if timeout < time.Second || timeout > 30*time.Minute {
 		return nil, fmt.Errorf("outboxkafka: config: DeliveryTimeout is %v; it must be between "+
-			"200 ms and 30 min", timeout)
+			"1 s and 30 min", timeout)
 	}
 	client, err := kgo.NewClient(slices.Concat(producing, options, deliverWithin(timeout))...)
 	if err != nil {

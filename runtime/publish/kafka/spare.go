@@ -67,8 +67,13 @@ func connectionOf(client *kgo.Client) []kgo.Opt {
 		kgo.MaxVersions(client.OptValue(kgo.MaxVersions).(*kversion.Versions)),
 		kgo.Dialer(client.OptValue(kgo.Dialer).(dial)),
 		kgo.SASL(client.OptValue(kgo.SASL).([]sasl.Mechanism)...),
-		kgo.ProducerBatchMaxBytes(client.OptValue(kgo.ProducerBatchMaxBytes).(int32)),
+		kgo.ProducerBatchMaxBytesFn(batchLimit(client)),
 		kgo.ProducerBatchCompression(compression...),
 		kgo.DisableClientMetrics(), // Close would wait for them
 	}, deliverWithin(client.OptValue(kgo.RecordDeliveryTimeout).(time.Duration)))
+}
+
+// batchLimit returns the function that gives a client's largest batch for a topic.
+func batchLimit(client *kgo.Client) func(topic string) int32 {
+	return client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 }

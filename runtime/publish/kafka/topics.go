@@ -121,7 +121,7 @@ func (p *Publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("outboxkafka: topic %s: %w", topic, err)
 	}
-	limit := int(p.client.OptValue(kgo.ProducerBatchMaxBytes).(int32))
+	limit := int(batchLimit(p.client)(topic))
 	if n, err := strconv.Atoi(found.settings["max.message.bytes"]); err == nil {
 		limit = min(limit, n)
 	}
