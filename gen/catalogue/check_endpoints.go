@@ -2,6 +2,7 @@ package catalogue
 
 import (
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -86,19 +87,27 @@ func (k *checker) params(e *endpointDraft) {
 	}
 }
 
-// routes reports routes that would make http.ServeMux panic.
+// routes reports routes that would make http.ServeMux panic, or the OpenAPI document invalid.
 func (k *checker) routes() {
-	mux := http.NewServeMux()
+	mux, paths := http.NewServeMux(), map[string]string{}
 	for _, e := range k.endpointDrafts {
+		shape := wildcards.ReplaceAllString(e.Path, "{}")
 		// params has reported invalid wildcards.
 		if e.Path != "" && len(e.Params) == strings.Count(e.Path, "{") &&
 			!register(mux, e.Method+" "+e.Path) {
 			k.add(diag.New(diag.EndpointRoute, e.routeWord.pos,
 				"%s conflicts with the route of an earlier endpoint", e.routeWord.text).
 				WithHelp("change the method or path"))
+		} else if other := paths[shape]; other != "" && other != e.Path {
+			k.add(diag.New(diag.EndpointRoute, e.routeWord.pos,
+				"%s differs from %s only in the names of its parameters", e.Path, other).
+				WithHelp("use the same names, as OpenAPI requires"))
 		}
+		paths[shape] = e.Path
 	}
 }
+
+var wildcards = regexp.MustCompile(`\{[^}]*\}`)
 
 func register(mux *http.ServeMux, pattern string) (ok bool) {
 	defer func() { ok = recover() == nil }()

@@ -49,6 +49,17 @@ func TestHandlerMayChangeItsSession(t *testing.T) {
 	}
 }
 
+func TestSessionSettingsDoNotReachTheNextRequest(t *testing.T) {
+	t.Parallel()
+	url, db := createPostgreSQL(t)
+	store := postgresStore(t, url+"&pool_max_conns=1")
+	for range 2 {
+		_, err := charge(store, uuid.NewString(), "SET search_path = x", "SET ROLE pg_monitor")
+		must(t, err)
+	}
+	expectRows(t, db, 2, 0, 2)
+}
+
 func TestKeyLifetimeStartsAfterHandler(t *testing.T) {
 	t.Parallel()
 	url, db := createPostgreSQL(t)

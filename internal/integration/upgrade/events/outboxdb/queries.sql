@@ -635,7 +635,8 @@ UNION ALL
 SELECT format('the sequence %s was reset or is behind its rows, so new rows can collide or go out of order: stop the writers and run SELECT setval(%L, %s)',
               s.name, s.name, s.used)
 FROM (SELECT '"outbox_seq"'::text AS name,
-             GREATEST((SELECT max(o.seq) FROM "outbox" o), (SELECT max(d.seq) FROM "outbox_dead" d)) AS used
+             GREATEST((SELECT max(o.seq) FROM "outbox" o), (SELECT max(d.seq) FROM (
+                 SELECT l.seq FROM "outbox_dead" l ORDER BY l.died_at DESC, l.seq DESC LIMIT 500) AS d)) AS used
       UNION ALL
       SELECT pg_get_serial_sequence('"outbox_delayed"', 'number'), max(d.number) FROM "outbox_delayed" d
       UNION ALL
