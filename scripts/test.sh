@@ -17,11 +17,11 @@ slow+='|TestNoQueryReadsMoreForWhatTheStatisticsSay|TestAnEventThatIsResetByHand
 slow+='|TestManyHeldKeysGoOnAsABacklog|TestAnEventThatGetsNoAnswerAlone|TestListeningSaysWhatIsTrue'
 slow+='|TestSubscriberWithAssignmentsOfTheBroker|TestAPoisonMessageStopsNobodyElse|TestPrefixedStore'
 slow+='|TestGettingStartedCommandsWork|TestTheReadmesQuickStartWorks'
-slow+='|TestTheNextRunCompletesOneThatWasKilled'
-# These are single-threaded, or spend their time in other processes. The tests of cmd/outboxgen
-# run the generator's concurrent parts under the race detector.
+slow+='|TestTheNextRunCompletesOneThatWasKilled|TestTheTablesAreTheSameInWhicheverOrder'
+# These are single-threaded, or spend their time in SQLite or other processes. The tests of
+# cmd/outboxgen run the generator's concurrent parts under the race detector.
 unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/api'
-unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations))?)$'
+unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations|sqlite))?)$'
 
 # SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
 race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false
@@ -60,7 +60,7 @@ tier_servers() {
 	local status=0 package dir
 	packages=$(list -tags servers) || return
 	pick "$long" | run -p 1 -tags servers || status=1
-	pick '/integration/sqlite$' | run -run /ncruces || status=1
+	pick '/integration/sqlite$' | run -run /ncruces -skip "$slow" || status=1
 	go list -tags servers -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
 		if ! [[ $package =~ $long ]] && grep -Eqs "^func (TestServers|$slow)" "$dir"/*_test.go; then
 			echo "$package"

@@ -109,12 +109,13 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	w := newWorld(t)
 	w.migrate(before)
 	want := []string{
-		"AddDeadMessage", "BeginAttempt", "BlockKeys", "CountBacklog", "CountDeadMessages",
-		"CountEvents", "CountFailure", "CountPurgeable", "DiscardBlocking", "DiscardDeadMessages",
-		"EditDead", "EndAttempt", "EnqueueDue", "FindEvents", "ForgetAttempts", "HurryEvents",
-		"InsertDelayed", "InsertEventWithPolicy", "ListActions", "ListDeadMessages",
-		"ListEnqueued", "ListEnqueuedDelayed", "ListUnreachable", "ListWaitingMessages",
-		"MarkReplay", "MoveEventsToDead", "MoveEventsToSent", "PurgeActions", "ReadDue",
+		"AddDeadMessage", "BeginAttempt", "BlockKeys", "CheckDeadMessages", "CountBacklog",
+		"CountDeadMessages", "CountEvents", "CountFailure", "CountPurgeable", "Diagnose",
+		"DiscardBlocking", "DiscardDeadMessages", "EditDead", "EndAttempt", "EnqueueDue",
+		"FindEvents", "ForgetAttempts", "HurryEvents", "InsertDelayed", "InsertEventWithPolicy",
+		"ListActions", "ListDeadMessages", "ListEnqueued", "ListEnqueuedDelayed",
+		"ListUnreachable", "ListWaitingMessages", "MarkReplay", "MoveDueEvents",
+		"MoveEventsToDead", "MoveEventsToSent", "PurgeActions", "ReadAttempts", "ReadDue",
 		"ReadKeys", "ReadLarge", "ReadShards", "RecordAction", "ReplayBlocking", "ReplayDead",
 		"ReplayDeadMessages", "ReportUnreachable", "RepublishEvents",
 	}
