@@ -66,6 +66,8 @@ type BaseStore struct {
 
 func (b *BaseStore) keys() *BaseStore { return b }
 
+var _ interface{ keys() *BaseStore } = (*BaseStore)(nil)
+
 const (
 	sweepChunk   = 1000
 	sweepEvery   = 100 // new keys

@@ -5,6 +5,7 @@ package pgsession
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -13,6 +14,17 @@ import (
 // ErrHooks reports a pool whose sessions may have custom settings that Reset would lose.
 var ErrHooks = fmt.Errorf("the pool has connection hooks; pass the custom settings that they set, "+
 	"if any, to Inbox.KeepSettings: %w", storage.ErrUnsupported)
+
+// HasHooks reports whether a pgxpool.Config has hooks that could change a session. It finds them by
+// name, because they differ between versions of pgx.
+func HasHooks(config any) bool {
+	for _, name := range []string{"AfterConnect", "BeforeAcquire", "PrepareConn", "AfterRelease"} {
+		if hook := reflect.ValueOf(config).FieldByName(name); hook.IsValid() && !hook.IsNil() {
+			return true
+		}
+	}
+	return false
+}
 
 // Query selects a State. Its parameter is an array of custom settings to keep, which pg_settings
 // does not list.

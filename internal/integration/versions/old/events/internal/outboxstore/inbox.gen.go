@@ -170,9 +170,7 @@ func (s *Store) BeginBatch(
 	ctx context.Context, tx pgx.Tx, p inbox.BeginBatchParams,
 ) (result inbox.BeginBatchResult, err error) {
 	c := s.pool.Config()
-	acquires := c.BeforeAcquire != nil || c.PrepareConn != nil
-	if p.Settings == nil && (acquires || c.AfterConnect != nil || c.AfterRelease != nil ||
-		c.ConnConfig.AfterConnect != nil) {
+	if p.Settings == nil && (pgsession.HasHooks(*c) || c.ConnConfig.AfterConnect != nil) {
 		return result, pgsession.ErrHooks
 	}
 	if err := s.checkRegularly(ctx, s.db.WithTx(tx)); err != nil {
