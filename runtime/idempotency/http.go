@@ -79,13 +79,14 @@ func (s *settings) readRequest(w http.ResponseWriter, r *http.Request) (Request,
 	} else if err != nil {
 		return Request{}, detailed(ErrContent, "the body is incomplete")
 	}
+	streamed := r.ContentLength < 0 && (len(r.TransferEncoding) > 0 || r.ProtoMajor > 1)
 	switch { // a body that was read earlier would give all requests the same fingerprint
 	case len(body) > 0:
 	case len(r.PostForm) > 0 && r.MultipartForm == nil:
 		body = []byte(r.PostForm.Encode())
 	case r.ContentLength > 0 || r.MultipartForm != nil:
 		return Request{}, errBodyRead
-	case r.ContentLength < 0 && r.Header.Get("Content-Type") != "": // read earlier, or empty
+	case streamed && r.Header.Get("Content-Type") != "": // read earlier, or empty
 		return Request{}, detailed(ErrContent, "an empty body needs Content-Length: 0")
 	}
 	return Request{Key: key, Content: contentOf(r, body)}, nil

@@ -74,7 +74,10 @@ func (s *keySuite[Tx]) testBodyReadEarlier() {
 	h := s.wrap(func(http.ResponseWriter) {})
 	drain := func(r *http.Request) { r.ContentLength, _ = io.Copy(io.Discard, r.Body) }
 	s.post(form(drain, h), "/", "amount=1", 500)
-	drainChunked := func(r *http.Request) { drain(r); r.ContentLength = -1 }
+	drainChunked := func(r *http.Request) {
+		drain(r)
+		r.ContentLength, r.TransferEncoding = -1, []string{"chunked"}
+	}
 	s.post(form(drainChunked, h), "/", "amount=1", 400)
 	h = form(func(r *http.Request) { s.is(r.ParseForm(), nil) }, h)
 	s.post(h, "/", "amount=1", 200)
