@@ -196,8 +196,10 @@ func TestAnAnswerToALostStreamReachesNoOther(t *testing.T) {
 		return info.NumWaiting == 1
 	})
 	config := w.stream.CachedInfo().Config
+	// The server removes an empty account's directory in the background, racing the next creation.
+	_, err := w.js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "OTHER"})
+	check(t, err)
 	check(t, w.js.DeleteStream(t.Context(), "ORDERS"))
-	var err error
 	w.stream, err = w.js.CreateStream(t.Context(), config)
 	check(t, err)
 	c = w.consumer(t, jetstream.ConsumerConfig{})
