@@ -31,13 +31,28 @@ func (f *Failing) Add(message any, delay time.Duration) time.Duration {
 	s, found := f.messages[message]
 	if !found {
 		if f.messages == nil || len(f.messages) >= maxFailing {
-			f.messages = map[any]failingSpan{}
+			f.reset()
 		}
 		s.first = now
 	}
 	s.retry = now.Add(delay)
 	f.messages[message] = s
 	return s.retry.Sub(s.first)
+}
+
+// reset forgets all messages but the oldest, which an alert reports.
+func (f *Failing) reset() {
+	var oldest any
+	for message, s := range f.messages {
+		if oldest == nil || s.first.Before(f.messages[oldest].first) {
+			oldest = message
+		}
+	}
+	kept := map[any]failingSpan{}
+	if oldest != nil {
+		kept[oldest] = f.messages[oldest]
+	}
+	f.messages = kept
 }
 
 // Remove forgets a message that was handled or stored.

@@ -27,3 +27,18 @@ func TestFailingReportsAMessageUntilItLeaves(t *testing.T) {
 		expect(0)
 	})
 }
+
+func TestLongestWaitOutlastsMoreFailuresThanAreRemembered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f Failing
+		for range 10 {
+			for message := range 2*maxFailing + 1 {
+				f.Add(message, time.Minute)
+			}
+			time.Sleep(time.Minute)
+		}
+		if got := f.Longest(); got < 8*time.Minute {
+			t.Errorf("Longest = %v after ten minutes", got)
+		}
+	})
+}
