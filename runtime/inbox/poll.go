@@ -20,24 +20,31 @@ const polls = "polls:"
 func (i *Inbox[Tx]) isRunning(
 	ctx context.Context, notice ReadAttemptsParams,
 ) (_ bool, age time.Duration, err error) {
-	common := shared.From(ctx)
 	age, err = i.age(ctx, notice)
-	if err != nil || common == nil || age < announceLease || age >= shared.Patience {
+	if err != nil || age < announceLease || age >= shared.Patience {
 		return age < announceLease, age, err
 	}
-	poll := ReadAttemptsParams{
-		Consumer: polls, Event: uuid.NewSHA1(notice.Event, []byte(notice.Consumer)),
+	pending, err := i.poll(ctx, uuid.NewSHA1(notice.Event, []byte(notice.Consumer)), age)
+	return pending, age, err
+}
+
+// poll asks for the renewal of a notice or announcement, whose age must be over half the lease. It
+// reports whether an answer may still come.
+func (i *Inbox[Tx]) poll(ctx context.Context, id uuid.UUID, age time.Duration) (bool, error) {
+	common, poll := shared.From(ctx), ReadAttemptsParams{Consumer: polls, Event: id}
+	if common == nil {
+		return false, nil
 	}
 	polled, err := i.age(ctx, poll)
 	if err != nil || polled < age-announceLease/2 { // a renewal just before it is an answer too
-		return polled < announceLease+2*common.PollInterval(), age, err
+		return polled < announceLease+2*common.PollInterval(), err
 	}
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
 		_, err := i.store.CountFailure(ctx, tx, CountFailureParams(poll))
 		return err
 	}})
 	if err != nil {
-		return false, age, fmt.Errorf("inbox: poll other releases: %w", err)
+		return false, fmt.Errorf("inbox: poll other releases: %w", err)
 	}
-	return true, age, nil
+	return true, nil
 }

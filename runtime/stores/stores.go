@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"time"
 
@@ -133,8 +134,11 @@ func (d *Database) OpenDB(driverName string) (*sql.DB, error) {
 		}
 	}
 	s := site.Of(d.Link)
+	s.Server = mysqlAddress.FindString(d.URL)
 	return s.OpenDB(connector, s.PoolSize(), site.Wrap), nil
 }
+
+var mysqlAddress = regexp.MustCompile(`\b(tcp|unix)\([^()@]*\)/`)
 
 type urlConnector struct {
 	driver driver.Driver

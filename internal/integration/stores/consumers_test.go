@@ -132,3 +132,24 @@ func TestStoreWhoseHandlersHangDoesNotStopTheConsumer(t *testing.T) {
 		}
 	}, "schemas")
 }
+
+func TestMessageWithoutAStoreRaisesAnAlertOnEveryTransport(t *testing.T) {
+	t.Parallel()
+	for name, connect := range map[string]func(*world) func(*service.Config){
+		"NATS": useNATS, "local": useLocal, "webhook": useWebhooks,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, key := newWorld(t, onSQLite), uuid.New()
+			w.add("a")
+			r := w.start(connect(w), func(c *service.Config) { c.Stores.ForMessage = byTenant })
+			r.awaitGauge(metrics.StoreFailing, 0, "(unknown)")
+			r.enqueue("a", key, outbox.WithHeader("tenant", "new"))
+			r.awaitGauge(metrics.StoreFailing, 1, "(unknown)")
+			w.add("new")
+			w.await("new event", key)
+			r.awaitGauge(metrics.StoreFailing, 0, "(unknown)")
+			r.enqueue("a", key) // ForMessage returns no name
+			r.awaitGauge(metrics.StoreFailing, 1, "(unknown)")
+		})
+	}
+}

@@ -1,24 +1,27 @@
 // Package roster protects a new consumer on transports that deliver each event to one replica for
 // all its consumers. Replicas announce their consumers in the database, and refuse an event while
 // another replica has a consumer for it that they lack.
+//
+// With several stores, a replica announces them in every store, and reads the store in which it is
+// about to work. Replicas therefore meet whatever their lists of stores contain. An announcement
+// found in one store counts in all, since the other replica may be about to open the rest.
 package roster
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"slices"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const (
-	lease    = time.Minute      // for which an announcement counts
+	lease    = time.Minute      // for which an announcement counts without a poll
 	interval = 10 * time.Second // between announcements, and the timeout of each
 	viewAge  = time.Second      // for which a replica relies on its last read
 
@@ -33,51 +36,56 @@ var ErrIncomplete = errors.New("another release has a consumer that this process
 type Member struct {
 	Name   string
 	Events []string // sorted
-	Store  any
+	Store  any      // a storage.ProcessStore, or Stores
+	// Poll asks the processes that use an idle store to renew an announcement of the given age. It
+	// reports whether they may still do so.
+	Poll func(ctx context.Context, id storage.ID, age time.Duration) (bool, error)
 }
 
-// report is stored among the process reports, once for each distinct set of consumers.
-type report struct {
-	Events map[string][]string `json:"roster"` // by consumer
+// Stores is the Member.Store of a service with several stores.
+type Stores interface {
+	// Current returns the store to whose work ctx belongs, or nil.
+	Current(ctx context.Context) Store
+	// Home returns a store that is ready.
+	Home() (Store, error)
+	// Visit calls f for each store when it becomes ready, every few minutes, and after each poll.
+	// It returns when ctx ends.
+	Visit(ctx context.Context, f func(context.Context, Store) error)
 }
 
-// absentee is a consumer that only other replicas have.
-type absentee struct {
-	name   string
-	events []string
-	until  time.Time
+// Store is a database in which replicas meet.
+type Store interface {
+	// Use calls f with an inbox of the store.
+	Use(ctx context.Context, f func(context.Context, Member) error) error
+	// Cached returns the store's value for a key, which build creates on first use.
+	Cached(key any, build func() any) any
 }
 
 // Roster is one replica's list of consumers. A nil Roster accepts every event.
 type Roster struct {
-	store storage.ProcessStore
-	own   report
-	row   storage.Process
+	own    report
+	row    storage.Process
+	stores Stores
 
-	turn            chan struct{} // a lock on the following fields
-	announced, read time.Time
-	known           time.Time // when all other replicas will have read the announcement
-	ahead           bool      // another replica lacks one of these consumers
-	absent          map[string]absentee
+	mu       sync.Mutex
+	read     time.Time               // when any store was last read
+	releases map[storage.ID]sighting // the latest of each release with other consumers
 }
 
 // New returns nil unless all handlers are inboxes, and the first one's store keeps reports.
 func New[H any](handlers []H) *Roster {
-	r := &Roster{
-		own: report{map[string][]string{}}, turn: make(chan struct{}, 1),
-		absent: map[string]absentee{},
-	}
-	for _, h := range handlers {
+	r := &Roster{own: report{map[string][]string{}}, releases: map[storage.ID]sighting{}}
+	for i, h := range handlers {
 		inbox, ok := any(h).(interface{ Member() Member })
 		if !ok {
 			return nil
 		}
 		m := inbox.Member()
-		if r.own.Events[m.Name] = m.Events; len(r.own.Events) == 1 {
-			r.store, _ = m.Store.(storage.ProcessStore)
+		if r.own.Events[m.Name] = m.Events; i == 0 {
+			r.stores = storesOf(m)
 		}
 	}
-	if r.store == nil {
+	if r.stores == nil {
 		return nil
 	}
 	text, _ := json.Marshal(r.own) // cannot fail on these values
@@ -85,103 +93,145 @@ func New[H any](handlers []H) *Roster {
 	return r
 }
 
-// Run renews the announcement until ctx ends. The announcement then lasts for its lease, which
-// covers a restart.
+// Run renews the announcements until ctx ends. They then last for their lease, which covers a
+// restart.
 func (r *Roster) Run(ctx context.Context) {
-	for r != nil && ctx.Err() == nil {
-		_ = r.Check(ctx, new(outbox.Message)) // the next event reports a lasting failure
+	if r == nil {
+		return
+	}
+	var visits sync.WaitGroup
+	defer visits.Wait()
+	visits.Go(func() {
+		r.stores.Visit(ctx, func(ctx context.Context, st Store) error {
+			return r.boardOf(st).update(ctx)
+		})
+	})
+	for ctx.Err() == nil {
+		began := time.Now()
+		var updates sync.WaitGroup
+		for b := range r.watched() {
+			updates.Go(func() { _ = b.update(ctx) }) // the next event reports a lasting failure
+		}
+		updates.Wait()
+		r.review(began)
 		_ = sleep(ctx, interval)
 	}
 }
 
+// watched returns the home's board, and those on which other releases were last seen.
+func (r *Roster) watched() map[*board]bool {
+	boards := map[*board]bool{}
+	if home, err := r.stores.Home(); err == nil {
+		boards[r.boardOf(home)] = true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.releases {
+		boards[s.board] = true
+	}
+	return boards
+}
+
+// review forgets old releases. If no store has been read since a round began, it extends the others
+// instead: they cannot renew their announcements in an outage, and a crash deletes those.
+func (r *Roster) review(round time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for id, s := range r.releases {
+		switch {
+		case round.Sub(r.read) > viewAge && r.read.Sub(s.renewed) < lease:
+			s.renewed = time.Now()
+			r.releases[id] = s
+		case time.Since(s.renewed) > shared.Patience:
+			delete(r.releases, id)
+		}
+	}
+}
+
+// note records a read of a store that began at the given time.
+func (r *Roster) note(read time.Time, found map[storage.ID]sighting) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if read.After(r.read) {
+		r.read = read
+	}
+	for id, s := range found {
+		if s.renewed.After(r.releases[id].renewed) {
+			r.releases[id] = s
+		}
+	}
+}
+
 // Check returns nil if this replica may deliver and acknowledge m. Otherwise its error wraps
-// ErrIncomplete, or comes from the database.
+// ErrIncomplete, or comes from the database. If ctx belongs to none of several stores, Check reads
+// no database; use Guard as well.
 func (r *Roster) Check(ctx context.Context, m *outbox.Message) error {
 	if r == nil {
 		return nil
 	}
-	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	err := r.refresh(ctx)
-	if wait := time.Until(r.known); err == nil && r.ahead && wait > 0 {
-		// Until then another replica could acknowledge the successor of this event.
-		if err = sleep(ctx, wait); err == nil {
-			err = r.refresh(ctx)
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("look for other releases: %w", err)
-	}
-	for _, c := range r.absent {
-		if c.wants(m) && time.Now().Before(c.until) {
-			return fmt.Errorf("%w: %s", ErrIncomplete, c.name)
-		}
-	}
-	return nil
-}
-
-func (c absentee) wants(m *outbox.Message) bool {
-	if m.OnlyFor != "" {
-		return m.OnlyFor == c.name
-	}
-	foreign := m.Attributes != nil || m.Type == ""
-	return slices.Contains(c.events, m.Type) || foreign && slices.Contains(c.events, Foreign)
-}
-
-// refresh announces and reads, if either is due. Because it does so in that order, at least one of
-// two starting replicas sees the other. A role without the rights to do so goes unprotected.
-func (r *Roster) refresh(ctx context.Context) error {
-	if time.Since(r.read) < viewAge {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, interval)
-	defer cancel()
-	if since := time.Since(r.announced); since >= interval {
-		if err := r.store.SaveProcess(ctx, r.row); err != nil && !handlertx.IsDenied(err) {
+	if st := r.stores.Current(ctx); st != nil {
+		if err := r.boardOf(st).check(ctx, m); err != nil {
 			return err
 		}
-		if r.announced = time.Now(); since > lease/2 {
-			r.known = r.announced.Add(viewAge)
-		}
 	}
-	began := time.Now()
-	rows, err := r.store.ListProcesses(ctx)
-	if err != nil && !handlertx.IsDenied(err) {
-		return err
-	}
-	r.read, r.ahead = began, false
-	for _, row := range rows {
-		var other report
-		age := row.Age.Abs() // the clock may have been set back
-		if age < lease && json.Unmarshal([]byte(row.Report), &other) == nil {
-			r.compare(other, row.ID, began.Add(lease-age))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.releases {
+		if err := s.refuse(m); err != nil && time.Since(s.renewed) < lease {
+			return err
 		}
 	}
 	return nil
 }
 
-// compare notes the differences from another replica. They are remembered for the lease, because a
-// database crash deletes the reports. Lists that share no consumer belong to different receivers.
-func (r *Roster) compare(other report, id storage.ID, until time.Time) {
-	shared := 0
-	for name := range r.own.Events {
-		if _, ok := other.Events[name]; ok {
-			shared++
-		}
+type guardKey struct{}
+
+// Guard returns a context in which Admit checks m.
+func (r *Roster) Guard(ctx context.Context, m *outbox.Message) context.Context {
+	return context.WithValue(ctx, guardKey{},
+		func(ctx context.Context) error { return r.Check(ctx, m) })
+}
+
+// Admit repeats Check once a message's store has been chosen. It returns nil without a Guard.
+func Admit(ctx context.Context) error {
+	if check, ok := ctx.Value(guardKey{}).(func(context.Context) error); ok {
+		return check(ctx)
 	}
-	if shared == 0 {
-		return
+	return nil
+}
+
+func (r *Roster) boardOf(st Store) *board {
+	return st.Cached(r, func() any { return newBoard(r, st) }).(*board)
+}
+
+func storesOf(m Member) Stores {
+	switch store := m.Store.(type) {
+	case Stores:
+		return store
+	case storage.ProcessStore:
+		return &single{member: m}
 	}
-	r.ahead = r.ahead || shared < len(r.own.Events)
-	for name, events := range other.Events {
-		if _, ok := r.own.Events[name]; !ok {
-			r.absent[fmt.Sprint(id, name)] = absentee{name, events, until}
-		}
-	}
+	return nil
+}
+
+// single is the only store of a service. It has one Roster, and so one cached value.
+type single struct {
+	member Member
+	once   sync.Once
+	value  any
+}
+
+func (s *single) Current(context.Context) Store                             { return s }
+func (s *single) Home() (Store, error)                                      { return s, nil }
+func (s *single) Visit(context.Context, func(context.Context, Store) error) {}
+
+func (s *single) Use(ctx context.Context, f func(context.Context, Member) error) error {
+	return f(ctx, Member{Store: s.member.Store}) // it is never idle, so it needs no polls
+}
+
+func (s *single) Cached(_ any, build func() any) any {
+	s.once.Do(func() { s.value = build() })
+	return s.value
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

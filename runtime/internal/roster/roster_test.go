@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,14 +14,23 @@ import (
 )
 
 // reports maps each report to the time when it was saved.
-type reports struct{ sync.Map }
+type reports struct {
+	sync.Map
+	down atomic.Bool
+}
 
 func (r *reports) SaveProcess(_ context.Context, p storage.Process) error {
+	if r.down.Load() {
+		return errors.New("connection refused")
+	}
 	r.Store(p, time.Now())
 	return nil
 }
 
 func (r *reports) ListProcesses(context.Context) (all []storage.Process, _ error) {
+	if r.down.Load() {
+		return nil, errors.New("connection refused")
+	}
 	for key, saved := range r.Range {
 		p := key.(storage.Process)
 		p.Age = time.Since(saved.(time.Time))
@@ -29,9 +39,13 @@ func (r *reports) ListProcesses(context.Context) (all []storage.Process, _ error
 	return all, nil
 }
 
-type inbox Member
+type inbox struct {
+	name   string
+	events []string
+	store  any
+}
 
-func (i inbox) Member() Member { return Member(i) }
+func (i inbox) Member() Member { return Member{Name: i.name, Events: i.events, Store: i.store} }
 
 func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -66,5 +80,29 @@ func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 		rollBack()
 		time.Sleep(lease)
 		expect(old, placed, nil)
+	})
+}
+
+func TestAnnouncementOutlastsALongOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, placed := new(reports), &outbox.Message{Type: "placed"}
+		stock, mail := inbox{"stock", nil, store}, inbox{"mail", []string{"placed"}, store}
+		old := New([]inbox{stock})
+		if err := New([]inbox{stock, mail}).Check(t.Context(), placed); err != nil {
+			t.Fatal(err)
+		}
+		go old.Run(t.Context())
+		time.Sleep(time.Second)
+		store.down.Store(true)
+		store.Clear()
+		time.Sleep(time.Hour)
+		store.down.Store(false)
+		if err := old.Check(t.Context(), placed); !errors.Is(err, ErrIncomplete) {
+			t.Errorf("before the new replica has reconnected: got %v, want a refusal", err)
+		}
+		time.Sleep(lease + interval)
+		if err := old.Check(t.Context(), placed); err != nil {
+			t.Errorf("the new replica has not returned: %v", err)
+		}
 	})
 }

@@ -88,19 +88,11 @@ func TestManyPoolsProgressWithinTheLimit(t *testing.T) {
 func TestLargePoolLeavesRoomForOthersAndForItsLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, all := pools(t, 8, 2)
-		take := func(ctx context.Context, db *sql.DB) error {
-			ctx, cancel := context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			c, err := db.Conn(ctx)
-			if err == nil {
-				t.Cleanup(func() { _ = c.Close() })
-			}
-			return err
-		}
-		for take(t.Context(), all[0]) == nil {
+		for take(t.Context(), t, all[0], time.Second) == nil {
 		}
 		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
-		if err := errors.Join(take(t.Context(), all[1]), take(lease, all[0])); err != nil {
+		other := take(t.Context(), t, all[1], time.Second)
+		if err := errors.Join(other, take(lease, t, all[0], time.Second)); err != nil {
 			t.Error(err)
 		}
 	})
@@ -114,25 +106,17 @@ func TestSlowStoresLeaveRoomForLeasesAndWatchers(t *testing.T) {
 		defer time.Sleep(time.Second) // for the budget's last poll
 		defer slow.Close()
 		slow.SetFailing(true)
-		take := func(ctx context.Context) error {
-			ctx, cancel := context.WithTimeout(ctx, time.Second)
-			defer cancel()
-			c, err := db.Conn(ctx)
-			if err == nil {
-				t.Cleanup(func() { _ = c.Close() })
-			}
-			return err
-		}
 		taken := 0
-		for ; take(t.Context()) == nil; taken++ {
+		for ; take(t.Context(), t, db, time.Second) == nil; taken++ {
 		}
-		watcher := b.Member()
+		watcher := b.Member("")
 		watcher.Join(emptyPool{}, true)
 		watcher.SetFailing(true)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		lease := shared.Urgent(shared.With(ctx, new(shared.Resources)))
-		if err := errors.Join(watcher.Admit(ctx), take(lease)); err != nil || taken != 4 {
+		err := errors.Join(watcher.Admit(ctx), take(lease, t, db, time.Second))
+		if err != nil || taken != 4 {
 			t.Errorf("after %d slow connections, want 4: %v", taken, err)
 		}
 	})
@@ -141,3 +125,95 @@ func TestSlowStoresLeaveRoomForLeasesAndWatchers(t *testing.T) {
 type emptyPool struct{ Pool }
 
 func (emptyPool) Count() (open, idle int) { return 0, 0 }
+
+// take holds a connection until the test ends.
+func take(ctx context.Context, t *testing.T, db *sql.DB, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	c, err := db.Conn(ctx)
+	if err == nil {
+		t.Cleanup(func() { _ = c.Close() })
+	}
+	return err
+}
+
+func TestLongQueriesOfManyStoresLeaveRoomForLeases(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, all := pools(t, 16, 12)
+		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
+		for range 4 {
+			for _, db := range all {
+				_ = take(t.Context(), t, db, 2*time.Second) // which also takes any idle connection
+			}
+			for _, db := range all {
+				ctx, cancel := context.WithTimeout(lease, time.Second)
+				c, err := db.Conn(ctx)
+				if cancel(); err != nil {
+					t.Fatal(err)
+				}
+				_ = c.Close()
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.open != 15 || s.most > 16 {
+			t.Errorf("%d connections are open, and at most %d were; want 15 and 16", s.open, s.most)
+		}
+	})
+}
+
+func TestTransactionGetsAFurtherConnectionAfterAWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, all := pools(t, 64, 24)
+		for _, db := range append(all, append(all, all[0])...) {
+			if err := take(t.Context(), t, db, 2*patience); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}
+
+func TestHungServerLeavesConnectionsToTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(64)
+		t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
+		open := func(address string) *sql.DB {
+			site := Of(New(b))
+			site.Server = address
+			t.Cleanup(site.Close)
+			return site.OpenDB(new(server), site.PoolSize(), Wrap)
+		}
+		healthy := open("healthy")
+		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
+		for range 100 {
+			db := open("hung")
+			_ = take(t.Context(), t, db, time.Second)
+			_ = take(lease, t, db, time.Second)
+		}
+		for range 2 {
+			if err := take(t.Context(), t, healthy, time.Second); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+func TestBudgetReportsAStoreThatGetsNoConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(8)
+		t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
+		for err := error(nil); err == nil; {
+			if b.Starved() {
+				t.Fatal("starved while there is room")
+			}
+			site := Of(New(b))
+			t.Cleanup(site.Close)
+			err = take(t.Context(), t, site.OpenDB(new(server), 1, Wrap), 2*starvedAfter)
+		}
+		starved := b.Starved()
+		if time.Sleep(starvedMemory); !starved || b.Starved() {
+			t.Errorf("Starved was %t and then %t, want true and false", starved, b.Starved())
+		}
+	})
+}

@@ -15,6 +15,8 @@ const IdleTime = 10 * time.Second
 // Site is the pools of one store.
 type Site struct {
 	budget *Budget
+	// Server is the address of the database's server, if it is known. Set it before calling Member.
+	Server string
 
 	mu       sync.Mutex
 	members  []*Member
@@ -68,7 +70,7 @@ func Of(l Link) *Site {
 func (s *Site) PoolSize() int { return s.budget.poolSize }
 
 // Member returns the place in the budget for a new pool, which Add then joins.
-func (s *Site) Member() *Member { return s.budget.Member() }
+func (s *Site) Member() *Member { return s.budget.Member(s.Server) }
 
 // Add adds a pool to the site and the budget.
 func (s *Site) Add(m *Member, pool Pool) {

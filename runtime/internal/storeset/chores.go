@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
@@ -28,6 +30,7 @@ const (
 // runChores checks the store until it is ready, and then visits and measures it, until ctx ends.
 func (st *Store) runChores(ctx context.Context) {
 	m := agenda{measure: st.set.config.Measure(st)}
+	defer m.running.Wait()
 	var checked time.Time
 	for attempt, next := 0, time.Now(); sleep(ctx, time.Until(next), st.chores); {
 		st.mu.Lock()
@@ -90,6 +93,9 @@ type agenda struct {
 	measure func(context.Context) error // or nil
 	last    time.Time                   // of the last measurement
 	round   time.Time                   // of the next regular visits
+
+	measuring atomic.Bool
+	running   sync.WaitGroup
 }
 
 // markStale asks for a measurement. The caller holds mu.
@@ -105,7 +111,8 @@ func (st *Store) Changed() {
 	st.markStale()
 }
 
-// visitAndMeasure does the chores that are due, and returns the time of the next.
+// visitAndMeasure starts the chores that are due, and returns the time of the next. They run in the
+// background, so that a long one does not delay the visit for a later tick.
 func (st *Store) visitAndMeasure(ctx context.Context, m *agenda) time.Time {
 	due, next := st.dueVisits()
 	// The jitter spreads the stores over the interval. Duties share it, and so a connection.
@@ -115,34 +122,39 @@ func (st *Store) visitAndMeasure(ctx context.Context, m *agenda) time.Time {
 	again := m.round
 	due = slices.DeleteFunc(due, func(d *duty) bool {
 		if d.Lengthy {
-			st.planVisit(d, time.Now().Add(24*time.Hour)) // until it has ended
 			visit := func(ctx context.Context) { st.visit(ctx, d, again) }
-			st.set.running.Go(func() { st.inTurn(ctx, visit) })
+			m.running.Go(func() { st.inTurn(ctx, visit) })
 		}
 		return d.Lengthy
 	})
 	stale := len(due) > 0 || st.needsMeasuring() || time.Since(m.last) > shared.VisitInterval
 	at := m.last.Add(measureInterval)
-	measures := stale && m.measure != nil
+	measures := stale && m.measure != nil && !m.measuring.Load()
 	if len(due) == 0 && (!measures || time.Now().Before(at)) {
 		if measures && at.Before(next) {
 			return at
 		}
 		return next
 	}
-	st.inTurn(ctx, func(ctx context.Context) {
-		for _, d := range due {
-			st.visit(ctx, d, again)
-		}
-		if measures {
-			st.measure(ctx, m)
-		}
+	if measures {
+		m.last = time.Now()
+		m.measuring.Store(true)
+	}
+	m.running.Go(func() {
+		st.inTurn(ctx, func(ctx context.Context) {
+			for _, d := range due {
+				st.visit(ctx, d, again)
+			}
+			if measures {
+				st.measure(ctx, m)
+			}
+		})
 	})
-	return time.Now()
+	return next
 }
 
-// dueVisits returns the duties whose visit is due, and the time of the first other one. A visit
-// waits for the duty's shift to end.
+// dueVisits returns the duties to visit now, jobs first, and the time of the first other visit. A
+// visit waits for the duty's shift or previous visit to end.
 func (st *Store) dueVisits() (due []*duty, next time.Time) {
 	duties, now := st.set.allDuties(), time.Now()
 	st.mu.Lock()
@@ -157,9 +169,14 @@ func (st *Store) dueVisits() (due []*duty, next time.Time) {
 			st.visits[d] = now
 		}
 		switch at := st.visits[d]; {
-		case d.Visit == nil, st.shifts[d] != nil:
+		case d.Visit == nil, st.shifts[d] != nil, st.visiting[d]:
 		case !at.After(now):
-			due = append(due, d)
+			st.visiting[d], st.visits[d] = true, now.Add(shared.Patience) // see planVisit
+			if d.Kind == Jobs {
+				due = slices.Insert(due, 0, d)
+			} else {
+				due = append(due, d)
+			}
 		case at.Before(next):
 			next = at
 		}
@@ -186,10 +203,15 @@ func (st *Store) visit(life context.Context, d *duty, next time.Time) {
 	st.planVisit(d, next)
 }
 
+// planVisit ends a visit. A poll or a recovery meanwhile may have asked for an earlier one.
 func (st *Store) planVisit(d *duty, at time.Time) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.visits[d] = at
+	if asked, known := st.visits[d]; known {
+		st.visits[d] = minTime(asked, at)
+	}
+	delete(st.visiting, d)
+	signal(st.chores)
 }
 
 // needsMeasuring reports whether the store's gauges may be out of date. Those of the home always
@@ -203,12 +225,13 @@ func (st *Store) needsMeasuring() bool {
 }
 
 func (st *Store) measure(ctx context.Context, m *agenda) {
-	m.last = time.Now()
+	defer signal(st.chores)
+	defer m.measuring.Store(false)
 	st.mu.Lock()
 	st.stale = false
 	st.mu.Unlock()
 	// A running duty renews its gauges. Those of one that has ended must go.
-	before := m.last
+	before := time.Now()
 	if st.awake() {
 		before = before.Add(-3 * measureInterval)
 	}

@@ -105,15 +105,18 @@ func (g *gauges) forget(st *Store, before time.Time) {
 // maxNamed limits the stores that get a series of their own.
 const maxNamed = 20
 
-// reportStates counts the stores in each state, and names those that are in trouble.
-func (g *gauges) reportStates(all []*Store, listFails bool) {
+// reportStates counts the stores in each state, and names those that are in trouble, together with
+// the faults that concern no single store.
+func (g *gauges) reportStates(all []*Store, faults map[string]bool) {
 	const idle = "idle" // a Ready store on which no duty is running
 	counts := map[State]float64{
 		Starting: 0, Ready: 0, idle: 0, Slow: 0, Down: 0, Unmigrated: 0, Refused: 0,
 	}
-	troubled := map[string]float64{"(list)": 0, "(others)": 0}
-	if listFails {
-		troubled["(list)"] = 1
+	troubled := map[string]float64{"(others)": 0}
+	for name, present := range faults {
+		if troubled[name] = 0; present {
+			troubled[name] = 1
+		}
 	}
 	for name := range g.named {
 		troubled[name] = 0

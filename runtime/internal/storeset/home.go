@@ -34,18 +34,12 @@ func (s *Set) atHome(
 		}
 		return err
 	}
-	return home.withReports(ctx, f)
-}
-
-func (st *Store) withReports(
-	ctx context.Context, f func(context.Context, storage.ProcessStore) error,
-) error {
-	ctx, done, err := st.Use(ctx)
+	ctx, done, err := home.Use(ctx)
 	if err != nil {
 		return err
 	}
 	defer done()
-	if reports, ok := st.Handle.Store.(storage.ProcessStore); ok {
+	if reports, ok := home.Handle.Store.(storage.ProcessStore); ok {
 		return f(ctx, reports)
 	}
 	return nil

@@ -38,7 +38,7 @@ func (l *Lookout) HasPause(ctx context.Context, h *Handle) (_ bool, err error) {
 func (l *Lookout) watcherOf(p *site.Postgres) site.Watcher {
 	if l.key != p.Key {
 		l.Close()
-		member := l.budget.Member()
+		member := l.budget.Member("")
 		l.key, l.watcher, l.leave = p.Key, p.Watch(member), member.Leave
 		member.Join(l.watcher, true)
 	}

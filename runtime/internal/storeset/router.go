@@ -57,13 +57,6 @@ func (r *Router) Consumer() string { return r.model.Consumer() }
 // Handles reports whether the consumer handles any version of an event.
 func (r *Router) Handles(event string) bool { return r.model.Handles(event) }
 
-// Member describes the consumer to the webhook and local transports.
-func (r *Router) Member() roster.Member {
-	m := r.model.Member()
-	m.Store = noticeboards{r.set}
-	return m
-}
-
 // Handle implements inbox.Handler.
 func (r *Router) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, error) {
 	return r.deliver(ctx, m, nil)
@@ -86,7 +79,7 @@ func (r *Router) deliver(
 		return inbox.OutcomeFailed,
 			&inbox.HandlerError{Consumer: r.Consumer(), Type: m.TypeName(), ID: m.ID, Err: err}
 	}
-	st, err := r.find(ctx, m)
+	st, name, err := r.find(ctx, m)
 	var inStore context.Context
 	var done func()
 	if err == nil {
@@ -98,6 +91,9 @@ func (r *Router) deliver(
 	} else if err != nil && r.ignores(ctx, m) {
 		return inbox.OutcomeIgnored, nil
 	} else if err != nil {
+		if st == nil && ctx.Err() == nil {
+			r.set.strays.add(name)
+		}
 		return failed(err)
 	}
 	defer done()
@@ -106,6 +102,11 @@ func (r *Router) deliver(
 		return failed(fmt.Errorf("the store %s is slow", st.Name))
 	}
 	defer leave()
+	if err := roster.Admit(inStore); errors.Is(err, roster.ErrIncomplete) {
+		return failed(err)
+	} else if err != nil {
+		return failed(fmt.Errorf("the store %s is unavailable: %v", st.Name, err))
+	}
 	if unreadable != nil {
 		outcome, err = r.inboxOf(st).HandleUnreadable(inStore, m, unreadable)
 	} else {
@@ -150,19 +151,20 @@ func (r *Router) gateOf(st *Store) *gate {
 // storeKey marks the context in which a consumer works on the messages that one store holds.
 type storeKey struct{ *Router }
 
-func (r *Router) find(ctx context.Context, m *outbox.Message) (*Store, error) {
+// find returns m's store and its name. The name is empty if ForMessage fails.
+func (r *Router) find(ctx context.Context, m *outbox.Message) (*Store, string, error) {
 	if st, ok := ctx.Value(storeKey{r}).(*Store); ok {
-		return st, nil
+		return st, st.Name, nil
 	}
 	name, err := r.ChooseStore(ctx, m)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	st, err := r.set.Find(ctx, name, false)
 	if err != nil && err != ErrRetired {
 		err = scrubbed(ctx, err, m) // the name may come from the payload
 	}
-	return st, err
+	return st, name, err
 }
 
 // scrubbed returns err as text, since it says nothing about the event, and without personal data.
@@ -203,7 +205,7 @@ func (r *Router) ignores(ctx context.Context, m *outbox.Message) bool {
 		return false
 	}
 	defer done()
-	return r.inboxOf(home).Ignores(ctx, m)
+	return r.inboxOf(home).Ignores(ctx, m) && roster.Admit(ctx) == nil
 }
 
 func (r *Router) inboxOf(st *Store) Consumer {
@@ -221,7 +223,7 @@ func (r *Router) Prepare(prepare func(inbox.Maintained)) { r.prepare.Store(&prep
 func (r *Router) Route(
 	ctx context.Context, m *outbox.Message,
 ) (_ context.Context, _ inbox.Maintained, done func(), _ error) {
-	st, err := r.find(ctx, m)
+	st, _, err := r.find(ctx, m)
 	if err == nil {
 		ctx, done, err = st.Use(ctx)
 	}

@@ -22,6 +22,8 @@ const (
 	// hurriedInterval is the time between looks at stores that should make way for others, and
 	// before the second look at one that has not answered.
 	hurriedInterval = 250 * time.Millisecond
+	// maxRest limits the pause between looks at a slow schema, each of which delays the others.
+	maxRest = 20 * time.Second
 )
 
 // scout looks for the work of the stores in one database. On PostgreSQL it has a connection of its
@@ -52,7 +54,7 @@ func (s *Set) watch(ctx context.Context, st *Store) (unwatch func()) {
 		sc = &scout{set: s, interrupt: func() {}}
 		s.scouts[key] = sc
 		ctx, sc.stop = context.WithCancel(context.WithoutCancel(ctx))
-		s.running.Go(func() { sc.run(ctx, postgres) })
+		s.running.Go(func() { sc.run(ctx, st.Handle.Site) })
 	}
 	st.poke = func() { sc.change(func() {}) }
 	sc.change(func() { sc.stores = append(slices.Clip(sc.stores), st) })
@@ -78,9 +80,9 @@ func (sc *scout) change(f func()) {
 	sc.interrupt()
 }
 
-func (sc *scout) run(ctx context.Context, postgres *site.Postgres) {
-	if postgres != nil {
-		member := sc.set.budget.Member()
+func (sc *scout) run(ctx context.Context, first *site.Site) {
+	if postgres := first.Postgres(); postgres != nil {
+		member := first.Member()
 		sc.watcher = postgres.Watch(member)
 		member.Join(sc.watcher, true)
 		defer member.Leave()
@@ -133,9 +135,10 @@ func (sc *scout) look(ctx context.Context, all []*Store, round, hurry bool) (urg
 		st.mu.Lock()
 		unseen := !st.answers && st.failures == 0
 		doubted, awake := st.failures == 1, len(st.shifts) > 0
+		resting := len(all) > 1 && st.state == Slow && time.Now().Before(st.rested)
 		st.mu.Unlock()
 		urgent = urgent || doubted || awake
-		if !round && !unseen && !(hurry && (doubted || awake && short)) {
+		if resting || !round && !unseen && !(hurry && (doubted || awake && short)) {
 			continue
 		}
 		began, r, err := time.Now(), storage.PeekResult{}, lost
@@ -189,6 +192,7 @@ func (st *Store) notePeek(r storage.PeekResult, began time.Time, err error) {
 		}
 	} else {
 		st.failures++
+		st.rested = time.Now().Add(min(time.Duration(st.failures)*time.Second, maxRest))
 	}
 	// Without a watcher, a server that hangs looks like one that is slow.
 	doubted := st.failures == 1

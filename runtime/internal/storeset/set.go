@@ -58,6 +58,7 @@ type Set struct {
 	jobs          *shared.Workers
 	publisher     shared.Publisher
 	gauges        gauges
+	strays        strays
 	running       sync.WaitGroup
 	relist        chan struct{}
 	started       time.Time // when Start read the list
@@ -102,7 +103,10 @@ func (s *Set) Start(ctx context.Context, o metrics.Observer) (stop func(), err e
 	s.running.Go(func() { s.followList(lasting) })
 	s.running.Go(func() {
 		for sleep(lasting, time.Second, nil) {
-			s.gauges.reportStates(s.all(), s.listFailure() != nil)
+			s.gauges.reportStates(s.all(), map[string]bool{
+				"(list)": s.listFailure() != nil, "(unknown)": s.strays.exist(s.isListed),
+				"(connections)": s.budget.Starved(),
+			})
 		}
 	})
 	starting := func(st *Store) bool { return st.State() == Starting }
@@ -183,6 +187,12 @@ func (s *Set) all() []*Store {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.sorted
+}
+
+func (s *Set) isListed(name string) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.stores[name] != nil
 }
 
 var (

@@ -30,9 +30,7 @@ type fake struct {
 	name         string
 	bell         storage.Doorbell
 	busy, broken atomic.Bool
-	silent       atomic.Bool
 	polls        atomic.Int64
-	report       atomic.Pointer[storage.Process]
 }
 
 func (f *fake) Doorbell() *storage.Doorbell { return &f.bell }
@@ -180,7 +178,7 @@ func TestFailingStoresLoseTheirWorkAndHaveFewLabels(t *testing.T) {
 			series, failing = series+1, failing+value.(float64)
 			return true
 		})
-		if work.Err() == nil || !s.Usable() || series != maxNamed+2 || failing != 49 {
+		if work.Err() == nil || !s.Usable() || series != maxNamed+4 || failing != 49 {
 			t.Errorf("work: %v; usable: %v; %d series count %v stores",
 				work.Err(), s.Usable(), series, failing)
 		}
@@ -249,6 +247,32 @@ func TestEveryPollIsAnsweredByOneVisit(t *testing.T) {
 			for _, st := range s.all() {
 				fakeOf(st).polls.Add(1)
 			}
+		}
+	})
+}
+
+func TestLongVisitDoesNotDelayATick(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var running, overlaps atomic.Int32
+		s, _ := start(t, 1, Duty{
+			Kind: Inbox,
+			Visit: func(ctx context.Context, st *Store) (time.Time, error) {
+				overlaps.Add(running.Add(1) - 1)
+				defer running.Add(-1)
+				fakeOf(st).polls.Add(1)
+				sleep(ctx, 5*time.Minute, nil)
+				return time.Time{}, nil
+			},
+		})
+		ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
+		defer stop()
+		ticks := 0
+		s.Perform(ctx, Duty{Kind: Jobs, Visit: func(context.Context, *Store) (time.Time, error) {
+			ticks++
+			return time.Now().Add(time.Minute), nil
+		}})
+		if ticks != 10 || overlaps.Load() != 0 {
+			t.Errorf("%d ticks and %d overlapping visits, want 10 and 0", ticks, overlaps.Load())
 		}
 	})
 }

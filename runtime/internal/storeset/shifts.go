@@ -30,7 +30,7 @@ type Duty struct {
 	// Visit, if set, does the upkeep of a store on which Run is not running. It may return the time
 	// of the next visit, if that should be sooner than usual.
 	Visit func(ctx context.Context, st *Store) (next time.Time, _ error)
-	// Lengthy keeps a visit from delaying the store's other visits, such as those for its ticks.
+	// Lengthy keeps a visit from delaying the others that are due, and the store's measurement.
 	Lengthy bool
 }
 

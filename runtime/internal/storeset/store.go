@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
@@ -52,14 +51,12 @@ type Store struct {
 	log       *slog.Logger
 	resources *shared.Resources
 	remove    context.CancelFunc
-	listed    time.Time
 	settled   chan struct{} // closed when the state is no longer Starting
 	users     sync.WaitGroup
 	values    sync.Map      // see Cached
 	wake      chan struct{} // for the loop that starts duties
 	chores    chan struct{} // for the loop that checks and visits
 	listeners listeners
-	missed    atomic.Pointer[time.Time] // when it last failed to answer as a noticeboard
 
 	mu       sync.Mutex
 	state    State
@@ -73,11 +70,13 @@ type Store struct {
 	work     [kinds]demand
 	shifts   map[*duty]*shift
 	visits   map[*duty]time.Time // when each is next due
-	paused   bool                // the scout last found a paused consumer
-	polls    int64               // see storage.PeekResult
-	polled   bool                // they have changed, so the inboxes need a visit
-	poke     func()              // has the scout plan again
-	stale    bool                // its gauges may have changed
+	visiting map[*duty]bool
+	rested   time.Time // when the scout may look again after a slow answer
+	paused   bool      // the scout last found a paused consumer
+	polls    int64     // see storage.PeekResult
+	polled   bool      // they have changed, so the inboxes need a visit
+	poke     func()    // has the scout plan again
+	stale    bool      // its gauges may have changed
 }
 
 func newStore(s *Set, l stores.Location, remove context.CancelFunc) *Store {
@@ -85,7 +84,7 @@ func newStore(s *Set, l stores.Location, remove context.CancelFunc) *Store {
 		Location: l, set: s, log: s.config.Logger.With("store", l.Name), remove: remove,
 		state: Starting, failure: errors.New("it is starting"), settled: make(chan struct{}),
 		wake: make(chan struct{}, 1), chores: make(chan struct{}, 1),
-		shifts: map[*duty]*shift{}, visits: map[*duty]time.Time{}, listed: time.Now(),
+		shifts: map[*duty]*shift{}, visits: map[*duty]time.Time{}, visiting: map[*duty]bool{},
 	}
 	st.resources = &shared.Resources{
 		Listener: st.listen, Transactions: s.transactions, Jobs: s.jobs,
@@ -206,7 +205,7 @@ func (st *Store) use(ctx context.Context) (_ context.Context, done func(), _ err
 	}
 	st.users.Add(1)
 	ctx, cancel := context.WithCancel(shared.With(ctx, st.resources))
-	ctx = ambient.WithObserver(ctx, st.Observer())
+	ctx = context.WithValue(ambient.WithObserver(ctx, st.Observer()), currentKey{}, st)
 	stop := context.AfterFunc(st.up, cancel)
 	return ctx, func() { stop(); cancel(); st.users.Done() }, nil
 }

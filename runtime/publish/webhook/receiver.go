@@ -122,12 +122,13 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(status)
 		return
 	}
-	if err := r.checkRoster(request.Context(), delivery); err != nil {
+	ctx, err := r.checkRoster(request.Context(), delivery)
+	if err != nil {
 		w.WriteHeader(refuse(w.Header(), 0, err))
 		return
 	}
 	for _, c := range r.consumers {
-		delay, err := c.Deliver(request.Context(), delivery())
+		delay, err := c.Deliver(ctx, delivery())
 		if err != nil && status == http.StatusNoContent {
 			status = refuse(w.Header(), delay, err)
 		}
@@ -135,16 +136,20 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.WriteHeader(status)
 }
 
-// checkRoster returns an error if the event must not be acknowledged by this replica.
-func (r *Receiver) checkRoster(ctx context.Context, delivery func() *subscribe.Delivery) error {
+// checkRoster returns an error if the event must not be acknowledged by this replica. Otherwise it
+// returns the context for the deliveries.
+func (r *Receiver) checkRoster(
+	ctx context.Context, delivery func() *subscribe.Delivery,
+) (context.Context, error) {
 	if r.roster == nil {
-		return nil
+		return ctx, nil
 	}
-	err := r.roster.Check(ctx, delivery().Message)
+	m := delivery().Message
+	err := r.roster.Check(ctx, m)
 	if err != nil && !errors.Is(err, roster.ErrIncomplete) {
-		return inbox.ErrConnectionLost
+		err = inbox.ErrConnectionLost
 	}
-	return err
+	return r.roster.Guard(ctx, m), err
 }
 
 // read returns the decoder of an authentic request and 204, or else the status that refuses it.

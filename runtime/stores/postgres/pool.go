@@ -90,6 +90,7 @@ func configOf(
 	if c.BeforeConnect == nil {
 		c.BeforeConnect = func(context.Context, *pgx.ConnConfig) error { return nil }
 	}
+	s.Server = fmt.Sprint(c.ConnConfig.Host, ":", c.ConnConfig.Port)
 	server := server{c.ConnConfig.Copy(), c.BeforeConnect}
 	s.SetPostgres(&site.Postgres{
 		Key: fmt.Sprintf("%q", []string{db.URL, c.ConnConfig.Host, fmt.Sprint(c.ConnConfig.Port),
