@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -168,4 +169,23 @@ func TestIdleStoreAnswersAPollOfReleases(t *testing.T) {
 			return err == nil && renewed() > before
 		})
 	}, "databases", "mysql", "sqlite")
+}
+
+func TestPausedQueueLetsItsStoreIdle(t *testing.T) {
+	onEach(t, func(w *world) {
+		a := w.outside(w.add("a")[0])
+		w.must(jobs.PauseQueue(w.Context(), a.(jobs.Store), "chores", true))
+		r := w.start()
+		r.in("a", func(ctx context.Context, s service.Store) error { return w.job(ctx, s, 1) })
+		key := uuid.New()
+		r.enqueue("a", key)
+		w.await("a event", key)
+		w.until("a look without jobs", func() bool {
+			found, err := a.(storage.NamedStore).Peek(w.Context(), storage.PeekParams{})
+			return err == nil && !found.Jobs
+		})
+		r.awaitStores("idle", 1)
+		w.must(jobs.PauseQueue(w.Context(), a.(jobs.Store), "chores", false))
+		w.await("a job", 1)
+	}, "schemas", "mysql", "sqlite")
 }
