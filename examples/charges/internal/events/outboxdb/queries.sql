@@ -674,6 +674,7 @@ SELECT CAST(COALESCE((SELECT min(v.feature) FROM "outbox_schema" v WHERE v.featu
        CAST(EXISTS (SELECT 1 FROM "job_control" c WHERE c.name LIKE 'worker:%' AND (
            EXISTS (SELECT 1 FROM "job" j WHERE j.queue = substr(c.name, 8) AND j.state IN ('running', 'ended'))
            OR EXISTS (SELECT 1 FROM "job" j WHERE j.queue = substr(c.name, 8) AND j.state = 'ready' AND j.priority IN (1, 2, 3, 4) AND j.available_at <= t.due)
+               AND NOT EXISTS (SELECT 1 FROM "job_control" q WHERE q.name = 'queue:' || substr(c.name, 8) AND q.paused)
            OR EXISTS (SELECT 1 FROM "job" j WHERE j.queue = substr(c.name, 8) AND j.state = 'ready' AND j.priority > 4)))
            OR EXISTS (SELECT 1 FROM "job_control" k WHERE k.name LIKE 'hooks:%' AND
                EXISTS (SELECT 1 FROM "job" j WHERE j.queue = substr(k.name, 7) AND j.state = 'dead' AND j.priority = 1)) AS INTEGER) AS jobs,
