@@ -223,5 +223,5 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }}: the store {{ $labels.store }} is slow or takes no work."
+          summary: "{{ $labels.job }}: work for the store {{ $labels.store }} is slow or has stopped."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxstorefailing

@@ -430,6 +430,6 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, store: eu, severity: critical}
             exp_annotations:
-              summary: "shop: the store eu is slow or takes no work."
+              summary: "shop: work for the store eu is slow or has stopped."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxstorefailing
       - {eval_time: 5m, alertname: OutboxStoreFailing, exp_alerts: []}

@@ -28,8 +28,8 @@ func (i *Inbox[Tx]) isRunning(
 	return pending, age, err
 }
 
-// poll asks for the renewal of a notice or announcement, whose age must be over half the lease. It
-// reports whether an answer may still come.
+// poll asks for the renewal of a notice or announcement of the given age, unless an earlier poll
+// is unanswered. It reports whether an answer may still come.
 func (i *Inbox[Tx]) poll(ctx context.Context, id uuid.UUID, age time.Duration) (bool, error) {
 	common, poll := shared.From(ctx), ReadAttemptsParams{Consumer: polls, Event: id}
 	if common == nil {

@@ -100,7 +100,7 @@ func (s *Service) workStoresRole() (role, error) {
 		s.reporter.SetQueues(names)
 		started()
 		s.stores.Perform(ctx, storeset.Duty{
-			Kind: storeset.Jobs,
+			Kind: storeset.Jobs, Urgent: true,
 			Run: func(ctx context.Context, st *storeset.Store) error {
 				runner, err := s.runnerOf(st)
 				if err != nil {

@@ -29,6 +29,8 @@ type sighting struct {
 	behind  bool                // it lacks one of this replica's consumers
 	renewed time.Time
 	polled  bool // it may still answer a poll
+	greeted bool // it has been polled since this replica found it
+	lapsed  bool // see Roster.review
 	board   *board
 }
 
@@ -164,7 +166,7 @@ func (b *board) list(ctx context.Context, reports storage.ProcessStore, began ti
 		if age > keep {
 			_ = reports.SaveProcess(ctx, storage.Process{ID: row.ID}) // the next read tries again
 		} else if s, differs := b.compare(other); differs {
-			s.renewed = began.Add(-age)
+			s.renewed, s.greeted = began.Add(-age), b.releases[row.ID].greeted
 			b.releases[row.ID] = s
 		}
 	}
@@ -185,16 +187,18 @@ func (b *board) compare(other report) (_ sighting, differs bool) {
 	return s, common > 0 && (s.behind || len(s.further) > 0)
 }
 
-// poll has other releases visit the store before their lease ends, since they may consider it idle.
-// They then renew their announcements, and read this one.
-func (b *board) poll(ctx context.Context, m Member) (err error) {
+// poll has other releases visit the store, which they may consider idle. They then read this
+// replica's announcement, and renew their own before its lease ends.
+func (b *board) poll(ctx context.Context, m Member) error {
 	for id, s := range b.releases {
-		age := time.Since(s.renewed)
-		if s.polled = false; m.Poll != nil && age > lease/2 {
-			if s.polled, err = m.Poll(ctx, id, age); unlessDenied(err) != nil {
+		age, pending := time.Since(s.renewed), false
+		if m.Poll != nil && (age > lease/2 || s.behind && !s.greeted) {
+			var err error
+			if pending, err = m.Poll(ctx, id, age); unlessDenied(err) != nil {
 				return err
 			}
 		}
+		s.polled, s.greeted = pending, true
 		b.releases[id] = s
 	}
 	return nil

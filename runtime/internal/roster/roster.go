@@ -3,7 +3,7 @@
 // another replica has a consumer for it that they lack.
 //
 // With several stores, a replica announces them in every store, and reads the store in which it is
-// about to work. Replicas therefore meet whatever their lists of stores contain. An announcement
+// about to work. Replicas therefore meet if their lists have any store in common. An announcement
 // found in one store counts in all, since the other replica may be about to open the rest.
 package roster
 
@@ -51,6 +51,8 @@ type Stores interface {
 	// Visit calls f for each store when it becomes ready, every few minutes, and after each poll.
 	// It returns when ctx ends.
 	Visit(ctx context.Context, f func(context.Context, Store) error)
+	// Revisit asks for a visit to every store now.
+	Revisit()
 }
 
 // Store is a database in which replicas meet.
@@ -113,7 +115,9 @@ func (r *Roster) Run(ctx context.Context) {
 			updates.Go(func() { _ = b.update(ctx) }) // the next event reports a lasting failure
 		}
 		updates.Wait()
-		r.review(began)
+		if r.review(began) {
+			r.stores.Revisit() // or each idle store's next event would wait for its own poll
+		}
 		_ = sleep(ctx, interval)
 	}
 }
@@ -132,20 +136,27 @@ func (r *Roster) watched() map[*board]bool {
 	return boards
 }
 
-// review forgets old releases. If no store has been read since a round began, it extends the others
-// instead: they cannot renew their announcements in an outage, and a crash deletes those.
-func (r *Roster) review(round time.Time) {
+// review follows a round of updates. It forgets old releases, and reports whether one that holds
+// back events has just missed its lease.
+func (r *Roster) review(round time.Time) (lapsed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	// A release cannot renew its announcement in an outage. A single store has no polls to make up
+	// for that, so the lease starts again afterwards.
+	_, alone := r.stores.(*single)
+	outage := alone && round.Sub(r.read) > viewAge
 	for id, s := range r.releases {
-		switch {
-		case round.Sub(r.read) > viewAge && r.read.Sub(s.renewed) < lease:
+		if outage && r.read.Sub(s.renewed) < lease {
 			s.renewed = time.Now()
-			r.releases[id] = s
-		case time.Since(s.renewed) > shared.Patience:
+		}
+		if !s.lapsed && time.Since(s.renewed) >= lease {
+			s.lapsed, lapsed = true, lapsed || len(s.further) > 0
+		}
+		if r.releases[id] = s; time.Since(s.renewed) > shared.Patience {
 			delete(r.releases, id)
 		}
 	}
+	return lapsed
 }
 
 // note records a read of a store that began at the given time.
@@ -156,7 +167,8 @@ func (r *Roster) note(read time.Time, found map[storage.ID]sighting) {
 		r.read = read
 	}
 	for id, s := range found {
-		if s.renewed.After(r.releases[id].renewed) {
+		// The times of one renewal differ slightly between reads.
+		if s.renewed.Sub(r.releases[id].renewed) > viewAge {
 			r.releases[id] = s
 		}
 	}
@@ -188,9 +200,15 @@ type guardKey struct{}
 
 // Guard returns a context in which Admit checks m.
 func (r *Roster) Guard(ctx context.Context, m *outbox.Message) context.Context {
+	if r == nil {
+		return ctx
+	}
 	return context.WithValue(ctx, guardKey{},
 		func(ctx context.Context) error { return r.Check(ctx, m) })
 }
+
+// IsGuarded reports whether ctx comes from Guard.
+func IsGuarded(ctx context.Context) bool { return ctx.Value(guardKey{}) != nil }
 
 // Admit repeats Check once a message's store has been chosen. It returns nil without a Guard.
 func Admit(ctx context.Context) error {
@@ -224,6 +242,7 @@ type single struct {
 func (s *single) Current(context.Context) Store                             { return s }
 func (s *single) Home() (Store, error)                                      { return s, nil }
 func (s *single) Visit(context.Context, func(context.Context, Store) error) {}
+func (s *single) Revisit()                                                  {}
 
 func (s *single) Use(ctx context.Context, f func(context.Context, Member) error) error {
 	return f(ctx, Member{Store: s.member.Store}) // it is never idle, so it needs no polls

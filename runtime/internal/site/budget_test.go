@@ -143,7 +143,7 @@ func TestLongQueriesOfManyStoresLeaveRoomForLeases(t *testing.T) {
 		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
 		for range 4 {
 			for _, db := range all {
-				_ = take(t.Context(), t, db, 2*time.Second) // which also takes any idle connection
+				_ = take(t.Context(), t, db, 20*time.Millisecond) // or any idle connection
 			}
 			for _, db := range all {
 				ctx, cancel := context.WithTimeout(lease, time.Second)
@@ -176,7 +176,7 @@ func TestTransactionGetsAFurtherConnectionAfterAWait(t *testing.T) {
 
 func TestHungServerLeavesConnectionsToTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := NewBudget(64)
+		b := NewBudget(32)
 		t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
 		open := func(address string) *sql.DB {
 			site := Of(New(b))
@@ -185,14 +185,22 @@ func TestHungServerLeavesConnectionsToTheOthers(t *testing.T) {
 			return site.OpenDB(new(server), site.PoolSize(), Wrap)
 		}
 		healthy := open("healthy")
-		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
-		for range 100 {
-			db := open("hung")
-			_ = take(t.Context(), t, db, time.Second)
-			_ = take(lease, t, db, time.Second)
+		var hung []*sql.DB
+		for range 32 { // which leaves idle connections
+			hung = append(hung, open("hung"))
+			c, err := hung[len(hung)-1].Conn(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = c.Close()
 		}
+		var requests sync.WaitGroup
+		for _, db := range append(hung, hung...) {
+			requests.Go(func() { _ = take(t.Context(), t, db, 2*patience) })
+		}
+		requests.Wait()
 		for range 2 {
-			if err := take(t.Context(), t, healthy, time.Second); err != nil {
+			if err := take(t.Context(), t, healthy, 2*patience); err != nil {
 				t.Error(err)
 			}
 		}

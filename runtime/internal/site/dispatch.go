@@ -19,12 +19,16 @@ func (b *Budget) dispatch() bool {
 		b.starved = time.Now()
 	}
 	for _, w := range order {
-		if !b.admits(w, &u) {
+		if u.busy >= w.ceiling(b.limit) || u.failing.excludes(w, b.limit) {
 			continue
 		}
+		if u.fills(w, b.limit) {
+			if b.evict(&u, w.server); u.fills(w, b.limit) {
+				continue
+			}
+		}
 		if u.total >= w.limit(b.limit) {
-			closed, found := b.evict()
-			if u.total -= closed; !found {
+			if !b.evict(&u, "") {
 				break
 			} else if u.total >= w.limit(b.limit) {
 				continue
@@ -37,8 +41,8 @@ func (b *Budget) dispatch() bool {
 	}
 	// A connection that was opened for a lease must not remain in its pool for other work.
 	borrowed := u.total > ordinary(b.limit)
-	if borrowed && !slices.ContainsFunc(order, func(w *waiter) bool { return w.urgent }) {
-		b.evict()
+	if borrowed {
+		b.evict(&u, "")
 	}
 	return len(b.queue) > 0 || borrowed
 }
@@ -46,7 +50,7 @@ func (b *Budget) dispatch() bool {
 // usage counts connections.
 type usage struct {
 	total, busy int
-	byServer    map[string]int // the busy ones
+	byServer    map[string]int // the open ones, apart from watchers
 	failing     hung
 }
 
@@ -62,18 +66,23 @@ func (b *Budget) count() usage {
 
 func (u *usage) add(m *Member, open, busy int) {
 	u.total, u.busy = u.total+open, u.busy+busy
-	u.byServer[m.server] += busy
+	if !m.precious {
+		u.byServer[m.server] += open
+	}
 	u.failing.add(m, busy)
 }
 
-// admits reports whether a waiter may have a connection, if there is room. One of several servers
-// gets three quarters of the budget, since it can hang for a while before it counts as failing.
-func (b *Budget) admits(w *waiter, u *usage) bool {
-	if w.server != "" && len(u.byServer) > 1 &&
-		u.byServer[w.server] >= w.ceiling(b.limit-b.limit/4) {
+// fills reports whether the waiter's server is one of several, and has its share of the
+// connections. It can hang for a while before it counts as failing, and they all become busy.
+func (u *usage) fills(w *waiter, limit int) bool {
+	if w.server == "" || w.urgent || w.precious || len(u.byServer) < 2 {
 		return false
 	}
-	return u.busy < w.ceiling(b.limit) && !u.failing.excludes(w, b.limit)
+	share := limit - limit/4
+	if w.used-w.idle != 1 && time.Since(w.since) < patience { // see ceiling
+		share -= max(1, limit/16)
+	}
+	return u.byServer[w.server] >= share
 }
 
 func (w *waiter) isStarved() bool {
@@ -99,8 +108,8 @@ func (w *waiter) limit(all int) int {
 
 // ceiling returns the number of busy connections from which a pool may not open another. Large
 // pools leave room for small ones. The last connections are for pools that are using one, since a
-// transaction may need a second connection in order to finish. A pool that has waited for long may
-// be in the same position.
+// transaction may need a second connection in order to finish. A large pool may need one for the same
+// reason, so its ceiling rises after a wait.
 func (w *waiter) ceiling(all int) int {
 	limit := w.limit(all)
 	small, large := ordinary(limit), limit-max(2, limit/5)
@@ -140,22 +149,25 @@ func (h hung) excludes(w *waiter, limit int) bool {
 	return h.all >= max(1, limit/4)
 }
 
-// evict closes an idle connection, if there is any. Some pools close it only later.
-func (b *Budget) evict() (closed int, found bool) {
+// evict closes an idle connection, and reports whether there was one. Some pools close it only
+// later. Unless server is empty, it must be one that counts towards that server's share.
+func (b *Budget) evict(u *usage, server string) bool {
 	var victim *Member
 	for _, m := range b.members {
-		if m.idle > 0 && (victim == nil || m.yieldsBefore(victim)) {
+		eligible := m.idle > 0 && (server == "" || m.server == server && !m.precious)
+		if eligible && (victim == nil || m.yieldsBefore(victim)) {
 			victim = m
 		}
 	}
 	if victim == nil {
-		return 0, false
+		return false
 	}
 	victim.pool.CloseIdle(1)
 	open, _ := victim.pool.Count()
-	closed = min(1, max(0, victim.used-(open-victim.waiting)))
+	closed := min(1, max(0, victim.used-(open-victim.waiting)))
 	victim.used, victim.idle, b.evicted = victim.used-closed, victim.idle-1, time.Now()
-	return closed, true
+	u.add(victim, -closed, 0)
+	return true
 }
 
 func (m *Member) yieldsBefore(other *Member) bool {

@@ -153,7 +153,7 @@ func (st *Store) visitAndMeasure(ctx context.Context, m *agenda) time.Time {
 	return next
 }
 
-// dueVisits returns the duties to visit now, jobs first, and the time of the first other visit. A
+// dueVisits returns the duties to visit now, in order, and the time of the first other visit. A
 // visit waits for the duty's shift or previous visit to end.
 func (st *Store) dueVisits() (due []*duty, next time.Time) {
 	duties, now := st.set.allDuties(), time.Now()
@@ -172,7 +172,7 @@ func (st *Store) dueVisits() (due []*duty, next time.Time) {
 		case d.Visit == nil, st.shifts[d] != nil, st.visiting[d]:
 		case !at.After(now):
 			st.visiting[d], st.visits[d] = true, now.Add(shared.Patience) // see planVisit
-			if d.Kind == Jobs {
+			if d.Urgent {
 				due = slices.Insert(due, 0, d)
 			} else {
 				due = append(due, d)

@@ -34,11 +34,20 @@ func (s rosterStores) Home() (roster.Store, error) {
 
 func (s rosterStores) Visit(ctx context.Context, f func(context.Context, roster.Store) error) {
 	s.router.set.Perform(ctx, Duty{
-		Kind: Inbox,
+		Kind: Inbox, Urgent: true,
 		Visit: func(ctx context.Context, st *Store) (time.Time, error) {
 			return time.Time{}, f(ctx, rosterStore{s.router, st})
 		},
 	})
+}
+
+func (s rosterStores) Revisit() {
+	for _, st := range s.router.set.all() {
+		st.mu.Lock()
+		st.polled = true
+		st.mu.Unlock()
+		signal(st.chores)
+	}
 }
 
 // rosterStore implements roster.Store.

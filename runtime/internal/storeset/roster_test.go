@@ -154,11 +154,13 @@ func TestNewConsumerIsFoundWhicheverStoresTheReleasesShare(t *testing.T) {
 			d.database("x").reports.Clear() // a crash
 		}
 		next.stop()
-		time.Sleep(2 * time.Minute)
-		d.expect(old, "a", true)
-		time.Sleep(12 * time.Minute)
-		d.expect(old, "x", true)
-		d.expect(old, "y", true)
+		time.Sleep(150 * time.Second)
+		for _, store := range []string{"a", "x", "y"} {
+			d.expect(old, store, true)
+		}
+		if polls := d.database("x").polls.Load() + d.database("y").polls.Load(); polls > 60 {
+			t.Errorf("%d polls in half an hour", polls)
+		}
 	})
 }
 
@@ -166,10 +168,14 @@ func TestOldReplicaLearnsOfANewConsumerWithoutTraffic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := &deployment{T: t}
 		old := d.start("a x", "stock")
-		time.Sleep(3 * time.Minute)
-		d.start("0 x", "stock", "mail")
 		time.Sleep(5 * time.Second)
-		d.expect(old, "0", false)
+		d.start("0 x", "stock", "mail")
+		m := &outbox.Message{Type: "mail", Headers: map[string]string{outbox.HeaderStore: "0"}}
+		if _, err := old.router.Handle(old.roster.Guard(t.Context(), m), m); err == nil {
+			t.Error("ignored an event of a store that only the new release lists")
+		}
+		time.Sleep(5 * time.Second)
+		d.expect(old, "not a name", false)
 	})
 }
 

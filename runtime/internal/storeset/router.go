@@ -85,10 +85,12 @@ func (r *Router) deliver(
 	if err == nil {
 		inStore, done, err = st.Use(ctx)
 	}
+	// A replica that lists the store may have a further consumer, and would not get the message.
+	mayIgnore := st != nil || name == "" || !roster.IsGuarded(ctx)
 	if errors.Is(err, ErrRetired) {
 		r.reportDropped(ctx, st, m)
 		return inbox.OutcomeIgnored, nil
-	} else if err != nil && r.ignores(ctx, m) {
+	} else if err != nil && mayIgnore && r.ignores(ctx, m) {
 		return inbox.OutcomeIgnored, nil
 	} else if err != nil {
 		if st == nil && ctx.Err() == nil {

@@ -267,12 +267,29 @@ func TestLongVisitDoesNotDelayATick(t *testing.T) {
 		ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer stop()
 		ticks := 0
-		s.Perform(ctx, Duty{Kind: Jobs, Visit: func(context.Context, *Store) (time.Time, error) {
+		tick := func(context.Context, *Store) (time.Time, error) {
 			ticks++
 			return time.Now().Add(time.Minute), nil
-		}})
+		}
+		s.Perform(ctx, Duty{Kind: Jobs, Urgent: true, Visit: tick})
 		if ticks != 10 || overlaps.Load() != 0 {
 			t.Errorf("%d ticks and %d overlapping visits, want 10 and 0", ticks, overlaps.Load())
+		}
+	})
+}
+
+func TestOnlyRepeatedRefusalsLastLongEnoughForAnAlert(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var s strays
+		listed := false
+		lasts := func(name string) bool {
+			s.add(name)
+			time.Sleep(2 * time.Minute) // the rule's delay
+			return s.exist(func(string) bool { return listed })
+		}
+		got := fmt.Sprint(lasts(""), lasts(""), lasts("acme"), lasts("acme"))
+		if listed = true; got != "false false false true" || lasts("acme") {
+			t.Errorf("got %s; want only a name that stays unlisted to last", got)
 		}
 	})
 }

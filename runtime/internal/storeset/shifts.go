@@ -32,6 +32,8 @@ type Duty struct {
 	Visit func(ctx context.Context, st *Store) (next time.Time, _ error)
 	// Lengthy keeps a visit from delaying the others that are due, and the store's measurement.
 	Lengthy bool
+	// Urgent puts a visit ahead of the others that are due.
+	Urgent bool
 }
 
 type duty struct {

@@ -1,45 +1,53 @@
 package storeset
 
 import (
-	"maps"
 	"sync"
 	"time"
 )
 
 const (
 	maxStrays = 100
-	// unknownMemory is how long an unknown name counts. A webhook's sender may retry only rarely.
-	unknownMemory = 10 * time.Minute
-	// unchosenMemory is how long a failure of ForMessage counts. Another replica may receive the
-	// retry, so one failure must not be enough for an alert.
-	unchosenMemory = 90 * time.Second
+	// briefMemory is how long a refusal counts. Another replica may accept the retry, so one
+	// refusal must not be enough for an alert.
+	briefMemory = 90 * time.Second
+	// longMemory applies once a name has stayed unknown for longer than that. A webhook's sender
+	// may retry only rarely.
+	longMemory = 10 * time.Minute
 )
 
 // strays records that messages were refused because they belong to no store in the list.
 type strays struct {
 	mu    sync.Mutex
-	until map[string]time.Time // by name, which is empty if ForMessage failed
+	names map[string]stray // the name is empty if ForMessage failed
 }
 
+type stray struct{ first, until time.Time }
+
 func (s *strays) add(name string) {
-	memory := unknownMemory
-	if name == "" {
-		memory = unchosenMemory
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.until == nil || len(s.until) >= maxStrays {
-		s.until = map[string]time.Time{}
+	now, memory := time.Now(), briefMemory
+	seen, found := s.names[name]
+	if !found {
+		if seen.first = now; s.names == nil || len(s.names) >= maxStrays {
+			s.names = map[string]stray{}
+		}
+	} else if name != "" && now.Sub(seen.first) > briefMemory {
+		memory = longMemory
 	}
-	s.until[name] = time.Now().Add(memory)
+	s.names[name] = stray{seen.first, now.Add(memory)}
 }
 
 // exist reports whether a message was recently refused, and its store has not been listed since.
-func (s *strays) exist(isListed func(name string) bool) bool {
+func (s *strays) exist(isListed func(name string) bool) (recent bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	maps.DeleteFunc(s.until, func(name string, until time.Time) bool {
-		return isListed(name) || time.Now().After(until)
-	})
-	return len(s.until) > 0
+	for name, seen := range s.names {
+		if isListed(name) {
+			delete(s.names, name)
+		} else if time.Now().Before(seen.until) {
+			recent = true
+		}
+	}
+	return recent
 }

@@ -61,6 +61,7 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	} else if err != nil {
 		return outbox.Unreachable(fmt.Errorf("outboxlocal: %w", err))
 	}
+	ctx = p.roster.Guard(ctx, m)
 	switch row := relayed.From(ctx); {
 	case row == nil: // not called by a relay
 	case row.IsCopy():
