@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -41,6 +42,14 @@ func FromEnv(context.Context) ([]Location, error) {
 				return nil, fmt.Errorf("OUTBOXGEN_STORES: entry %d is not NAME=URL or "+
 					"NAME:SCHEMA=URL", len(all)+1)
 			}
+			if joined.MatchString(url) {
+				return nil, fmt.Errorf("OUTBOXGEN_STORES: entry %d contains a separator; separate "+
+					"entries with spaces or line breaks, not commas or semicolons", len(all)+1)
+			}
+			if n := len(all); n > 0 && keyword.MatchString(all[n-1].URL) && isSetting(label, url) {
+				return nil, fmt.Errorf("OUTBOXGEN_STORES: entry %d is a list of keywords and "+
+					"values; use a URL, since spaces separate entries", n)
+			}
 			l := Location{Name: name, Schema: schema, URL: url}
 			if url == "retired" {
 				l = Location{Name: name, Retired: true}
@@ -49,4 +58,26 @@ func FromEnv(context.Context) ([]Location, error) {
 		}
 	}
 	return all, nil
+}
+
+const nextLabel = `[,;][\w.:-]+=`
+
+// joined matches a URL in which a comma or semicolon ends the entry. Both also occur in passwords,
+// parameters and lists of hosts, so the text after one must look like another entry.
+var joined = regexp.MustCompile(strings.Join([]string{
+	`[,;]$`,
+	`^retired[,;]`,
+	`[,;]\w+://`,
+	nextLabel + `(\w+://|file:|retired\b)`,
+	nextLabel + `(\.*/|[\w./-]+\.(db|sqlite3?)\b)`, // the path of an SQLite file
+	`[)@]/.*` + nextLabel + `.*[)@]/`,              // two MySQL DSNs
+}, "|"))
+
+// keyword matches the start of a connection string such as "host=db1 dbname=shop".
+var keyword = regexp.MustCompile(`^["']?\w+=`)
+
+// isSetting reports whether an entry can only be a further part of such a string.
+func isSetting(label, value string) bool {
+	return label == "password" ||
+		!keyword.MatchString(value) && !strings.Contains(value, "://") && value != "retired"
 }
