@@ -187,9 +187,9 @@ func (q Queue) problems() (all []Problem) {
 		add(wait+" for a free worker that knows their type", "jobs list --queue", "&state=ready")
 	}
 	markGeneral(all)
-	if q.Retrying.Count > 0 {
-		add(q.Retrying.describe("retrying jobs"), "jobs run-now --queue", "&state=retrying")
-		all[len(all)-1].Error = q.Retrying.Error
+	if q.awaitingRetry.Count > 0 {
+		add(q.awaitingRetry.describe("retrying jobs"), "jobs run-now --queue", "&state=retrying")
+		all[len(all)-1].Error = q.awaitingRetry.Error
 	}
 	if q.Dead > 0 {
 		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=dead")

@@ -20,7 +20,9 @@ type Queue struct {
 	jobs.Backlog // of all its types
 	Seen         Presence
 	Paused       bool
-	Retrying     Rows
+	Retrying     Rows // the ready and running jobs that have failed before
+
+	awaitingRetry Rows // those of them that are not running
 }
 
 // Schedule is the state of a scheduled job.
@@ -119,6 +121,9 @@ func (q *Queue) readRetrying(
 				q.Retrying.Oldest = age
 				q.Retrying.Error = scrub.Shown(j.Error, operation.ArgsOf(t), false)
 			}
+		}
+		if scan.State == jobs.StateReady {
+			q.awaitingRetry = q.Retrying
 		}
 	}
 	return nil
