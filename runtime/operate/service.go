@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -81,6 +82,9 @@ func runMigrate(ctx context.Context, c *call) error {
 		return errors.New("migrate: this program has no migrations; apply them with your " +
 			"migration tool, or set operate.Config.Migrate")
 	}
+	if err := c.checkServer(ctx); err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
 	done := "All migrations are applied."
 	if check := c.Service.CheckMigrations; check != nil {
 		if done = "Applied the pending migrations."; check(ctx) == nil {
@@ -91,6 +95,17 @@ func runMigrate(ctx context.Context, c *call) error {
 		return fmt.Errorf("migrate: %w", err)
 	}
 	return c.printDone(done + " The database is up to date.")
+}
+
+// checkServer refuses an unsupported server. Migrate may have a connection of its own, so a store
+// that does not answer only delays it briefly.
+func (c *call) checkServer(ctx context.Context) error {
+	if c.Store == nil || c.member != nil { // one of several was checked when it was opened
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	return operation.CheckServer(ctx, c.Store)
 }
 
 // runSetup prepares the broker ahead of a deploy, possibly with an administrator's credentials.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -22,8 +24,15 @@ func (s *Service) waitForMigrations(ctx context.Context) error {
 		return nil
 	}
 	defer s.config.Health.Starting("waiting for migrations")()
-	return s.waitFor(ctx, "migrations", func(error) bool { return true },
-		within(databaseTimeout, s.config.CheckMigrations))
+	return s.waitFor(ctx, "migrations", func(err error) bool { return !operation.IsImitation(err) },
+		within(databaseTimeout, s.checkMigrations))
+}
+
+func (s *Service) checkMigrations(ctx context.Context) error {
+	if pending := s.config.CheckMigrations(ctx); pending != nil {
+		return cmp.Or(operation.CheckServer(ctx, s.config.Store), pending)
+	}
+	return nil
 }
 
 var gooseFile = regexp.MustCompile(`^(\d+)_.*\.(sql|go)$`)
