@@ -2,9 +2,11 @@ package stores_test
 
 import (
 	"errors"
+	"html"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -46,12 +48,21 @@ func (b browser) send(path, form string, headers ...string) *httptest.ResponseRe
 	return response
 }
 
-// await reloads a page until it has a status and contains the texts.
+// pollAddress matches the query with which a page collects the results of slow reads.
+var pollAddress = regexp.MustCompile(`\?[^"]*wait=\w+`)
+
+// await reloads a page until it has a status and contains the texts. Like a browser, it polls for a
+// slow read instead of starting another.
 func (b browser) await(status int, path string, texts ...string) output {
 	b.Helper()
 	var page string
 	b.until(path+" with "+strings.Join(texts, ", "), func() bool {
-		response := b.send(path, "")
+		address := path
+		if query := pollAddress.FindString(page); query != "" {
+			base, _, _ := strings.Cut(path, "?")
+			address = base + html.UnescapeString(query)
+		}
+		response := b.send(address, "")
 		page = response.Body.String() + response.Header().Get("Location")
 		for _, text := range texts {
 			if !strings.Contains(page, text) {
