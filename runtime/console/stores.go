@@ -140,11 +140,8 @@ func (d *directory) open(name string) (*member, error) {
 func (d *directory) connect(m *member, l stores.Location) {
 	defer close(m.opened)
 	if m.store, m.err = d.fleet.Open(d.root.ctx, l); m.err == nil {
-		if m.err = m.store.Empty; m.err == nil {
-			m.handler = d.consoleOf(m.store)
-			return
-		}
-		m.store.Close()
+		m.handler = d.consoleOf(m.store)
+		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -129,8 +129,12 @@ func runStatus(ctx context.Context, c *call) error {
 	}
 	relaying := streaming ||
 		slices.ContainsFunc(shards.Shards, func(s storage.ShardStatus) bool { return s.Alive })
-	return c.printProgress(ctx, now, limit,
+	err = c.printProgress(ctx, now, limit,
 		survey.TopicsOf(counts, unreachable.Topics, relaying, now))
+	if err == nil && c.member != nil {
+		err = c.member.CheckServiceMigrations(ctx)
+	}
+	return err
 }
 
 func (c *call) printTypes(counts []storage.EventCount, now time.Time) error {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -209,12 +210,13 @@ func (t *tour) choose(ctx context.Context, f *storeFlags, r reach) (err error) {
 func (t *tour) each(ctx context.Context, run func(context.Context, *call) error) []error {
 	errs, out := make([]error, len(t.chosen)), newPrinter(t.call, t.chosen)
 	defer out.wait()
-	t.fleet.Each(ctx, t.chosen, func(i int, st *fleet.Store, err error) {
+	each := t.fleet.Each
+	if t.command.name == "migrate" {
+		each = t.fleet.EachToMigrate
+	}
+	each(ctx, t.chosen, func(i int, st *fleet.Store, err error) {
 		p := t.Process
 		p.Stdout, p.Stderr = out.streams(i)
-		if err == nil && t.command.name != "migrate" && t.command.name != "verify" {
-			err = st.Empty
-		}
 		if errs[i] = err; err == nil {
 			errs[i] = t.within(ctx,
 				func(ctx context.Context) error { return run(ctx, t.callOn(st, p)) })
@@ -268,6 +270,12 @@ func migrateStore(ctx context.Context, st *fleet.Store, notes io.Writer) (err er
 	}
 	if err == nil {
 		err = st.CheckSchema(ctx)
+	}
+	if err == nil {
+		_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
+		if operation.IsOtherService(fault) { // and no migration has renamed it
+			err = fault
+		}
 	}
 	if err == nil && st.Identity.Name == "" { // first, so that a failure is repeated
 		err = inheritPauses(ctx, st, notes)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
+	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -45,7 +46,7 @@ func (t *tour) status(ctx context.Context) error {
 		}
 	})
 	service := &survey.Survey{Now: time.Now(), Processes: t.processes()}
-	err := cmp.Or(t.printSummaries(rows, errs), t.printProcesses(service),
+	err := cmp.Or(t.printSummaries(rows, errs), t.printIgnored(service), t.printProcesses(service),
 		t.printProblems(append(t.problemsOf(rows), service.ProcessProblems()...)))
 	if slices.ContainsFunc(rows, func(s fleet.Summary) bool { return s.Capped }) {
 		fmt.Fprintf(t.Stderr, "Only %d rows of each kind were counted; use --all to count "+
@@ -125,8 +126,8 @@ func (t *tour) verify(ctx context.Context) error {
 	})
 	var failed error
 	for i, err := range errs {
-		if errors.Is(err, outbox.ErrUnusable) { // it has another name
-			failed, errs[i] = cmp.Or(failed, v.reportOn(t.chosen[i].Name, "name", err)), errProblems
+		if errors.Is(err, outbox.ErrUnusable) {
+			failed, errs[i] = cmp.Or(failed, v.reportUnusable(t.chosen[i].Name, err)), errProblems
 		}
 	}
 	if slices.Sort(unscoped); len(unscoped) > 1 {
@@ -149,11 +150,16 @@ func keepsIDs(ctx context.Context, st *fleet.Store) bool {
 	return len(r.Shards) > 0
 }
 
-func (v *verification) reportOn(store, check string, problem error) error {
-	if v.json {
-		return v.printJSON(findingJSON{Store: store, Check: check, Problem: problem.Error()})
+// reportUnusable reports a store that is unmigrated or refused.
+func (v *verification) reportUnusable(store string, err error) error {
+	check, problem := "database", storeset.Direct(err.Error(), "--store "+store)
+	if errors.Is(err, outbox.ErrMigrationMissing) {
+		check = "migrations"
 	}
-	return v.report("store "+store+": "+check, problem.Error())
+	if v.json {
+		return v.printJSON(findingJSON{Store: store, Check: check, Problem: problem})
+	}
+	return v.report(check, "store "+store+": "+problem)
 }
 
 // coverageJSON is how --json ends an erasure over several stores.

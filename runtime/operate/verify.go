@@ -104,7 +104,7 @@ func runVerify(ctx context.Context, c *call) error {
 	state, err := c.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
 	switch {
 	case errors.Is(err, storage.ErrUnusable):
-		if err := v.report("tables", err.Error()); err != nil {
+		if err := v.report("tables", v.directed(err)); err != nil {
 			return err
 		}
 		return errProblems // the other checks would only say the same

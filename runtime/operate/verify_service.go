@@ -45,14 +45,18 @@ func (v *verification) migrations(ctx context.Context) error {
 	if v.Service.CheckMigrations == nil {
 		return nil
 	}
-	switch pending := v.Service.CheckMigrations(ctx); {
-	case pending == nil:
-		return v.report("migrations")
-	case v.member != nil:
-		return v.report("migrations", storeset.Direct(pending.Error(), "--store "+v.member.Name))
-	default:
-		return v.report("migrations", pending.Error())
+	if pending := v.Service.CheckMigrations(ctx); pending != nil {
+		return v.report("migrations", v.directed(pending))
 	}
+	return v.report("migrations")
+}
+
+// directed returns an error's text, with any advice to run migrate directed to the call's store.
+func (c *call) directed(err error) string {
+	if c.member == nil {
+		return err.Error()
+	}
+	return storeset.Direct(err.Error(), "--store "+c.member.Name)
 }
 
 func handlerProblems(s service.Config) (problems []string) {

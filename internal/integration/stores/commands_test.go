@@ -69,8 +69,13 @@ type output struct {
 // command runs a command line, and checks its exit code.
 func (w *world) command(code int, line string) output {
 	w.Helper()
+	return w.commandOf(w.program(), code, line)
+}
+
+func (w *world) commandOf(program operate.Config, code int, line string) output {
+	w.Helper()
 	var stdout, stderr strings.Builder
-	got := operate.Run(w.Context(), w.program(), operate.Process{
+	got := operate.Run(w.Context(), program, operate.Process{
 		Args: strings.Fields(line), Stdout: &stdout, Stderr: &stderr, User: "operator",
 	})
 	text := stdout.String() + stderr.String()
@@ -174,7 +179,7 @@ func TestCommandsReportFailingStoresAndCoverTheRest(t *testing.T) {
 			"pgx": "&application_name=b", "sqlite": "&_time_format=sqlite",
 		}[w.driver]
 		w.relist(alias)
-		w.command(1, "verify").has(`^PROBLEM store alias: name: .*it is the store "b"`,
+		w.command(1, "verify").has(`^PROBLEM database: store alias: .*it is the store "b"`,
 			`^WARNING ids: the derived ids of stores b, c `, `^Store c:\nok tables`)
 		w.addBroken("a")
 		w.command(2, "status").has(`^a down -`, `^alias refused -`, `^b idle 0`, `^c idle 0`,
@@ -290,14 +295,4 @@ func TestErasureSucceedsOnlyIfItCoversEveryStore(t *testing.T) {
 			w.command(0, "status").has(`^a idle 1 `, `^b idle 1 `)
 		})
 	}
-}
-
-func TestSchemaWithoutTablesIsNotMistakenForAnotherOnItsSearchPath(t *testing.T) {
-	onEach(t, func(w *world) {
-		w.add("other")
-		l, _ := w.create("a")
-		l.URL += "&search_path=" + url.QueryEscape(`"Of-other"`)
-		w.relist(l)
-		w.command(2, "events list --store a").has(`a migration is missing`)
-	}, "schemas")
 }

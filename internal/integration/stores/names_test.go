@@ -91,14 +91,16 @@ func TestSecondNameForADatabaseIsRefused(t *testing.T) {
 	})
 }
 
+var imitatedVersions = map[string]string{
+	"CockroachDB": "CockroachDB CCL v25.2.0 (x86_64-pc-linux-gnu)",
+	"YugabyteDB":  "PostgreSQL 15.12-YB-2025.1.0.0-b0 on x86_64-pc-linux-gnu",
+}
+
 func TestImitationsOfPostgreSQLAreRefused(t *testing.T) {
 	onEach(t, func(w *world) {
 		l := w.add("a")[0]
 		l.URL += "&search_path=public,pg_catalog"
-		for name, version := range map[string]string{
-			"CockroachDB": "CockroachDB CCL v25.2.0 (x86_64-pc-linux-gnu)",
-			"YugabyteDB":  "PostgreSQL 15.12-YB-2025.1.0.0-b0 on x86_64-pc-linux-gnu",
-		} {
+		for name, version := range imitatedVersions {
 			w.exec(l.URL, "CREATE OR REPLACE FUNCTION version() RETURNS text RETURN '"+version+"'")
 			_, err := w.outside(l).Join(w.Context(), storage.JoinParams{Relay: uuid.New()})
 			if !errors.Is(err, outbox.ErrUnusable) || !strings.Contains(err.Error(), name) {

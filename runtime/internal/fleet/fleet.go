@@ -3,12 +3,15 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/site"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -65,16 +68,18 @@ func (f *Fleet) ListAll(ctx context.Context) (active []stores.Location, retired 
 type Store struct {
 	*storeset.Handle
 	Identity storage.Identity
-	// Empty is the error that names the first migration, if the store lacks the table of its name.
-	Empty error
 }
 
 // errSilent is wrapped by the error of a store that does not answer in time.
 var errSilent = errors.New("no answer")
 
-// Open connects to a store. It returns an error that wraps outbox.ErrUnusable if the database has
-// another name. The tables need not exist.
+// Open connects to a store. Its error wraps outbox.ErrMigrationMissing if the store lacks its
+// tables, and outbox.ErrUnusable if the service would refuse it, as for another name or service.
 func (f *Fleet) Open(ctx context.Context, l stores.Location) (*Store, error) {
+	return f.open(ctx, l, false)
+}
+
+func (f *Fleet) open(ctx context.Context, l stores.Location, migrating bool) (*Store, error) {
 	limited, cancel := context.WithTimeout(ctx, f.OpenTimeout)
 	defer cancel()
 	h, err := storeset.Open(limited, f.config, f.budget, l)
@@ -82,7 +87,7 @@ func (f *Fleet) Open(ctx context.Context, l stores.Location) (*Store, error) {
 		return nil, err
 	}
 	st := &Store{Handle: h}
-	if err = st.identify(limited); err == nil {
+	if err = st.check(limited, migrating); err == nil {
 		return st, nil
 	}
 	if limited.Err() != nil && ctx.Err() == nil {
@@ -92,26 +97,41 @@ func (f *Fleet) Open(ctx context.Context, l stores.Location) (*Store, error) {
 	return nil, err
 }
 
-func (st *Store) identify(ctx context.Context) (err error) {
-	if err := st.CheckSchema(ctx); errors.Is(err, outbox.ErrMigrationMissing) {
-		st.Empty = err
+func isUnmigrated(err error) bool { return errors.Is(err, outbox.ErrMigrationMissing) }
+
+func (st *Store) check(ctx context.Context, migrating bool) error {
+	err := st.CheckSchema(ctx)
+	// Unless the schema has outbox_schema, its pool could read another store's name and service.
+	if err == nil || isUnmigrated(err) && !strings.Contains(err.Error(), "outbox_schema") {
+		err = cmp.Or(st.identify(ctx, migrating), err)
+	}
+	if migrating && isUnmigrated(err) {
 		return nil
-	} else if err != nil {
-		return err
-	}
-	if st.Identity, err = st.Identify(ctx, false); err == nil || st.Identity.Name != "" {
-		return err
-	}
-	_, missing := st.Store.Inspect(ctx, storage.InspectParams{})
-	if !errors.Is(missing, outbox.ErrMigrationMissing) {
-		return err
-	}
-	// The database answers, so a second failure is not just a lost connection.
-	st.Identity, err = st.Identify(ctx, false)
-	if err != nil && st.Identity.Name == "" && ctx.Err() == nil {
-		st.Empty, err = missing, nil
 	}
 	return err
+}
+
+// identify reads the store's name, and returns any refusal of its database. It leaves other faults,
+// such as a read-only role or old tables, to the caller.
+func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
+	if st.Identity, err = st.Identify(ctx, false); err != nil && st.Identity.Name != "" {
+		return err
+	}
+	_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
+	switch {
+	case err != nil && isUnmigrated(fault):
+		// The database answers, so a second failure is not just a lost connection.
+		st.Identity, err = st.Identify(ctx, false)
+		if err != nil && st.Identity.Name == "" && ctx.Err() == nil {
+			return fault
+		}
+		return err
+	case isUnmigrated(fault), !errors.Is(fault, outbox.ErrUnusable):
+		return err
+	case migrating && st.Identity.Name != "" && !operation.IsImitation(fault):
+		return nil // a migration may rename the service, and a rollback finds newer tables
+	}
+	return fault
 }
 
 // Close closes the store. It waits only briefly, since a driver may wait for a silent server.
@@ -130,6 +150,20 @@ func (f *Fleet) parallel() int { return min(maxParallel, f.config.Connections/4)
 // Each opens the stores, a few at a time, and calls visit with each one's index and the result of
 // Open. It closes a store when visit returns. Even if ctx ends, it calls visit for every store.
 func (f *Fleet) Each(ctx context.Context, all []stores.Location, visit func(int, *Store, error)) {
+	f.each(ctx, all, false, visit)
+}
+
+// EachToMigrate is like Each, but also opens stores that lack their tables, and named stores whose
+// refusal a migration may resolve. Until it is migrated, a schema may show another store's tables.
+func (f *Fleet) EachToMigrate(
+	ctx context.Context, all []stores.Location, visit func(int, *Store, error),
+) {
+	f.each(ctx, all, true, visit)
+}
+
+func (f *Fleet) each(
+	ctx context.Context, all []stores.Location, migrating bool, visit func(int, *Store, error),
+) {
 	var running sync.WaitGroup
 	slots := make(chan struct{}, f.parallel())
 	silent := silence{counts: map[string]int{}, limit: f.parallel()}
@@ -141,7 +175,7 @@ func (f *Fleet) Each(ctx context.Context, all []stores.Location, visit func(int,
 				visit(i, nil, err)
 				return
 			}
-			st, err := f.Open(ctx, l)
+			st, err := f.open(ctx, l, migrating)
 			if silent.note(l, err); err == nil {
 				defer st.Close()
 			}
@@ -182,7 +216,7 @@ func (s *silence) check(l stores.Location) error {
 // StateOf returns the state of a store that has failed with err.
 func StateOf(err error) string {
 	switch {
-	case errors.Is(err, outbox.ErrMigrationMissing):
+	case isUnmigrated(err):
 		return string(storeset.Unmigrated)
 	case errors.Is(err, outbox.ErrUnusable):
 		return string(storeset.Refused)

@@ -85,9 +85,16 @@ type Summary struct {
 // Summarise counts up to limit rows of each kind, or all if it is 0. The context should come from
 // survey.WithProcesses.
 func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (Summary, error) {
-	now, err := operation.Now(ctx, st.Store, func(error) {})
+	var problems []survey.Problem
+	warn := func(reason string, err error) {
+		problems = append(problems, survey.Problem{
+			Subject: "database", Reason: reason, Error: err.Error(), Command: "verify",
+		})
+	}
+	now, err := operation.Now(ctx, st.Store,
+		func(err error) { warn("a relay could not use this connection", err) })
 	if err == nil {
-		err = st.checkMigrations(ctx)
+		err = st.CheckServiceMigrations(ctx)
 	}
 	if err != nil {
 		return Summary{}, err
@@ -97,11 +104,20 @@ func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (
 		return Summary{}, err
 	}
 	s, err := survey.NewReader(st.Store, consumers).Read(ctx, now, limit)
+	if err != nil && ctx.Err() != nil {
+		return Summary{}, err
+	} else if err != nil {
+		warn("the status is incomplete", err)
+	}
 	s.Topics = topics
-	return summaryOf(s, relaying, limit), err
+	v := summaryOf(s, relaying, limit)
+	v.Problems = append(problems, v.Problems...)
+	return v, nil
 }
 
-func (st *Store) checkMigrations(ctx context.Context) (err error) {
+// CheckServiceMigrations calls CheckMigrations, if it is set. Unless ctx has ended, its error wraps
+// outbox.ErrMigrationMissing.
+func (st *Store) CheckServiceMigrations(ctx context.Context) (err error) {
 	if st.CheckMigrations != nil {
 		err = st.CheckMigrations(ctx)
 	}

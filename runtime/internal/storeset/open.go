@@ -154,7 +154,8 @@ func (h *Handle) CreateSchema(ctx context.Context) error {
 }
 
 // CheckSchema returns an error that wraps outbox.ErrMigrationMissing if the store has a schema that
-// lacks its tables. Its pool could then find another store's, further along the search path.
+// lacks its tables. Its pool could then find another store's, further along the search path. If
+// the cause is an unsupported server, the error wraps only outbox.ErrUnusable.
 func (h *Handle) CheckSchema(ctx context.Context) error {
 	p := h.Site.Postgres()
 	if p == nil || h.Schema == "" {
@@ -165,7 +166,7 @@ func (h *Handle) CheckSchema(ctx context.Context) error {
 	member.Join(w, true)
 	defer member.Leave()
 	_, err := h.peekOn(ctx, w, 0)
-	if errors.Is(err, outbox.ErrMigrationMissing) || errors.Is(err, site.ErrDisconnected) {
+	if errors.Is(err, outbox.ErrUnusable) || errors.Is(err, site.ErrDisconnected) {
 		return err
 	}
 	return nil // the tables are there, even if this role may not read them all
@@ -200,8 +201,13 @@ func (h *Handle) Identify(ctx context.Context, claim bool) (storage.Identity, er
 }
 
 // Direct adds a flag that chooses stores to an error's advice to run migrate. The code that gives
-// that advice does not know the store's name.
+// that advice does not know the store's name. An error that only names missing migrations gains the
+// advice, unless it comes from migrate itself.
 func Direct(text, flag string) string {
+	if strings.Contains(text, outbox.ErrMigrationMissing.Error()+": ") &&
+		!strings.Contains(text, "run migrate") && !strings.HasPrefix(text, "migrate: ") {
+		text += "; run migrate"
+	}
 	return strings.ReplaceAll(text, "run migrate", "run migrate "+flag)
 }
 

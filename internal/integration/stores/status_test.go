@@ -1,0 +1,91 @@
+package stores_test
+
+import (
+	"context"
+	"errors"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/stores"
+)
+
+func TestStatusReportsAStoreThatARelayCannotUse(t *testing.T) {
+	onEach(t, func(w *world) {
+		l := w.add("a", "b")[0]
+		w.execIn(l, "ALTER SEQUENCE outbox_seq CACHE 10")
+		w.command(0, "status").has(`^a idle 0`,
+			`store a: database: .*\n error: .*outbox_seq.*\n command: verify --store a$`).
+			lacks(`store b: database`)
+	}, "schemas")
+}
+
+func TestStatusSummarisesAStoreWithAnUnreadableTable(t *testing.T) {
+	onEach(t, func(w *world) {
+		l, role := w.add("a")[0], "reader_"+strings.ReplaceAll(uuid.NewString(), "-", "")
+		w.must(w.event(w.Context(), w.outside(l), uuid.New()))
+		owner := l.URL
+		w.exec(owner, "CREATE ROLE "+role+"; GRANT SELECT ON ALL TABLES IN SCHEMA public TO "+
+			role+"; GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO "+role+
+			"; REVOKE SELECT ON inbox_attempt FROM "+role)
+		w.Cleanup(func() { w.exec(owner, "DROP OWNED BY "+role+"; DROP ROLE "+role) })
+		l.URL += "&role=" + url.QueryEscape(role)
+		w.relist(l)
+		w.command(0, "status --store a").has(`The status is incomplete`)
+		w.command(0, "status").has(`^a idle 1`,
+			`store a: database: the status is incomplete\n error: .*inbox_attempt`)
+	}, "databases")
+}
+
+func TestFullStatusChecksTheServicesOwnMigrations(t *testing.T) {
+	onEach(t, func(w *world) {
+		w.add("a")
+		program := w.opening(func(_ stores.Location, o *stores.Opened) {
+			o.CheckMigrations = func(context.Context) error { return errors.New("7 is pending") }
+		})
+		w.commandOf(program, 2, "status").has(`^a unmigrated`)
+		w.commandOf(program, 2, "status --store a").has(`No pending events`, `7 is pending`)
+	}, "sqlite")
+}
+
+func TestUnmigratedStoreIsReportedWithItsCommand(t *testing.T) {
+	onEach(t, func(w *world) {
+		a, _ := w.create("a")
+		w.relist(a)
+		w.execIn(w.add("b")[0], "UPDATE outbox_schema SET version = 0 WHERE feature = 'jobs'")
+		for _, name := range []string{"a", "b"} {
+			advice := `; run migrate --store ` + name + `$`
+			w.command(2, "status --store "+name).has(advice)
+			w.command(1, "verify --store "+name).has(advice)
+		}
+		without := w.opening(func(_ stores.Location, o *stores.Opened) { o.Migrate = nil })
+		w.commandOf(without, 2, "migrate").has(`has no migrations`).lacks(`run migrate`)
+	}, "databases", "mysql", "sqlite")
+}
+
+func TestStatusReportsOnlyJobsThatWaitForARetry(t *testing.T) {
+	onEach(t, func(w *world) {
+		l := w.add("a")[0]
+		w.must(w.job(w.Context(), w.outside(l), 1))
+		w.execIn(l, "UPDATE job SET state = 'running', attempts = 2")
+		w.command(0, "status --store a").lacks(`retrying jobs`, `run-now`)
+		w.command(0, "status --store a --json").has(`"name":"chores".*"retrying":1`)
+		w.execIn(l, "UPDATE job SET state = 'ready'")
+		w.command(0, "status --store a").has(`retrying jobs: 1`, `jobs run-now`)
+	}, "sqlite")
+}
+
+func TestStatusCountsTheIgnoredMessagesOfARetiredStore(t *testing.T) {
+	onEach(t, func(w *world) {
+		w.add("a")
+		w.relist(stores.Location{Name: "gone", Retired: true})
+		r := w.start(toStore("gone"))
+		r.enqueue("a", uuid.New())
+		w.until("an ignored message", func() bool {
+			return strings.Contains(w.command(0, "status --store a").text, "IGNORED TYPE")
+		})
+		w.command(0, "status").has(`IGNORED TYPE MESSAGES\ncapturer .* 1$`)
+		w.command(0, "status --json").has(`^{"kind":"ignored","consumer":"capturer"`)
+	}, "sqlite")
+}
