@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -68,5 +69,5 @@ func CheckOwner(owner, service string) error {
 	}
 	return fmt.Errorf("%w: the tables belong to the service %q, not %q: give each service its "+
 		"own database, database.schema or database.prefix; if the service was renamed, UPDATE "+
-		"outbox_meta SET service", storage.ErrUnusable, owner, service)
+		"outbox_meta SET service", refusal.ErrOtherService, owner, service)
 }

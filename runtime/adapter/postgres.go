@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -79,7 +80,7 @@ func CheckServer(version string) error {
 		if strings.Contains(version, mark) {
 			return fmt.Errorf("%w: %s is not supported, because the relay relies on PostgreSQL's "+
 				"rules for sequences and snapshots: use PostgreSQL, with several stores if one "+
-				"server is too small", storage.ErrUnusable, name)
+				"server is too small", refusal.ErrImitation, name)
 		}
 	}
 	return nil

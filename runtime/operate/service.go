@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/health"
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -105,7 +105,7 @@ func (c *call) checkServer(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	return operation.CheckServer(ctx, c.Store)
+	return refusal.CheckServer(ctx, c.Store)
 }
 
 // runSetup prepares the broker ahead of a deploy, possibly with an administrator's credentials.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -273,7 +273,7 @@ func migrateStore(ctx context.Context, st *fleet.Store, notes io.Writer) (err er
 	}
 	if err == nil {
 		_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
-		if operation.IsOtherService(fault) { // and no migration has renamed it
+		if errors.Is(fault, refusal.ErrOtherService) { // and no migration has renamed it
 			err = fault
 		}
 	}

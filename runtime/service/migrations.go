@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -24,13 +24,13 @@ func (s *Service) waitForMigrations(ctx context.Context) error {
 		return nil
 	}
 	defer s.config.Health.Starting("waiting for migrations")()
-	return s.waitFor(ctx, "migrations", func(err error) bool { return !operation.IsImitation(err) },
-		within(databaseTimeout, s.checkMigrations))
+	temporary := func(err error) bool { return !errors.Is(err, refusal.ErrImitation) }
+	return s.waitFor(ctx, "migrations", temporary, within(databaseTimeout, s.checkMigrations))
 }
 
 func (s *Service) checkMigrations(ctx context.Context) error {
 	if pending := s.config.CheckMigrations(ctx); pending != nil {
-		return cmp.Or(operation.CheckServer(ctx, s.config.Store), pending)
+		return cmp.Or(refusal.CheckServer(ctx, s.config.Store), pending)
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -77,8 +78,10 @@ func unsupported(version string) bool {
 	if strings.Contains(version, "MariaDB") {
 		oldest = 101100
 	}
-	return number < oldest || has("TiDB")(version) || has("Vitess")(version)
+	return number < oldest || isImitation(version)
 }
+
+func isImitation(version string) bool { return has("TiDB")(version) || has("Vitess")(version) }
 
 func readSettings(ctx context.Context, conn *sql.Conn) (settings, error) {
 	query := "SHOW SESSION VARIABLES WHERE Variable_name IN ('log_bin', 'wait_timeout', " +
@@ -136,7 +139,11 @@ func (s settings) check() error {
 		problems = append(problems, "SHOW VARIABLES is incomplete: set sql_select_limit to DEFAULT")
 	}
 	if len(problems) > 0 {
-		return fmt.Errorf("%w: %s", storage.ErrUnusable, strings.Join(problems, "; "))
+		reason := storage.ErrUnusable
+		if isImitation(s["version"]) {
+			reason = refusal.ErrImitation
+		}
+		return fmt.Errorf("%w: %s", reason, strings.Join(problems, "; "))
 	}
 	for name, value := range s {
 		if strings.HasSuffix(name, "read_only") && value != "OFF" { // a failover may fix this

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/site"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -128,7 +128,7 @@ func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
 		return err
 	case isUnmigrated(fault), !errors.Is(fault, outbox.ErrUnusable):
 		return err
-	case migrating && st.Identity.Name != "" && !operation.IsImitation(fault):
+	case migrating && st.Identity.Name != "" && !errors.Is(fault, refusal.ErrImitation):
 		return nil // a migration may rename the service, and a rollback finds newer tables
 	}
 	return fault
