@@ -48,6 +48,7 @@ type Pool interface {
 // Member is a pool's part in a budget.
 type Member struct {
 	budget *Budget
+	looks  bool   // its database has no watcher, so the scout uses this pool
 	server string // the address of its database, or "" if that is unknown
 
 	// The budget's mutex guards these.

@@ -178,12 +178,7 @@ func TestHungServerLeavesConnectionsToTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(32)
 		t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
-		open := func(address string) *sql.DB {
-			site := Of(New(b))
-			site.Server = address
-			t.Cleanup(site.Close)
-			return site.OpenDB(new(server), site.PoolSize(), Wrap)
-		}
+		open := func(address string) *sql.DB { return onServer(t, b, address, new(Postgres)) }
 		healthy := open("healthy")
 		var hung []*sql.DB
 		for range 32 { // which leaves idle connections
@@ -222,6 +217,45 @@ func TestBudgetReportsAStoreThatGetsNoConnection(t *testing.T) {
 		starved := b.Starved()
 		if time.Sleep(starvedMemory); !starved || b.Starved() {
 			t.Errorf("Starved was %t and then %t, want true and false", starved, b.Starved())
+		}
+	})
+}
+
+func onServer(t *testing.T, b *Budget, address string, postgres *Postgres) *sql.DB {
+	site := Of(New(b))
+	site.Server, site.postgres = address, postgres
+	t.Cleanup(site.Close)
+	return site.OpenDB(new(server), site.PoolSize(), Wrap)
+}
+
+func TestOneOfSeveralServersKeepsRoomForSecondConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(16)
+		t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
+		onServer(t, b, "other", nil)
+		first := onServer(t, b, "busy", nil)
+		for db := first; take(t.Context(), t, db, 2*patience) == nil; {
+			db = onServer(t, b, "busy", nil)
+		}
+		if err := take(t.Context(), t, first, time.Second); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestIdleDatabasesWithoutWatchersKeepTheirConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewBudget(64)
+		onServer(t, b, "other", nil)
+		for range 55 {
+			c, err := onServer(t, b, "mysql", nil).Conn(t.Context())
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = c.Close()
+		}
+		if b.Short() {
+			t.Error("a connection was closed to make room")
 		}
 	})
 }

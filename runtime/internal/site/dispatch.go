@@ -34,8 +34,8 @@ func (b *Budget) dispatch() bool {
 				continue
 			}
 		}
-		w.used, w.waiting, w.admitted = w.used+1, w.waiting-1, time.Now()
-		u.add(w.Member, 1, 1)
+		u.change(w.Member, 1, 0)
+		w.waiting, w.admitted = w.waiting-1, time.Now()
 		b.queue = slices.DeleteFunc(b.queue, func(o *waiter) bool { return o == w })
 		close(w.granted)
 	}
@@ -50,7 +50,7 @@ func (b *Budget) dispatch() bool {
 // usage counts connections.
 type usage struct {
 	total, busy int
-	byServer    map[string]int // the open ones, apart from watchers
+	byServer    map[string]int // the busy and spare ones
 	failing     hung
 }
 
@@ -59,17 +59,34 @@ func (b *Budget) count() usage {
 	for _, m := range b.members {
 		open, idle := m.pool.Count()
 		m.used, m.idle = max(0, open-m.waiting), idle
-		u.add(m, m.used, m.used-m.idle)
+		u.add(m, 1)
 	}
 	return u
 }
 
-func (u *usage) add(m *Member, open, busy int) {
-	u.total, u.busy = u.total+open, u.busy+busy
-	if !m.precious {
-		u.byServer[m.server] += open
+// add adds a member's connections, or subtracts them if sign is -1.
+func (u *usage) add(m *Member, sign int) {
+	busy := m.used - m.idle
+	u.total, u.busy = u.total+sign*m.used, u.busy+sign*busy
+	u.failing.add(m, sign*busy)
+	if m.server != "" || !m.precious {
+		u.byServer[m.server] += sign * (busy + m.spare())
 	}
-	u.failing.add(m, busy)
+}
+
+// change records that a member has more connections, and more idle ones.
+func (u *usage) change(m *Member, used, idle int) {
+	u.add(m, -1)
+	m.used, m.idle = m.used+used, m.idle+idle
+	u.add(m, 1)
+}
+
+// spare returns the number of idle connections, without one that looks for a database's work.
+func (m *Member) spare() int {
+	if m.precious || m.looks {
+		return max(0, m.idle-1)
+	}
+	return m.idle
 }
 
 // fills reports whether the waiter's server is one of several, and has its share of the
@@ -78,11 +95,14 @@ func (u *usage) fills(w *waiter, limit int) bool {
 	if w.server == "" || w.urgent || w.precious || len(u.byServer) < 2 {
 		return false
 	}
-	share := limit - limit/4
-	if w.used-w.idle != 1 && time.Since(w.since) < patience { // see ceiling
-		share -= max(1, limit/16)
+	reserve := max(1, limit/16)
+	switch busy := w.used - w.idle; { // see ceiling
+	case busy == 1:
+		reserve = 0
+	case busy > 1 && time.Since(w.since) >= patience:
+		reserve /= 2
 	}
-	return u.byServer[w.server] >= share
+	return u.byServer[w.server] >= limit-limit/4-reserve
 }
 
 func (w *waiter) isStarved() bool {
@@ -108,8 +128,8 @@ func (w *waiter) limit(all int) int {
 
 // ceiling returns the number of busy connections from which a pool may not open another. Large
 // pools leave room for small ones. The last connections are for pools that are using one, since a
-// transaction may need a second connection in order to finish. A large pool may need one for the same
-// reason, so its ceiling rises after a wait.
+// transaction may need a second connection in order to finish. A large pool may need one for the
+// same reason, so its ceiling rises after a wait.
 func (w *waiter) ceiling(all int) int {
 	limit := w.limit(all)
 	small, large := ordinary(limit), limit-max(2, limit/5)
@@ -144,17 +164,17 @@ func (h hung) excludes(w *waiter, limit int) bool {
 	case w.urgent:
 		return h.all >= limit-limit/8
 	case w.precious:
-		return h.precious >= max(1, limit/4)
+		return h.precious >= max(1, limit/4) || h.precious > 0 && h.all >= limit-limit/4
 	}
 	return h.all >= max(1, limit/4)
 }
 
 // evict closes an idle connection, and reports whether there was one. Some pools close it only
-// later. Unless server is empty, it must be one that counts towards that server's share.
+// later. Unless server is empty, it must be a spare one of that server.
 func (b *Budget) evict(u *usage, server string) bool {
 	var victim *Member
 	for _, m := range b.members {
-		eligible := m.idle > 0 && (server == "" || m.server == server && !m.precious)
+		eligible := server == "" && m.idle > 0 || m.server == server && m.spare() > 0
 		if eligible && (victim == nil || m.yieldsBefore(victim)) {
 			victim = m
 		}
@@ -165,8 +185,8 @@ func (b *Budget) evict(u *usage, server string) bool {
 	victim.pool.CloseIdle(1)
 	open, _ := victim.pool.Count()
 	closed := min(1, max(0, victim.used-(open-victim.waiting)))
-	victim.used, victim.idle, b.evicted = victim.used-closed, victim.idle-1, time.Now()
-	u.add(victim, -closed, 0)
+	u.change(victim, -closed, -1)
+	b.evicted = time.Now()
 	return true
 }
 

@@ -74,6 +74,7 @@ func (s *Site) Member() *Member { return s.budget.Member(s.Server) }
 
 // Add adds a pool to the site and the budget.
 func (s *Site) Add(m *Member, pool Pool) {
+	m.looks = s.Postgres() == nil
 	m.Join(pool, false)
 	s.mu.Lock()
 	defer s.mu.Unlock()
