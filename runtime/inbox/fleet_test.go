@@ -98,6 +98,11 @@ func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 		if waitsFor(10 * time.Second) {
 			t.Error("the event still waits after an unanswered poll")
 		}
+		recovered := time.Now()
+		shared.From(ctx).Recovered.Store(&recovered)
+		if !waitsFor(time.Minute) || waitsFor(10*time.Second) {
+			t.Error("after an outage, the release must have one more minute to answer")
+		}
 	})
 }
 

@@ -37,6 +37,9 @@ func (i *Inbox[Tx]) poll(ctx context.Context, id uuid.UUID, age time.Duration) (
 	}
 	polled, err := i.age(ctx, poll)
 	if err != nil || polled < age-announceLease/2 { // a renewal just before it is an answer too
+		if at := common.Recovered.Load(); at != nil { // nobody could answer before that
+			polled = min(polled, time.Since(*at))
+		}
 		return polled < announceLease+2*common.PollInterval(), err
 	}
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {

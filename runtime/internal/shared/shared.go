@@ -29,6 +29,8 @@ type Resources struct {
 	JobActivity Activity
 	// PollInterval returns how often a process looks for an idle store's work.
 	PollInterval func() time.Duration
+	// Recovered is when the store last returned from a failure, or nil.
+	Recovered atomic.Pointer[time.Time]
 	// JobConnections is the part of the store's pool that consumers and endpoints leave to jobs.
 	JobConnections int
 }

@@ -153,6 +153,9 @@ func (st *Store) setState(state State, failure error) {
 	case state.serves() && !was.serves():
 		st.up, st.fail = context.WithCancel(context.Background())
 		st.visits, st.stale, st.named = map[*duty]time.Time{}, true, time.Now()
+		if now := st.named; was != Starting {
+			st.resources.Recovered.Store(&now)
+		}
 	case was.serves() && !state.serves():
 		st.fail()
 	}
