@@ -22,6 +22,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
@@ -145,7 +146,7 @@ func (s *Service) runRoles(ctx context.Context) error {
 	defer func() { s.background.Wait(); closeStores() }()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	ctx = s.config.Health.Context(ctx)
+	ctx = ambient.WithStarting(s.config.Health.Context(ctx), s.config.Health.Starting)
 	err := s.checkLimits(ctx)
 	if err == nil && s.stores != nil {
 		closeStores, err = s.openStores(ctx)

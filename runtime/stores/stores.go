@@ -53,10 +53,12 @@ type Config struct {
 	ForRequest func(*http.Request) (string, error)
 
 	// Connections limits this process's connections to all stores together. Defaults to 64; the
-	// minimum is 8. About half of them may be in handlers' transactions.
+	// minimum is 8. Once half of them are in handlers' transactions, a consumer, API or job runner
+	// may have only one.
 	Connections int
 	// Workers is the number of jobs that run at a time in all stores together. A queue without a
-	// running job may always start one. Defaults to 64.
+	// running job may start one beyond that, but not if jobs are a quarter over it and most
+	// connections are busy. Defaults to half of Connections; raise it for jobs that hold none.
 	Workers int
 	// PollInterval is how often an idle store is checked for work that no wake-up announced. It is
 	// raised to 20 ms times the number of stores. Defaults to 2 s.
@@ -135,7 +137,7 @@ func (d *Database) OpenDB(driverName string) (*sql.DB, error) {
 	}
 	s := site.Of(d.Link)
 	s.Server = mysqlAddress.FindString(d.URL)
-	return s.OpenDB(connector, s.PoolSize(), site.Wrap), nil
+	return s.OpenDB(s.Member(), connector, s.PoolSize(), site.Wrap), nil
 }
 
 var mysqlAddress = regexp.MustCompile(`\b(tcp|unix)\([^()@]*\)/`)

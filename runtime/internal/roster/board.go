@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -50,6 +51,7 @@ func (s sighting) refuse(m *outbox.Message) error {
 type board struct {
 	roster *Roster
 	store  Store
+	tried  atomic.Bool // a refresh has ended
 
 	turn            chan struct{} // a lock on the following fields
 	announced, read time.Time
@@ -114,6 +116,7 @@ func (b *board) refresh(ctx context.Context) error {
 	if time.Since(b.read) < viewAge {
 		return nil
 	}
+	defer b.tried.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, interval)
 	defer cancel()
 	err := b.store.Use(ctx, func(ctx context.Context, m Member) error {

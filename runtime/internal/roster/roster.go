@@ -48,6 +48,8 @@ type Stores interface {
 	Current(ctx context.Context) Store
 	// Home returns a store that is ready.
 	Home() (Store, error)
+	// Available returns the stores that take work, or are about to.
+	Available() []Store
 	// Visit calls f for each store when it becomes ready, every few minutes, and after each poll.
 	// It returns when ctx ends.
 	Visit(ctx context.Context, f func(context.Context, Store) error)
@@ -68,6 +70,7 @@ type Roster struct {
 	own    report
 	row    storage.Process
 	stores Stores
+	ready  func() // see DelayReadiness
 
 	mu       sync.Mutex
 	read     time.Time               // when any store was last read
@@ -76,7 +79,9 @@ type Roster struct {
 
 // New returns nil unless all handlers are inboxes, and the first one's store keeps reports.
 func New[H any](handlers []H) *Roster {
-	r := &Roster{own: report{map[string][]string{}}, releases: map[storage.ID]sighting{}}
+	r := &Roster{
+		own: report{map[string][]string{}}, releases: map[storage.ID]sighting{}, ready: func() {},
+	}
 	for i, h := range handlers {
 		inbox, ok := any(h).(interface{ Member() Member })
 		if !ok {
@@ -103,6 +108,7 @@ func (r *Roster) Run(ctx context.Context) {
 	}
 	var visits sync.WaitGroup
 	defer visits.Wait()
+	visits.Go(func() { r.awaitAnnouncements(ctx); r.ready() })
 	visits.Go(func() {
 		r.stores.Visit(ctx, func(ctx context.Context, st Store) error {
 			return r.boardOf(st).update(ctx)
@@ -241,6 +247,7 @@ type single struct {
 
 func (s *single) Current(context.Context) Store                             { return s }
 func (s *single) Home() (Store, error)                                      { return s, nil }
+func (s *single) Available() []Store                                        { return []Store{s} }
 func (s *single) Visit(context.Context, func(context.Context, Store) error) {}
 func (s *single) Revisit()                                                  {}
 

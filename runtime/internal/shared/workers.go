@@ -3,16 +3,39 @@ package shared
 import (
 	"math"
 	"sync"
+	"time"
 )
 
 // Workers divides a number of workers evenly between the accounts that are using any. An account
-// without a worker can always take one, even beyond the limit, so the workers of a store that hangs
-// cannot stop another store. Nobody waits for another account, so there is no queue.
+// without a worker can take one beyond the limit, so the workers of a store that hangs cannot stop
+// another store. There is no queue.
 type Workers struct {
+	// Crowded, if set, ends that exception at a quarter over the limit whenever it returns true.
+	// Without it, an account that has no worker never waits for another.
+	Crowded func() bool
+
 	limit int
 
 	mu           sync.Mutex
 	held, active int // workers, and accounts that have some
+	most         int // with all exceptions, as of reviewed
+	reviewed     time.Time
+}
+
+// reviewInterval lets a new worker take its connection before Crowded is asked again.
+const reviewInterval = 100 * time.Millisecond
+
+// isFull reports whether even an account without a worker must wait.
+func (w *Workers) isFull() bool {
+	if w.Crowded == nil || w.held < w.limit+max(1, w.limit/4) {
+		return false
+	}
+	if time.Since(w.reviewed) >= reviewInterval {
+		if w.most, w.reviewed = w.held+1, time.Now(); w.Crowded() {
+			w.most = 0
+		}
+	}
+	return w.held >= w.most
 }
 
 // NewWorkers returns limit workers.
@@ -40,7 +63,9 @@ func (a *Account) Room() int {
 
 func (a *Account) room() int {
 	w := a.all
-	if a.held == 0 {
+	if a.held == 0 && w.isFull() {
+		return 0
+	} else if a.held == 0 {
 		return max(1, min(w.limit/(w.active+1), w.limit-w.held))
 	}
 	return max(0, min(w.limit/w.active-a.held, w.limit-w.held))

@@ -1,6 +1,10 @@
 package shared
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+)
 
 func TestWorkersAreSharedAsTheyAreGivenBack(t *testing.T) {
 	w := NewWorkers(8)
@@ -19,4 +23,22 @@ func TestWorkersAreSharedAsTheyAreGivenBack(t *testing.T) {
 	take(b, 3)
 	b.Add(-4)
 	take(a, 4)
+}
+
+func TestWorkersFarBeyondTheLimitStartSlowlyAndOnlyWithRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, crowded := NewWorkers(8), false
+		w.Crowded = func() bool { return crowded }
+		started := func() (n int) {
+			time.Sleep(reviewInterval)
+			for range 100 {
+				n += w.Open().Take(1)
+			}
+			return n
+		}
+		first, second := started(), started()
+		if crowded = true; first != 11 || second != 1 || started() != 0 {
+			t.Errorf("%d and then %d started; want 11, 1, and none when crowded", first, second)
+		}
+	})
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
@@ -15,6 +16,7 @@ import (
 type Budget struct {
 	limit    int
 	poolSize int
+	borrowed atomic.Bool // connections that are kept for leases are open
 
 	mu      sync.Mutex
 	members []*Member
@@ -48,8 +50,9 @@ type Pool interface {
 // Member is a pool's part in a budget.
 type Member struct {
 	budget *Budget
-	looks  bool   // its database has no watcher, so the scout uses this pool
-	server string // the address of its database, or "" if that is unknown
+	lent   atomic.Bool // it has opened one of the connections that are kept for leases
+	looks  bool        // its database has no watcher, so the scout uses this pool
+	server string      // the address of its database, or "" if that is unknown
 
 	// The budget's mutex guards these.
 	pool       Pool
@@ -116,6 +119,20 @@ func (m *Member) Admit(ctx context.Context) error {
 	}
 	return fmt.Errorf("wait for one of the %d connections that the stores share: %w",
 		b.limit, ctx.Err())
+}
+
+// MustYield reports whether the caller must open a connection rather than reuse one. It might
+// otherwise take one that was opened for a lease, and keep it for long.
+func (m *Member) MustYield(ctx context.Context) bool {
+	return m.budget.borrowed.Load() && m.lent.Load() && !shared.IsUrgent(ctx)
+}
+
+// Crowded reports whether so many connections are busy that the rest should go to brief work.
+func (b *Budget) Crowded() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	u := b.count()
+	return u.busy-u.failing.all >= large(ordinary(b.limit))
 }
 
 // Short reports whether the budget has recently made a pool wait or give up a connection.

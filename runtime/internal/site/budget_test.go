@@ -46,7 +46,7 @@ func pools(t *testing.T, limit, n int) (*server, []*sql.DB) {
 	all := make([]*sql.DB, n)
 	for i := range all {
 		site := Of(New(b))
-		all[i] = site.OpenDB(s, site.PoolSize(), Wrap)
+		all[i] = site.OpenDB(site.Member(), s, site.PoolSize(), Wrap)
 		t.Cleanup(site.Close)
 	}
 	t.Cleanup(func() { time.Sleep(time.Second) }) // for the budget's last poll
@@ -102,7 +102,7 @@ func TestSlowStoresLeaveRoomForLeasesAndWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := NewBudget(16)
 		slow := Of(New(b))
-		db := slow.OpenDB(new(server), slow.PoolSize(), Wrap)
+		db := slow.OpenDB(slow.Member(), new(server), slow.PoolSize(), Wrap)
 		defer time.Sleep(time.Second) // for the budget's last poll
 		defer slow.Close()
 		slow.SetFailing(true)
@@ -152,7 +152,7 @@ func TestLongQueriesOfManyStoresLeaveRoomForLeases(t *testing.T) {
 					t.Fatal(err)
 				}
 				_ = c.Close()
-				time.Sleep(10 * time.Millisecond)
+				_ = take(t.Context(), t, db, 10*time.Millisecond) // before the budget can close it
 			}
 		}
 		s.mu.Lock()
@@ -212,7 +212,8 @@ func TestBudgetReportsAStoreThatGetsNoConnection(t *testing.T) {
 			}
 			site := Of(New(b))
 			t.Cleanup(site.Close)
-			err = take(t.Context(), t, site.OpenDB(new(server), 1, Wrap), 2*starvedAfter)
+			db := site.OpenDB(site.Member(), new(server), 1, Wrap)
+			err = take(t.Context(), t, db, 2*starvedAfter)
 		}
 		starved := b.Starved()
 		if time.Sleep(starvedMemory); !starved || b.Starved() {
@@ -225,7 +226,7 @@ func onServer(t *testing.T, b *Budget, address string, postgres *Postgres) *sql.
 	site := Of(New(b))
 	site.Server, site.postgres = address, postgres
 	t.Cleanup(site.Close)
-	return site.OpenDB(new(server), site.PoolSize(), Wrap)
+	return site.OpenDB(site.Member(), new(server), site.PoolSize(), Wrap)
 }
 
 func TestOneOfSeveralServersKeepsRoomForSecondConnections(t *testing.T) {

@@ -34,7 +34,10 @@ func (b *Budget) dispatch() bool {
 				continue
 			}
 		}
-		u.change(w.Member, 1, 0)
+		if u.change(w.Member, 1, 0); u.total > ordinary(b.limit) {
+			w.lent.Store(true)
+			b.borrowed.Store(true)
+		}
 		w.waiting, w.admitted = w.waiting-1, time.Now()
 		b.queue = slices.DeleteFunc(b.queue, func(o *waiter) bool { return o == w })
 		close(w.granted)
@@ -43,6 +46,10 @@ func (b *Budget) dispatch() bool {
 	borrowed := u.total > ordinary(b.limit)
 	if borrowed {
 		b.evict(&u, "")
+	} else if b.borrowed.Swap(false) {
+		for _, m := range b.members {
+			m.lent.Store(false)
+		}
 	}
 	return len(b.queue) > 0 || borrowed
 }
@@ -132,17 +139,19 @@ func (w *waiter) limit(all int) int {
 // same reason, so its ceiling rises after a wait.
 func (w *waiter) ceiling(all int) int {
 	limit := w.limit(all)
-	small, large := ordinary(limit), limit-max(2, limit/5)
+	small := ordinary(limit)
 	switch busy := w.used - w.idle; {
 	case w.urgent, busy == 1:
 		return limit
 	case busy <= 0:
 		return small
 	case time.Since(w.since) >= patience:
-		return (large + small) / 2
+		return (large(limit) + small) / 2
 	}
-	return large
+	return large(limit)
 }
+
+func large(limit int) int { return limit - max(2, limit/5) }
 
 // hung counts the busy connections to failing databases, and those of watchers among them.
 type hung struct{ all, precious int }

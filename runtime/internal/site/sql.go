@@ -9,13 +9,14 @@ import (
 	"sync/atomic"
 )
 
-// OpenDB returns a pool of up to size connections, which belongs to the site. Track arranges for
-// closed to be called when a connection has been closed; see Wrap.
+// Tracker arranges for closed to be called when a connection has been closed; see Wrap.
+type Tracker func(c driver.Conn, m *Member, closed func()) driver.Conn
+
+// OpenDB returns a pool of up to size connections, which belongs to the site.
 func (s *Site) OpenDB(
-	c driver.Connector, size int, track func(c driver.Conn, closed func()) driver.Conn,
+	m *Member, c driver.Connector, size int, track Tracker,
 ) *sql.DB {
 	p := &sqlPool{size: size}
-	m := s.Member()
 	p.db = sql.OpenDB(admitted{c, m, p, track})
 	p.db.SetMaxOpenConns(size)
 	p.db.SetMaxIdleConns(size)
@@ -24,12 +25,20 @@ func (s *Site) OpenDB(
 	return p.db
 }
 
+// CheckReuse is MustYield for driver.SessionResetter.
+func (m *Member) CheckReuse(ctx context.Context) error {
+	if m.MustYield(ctx) {
+		return driver.ErrBadConn
+	}
+	return nil
+}
+
 // admitted is a connector that waits for the budget.
 type admitted struct {
 	driver.Connector
 	member *Member
 	pool   *sqlPool
-	track  func(driver.Conn, func()) driver.Conn
+	track  Tracker
 }
 
 func (a admitted) Connect(ctx context.Context) (conn driver.Conn, _ error) {
@@ -43,7 +52,7 @@ func (a admitted) Connect(ctx context.Context) (conn driver.Conn, _ error) {
 		closed()
 		return nil, err
 	}
-	return a.track(conn, closed), nil
+	return a.track(conn, a.member, closed), nil
 }
 
 // Close is called by sql.DB.Close.

@@ -8,10 +8,11 @@ import (
 
 // Wrap returns a connection that calls closed after Close. It passes on the optional interfaces of
 // database/sql, and otherwise does what that package does without them.
-func Wrap(c driver.Conn, closed func()) driver.Conn { return &wrapped{c, closed} }
+func Wrap(c driver.Conn, m *Member, closed func()) driver.Conn { return &wrapped{c, m, closed} }
 
 type wrapped struct {
 	driver.Conn
+	member *Member
 	closed func()
 }
 
@@ -67,6 +68,9 @@ func (w *wrapped) Ping(ctx context.Context) error {
 }
 
 func (w *wrapped) ResetSession(ctx context.Context) error {
+	if err := w.member.CheckReuse(ctx); err != nil {
+		return err
+	}
 	if c, ok := w.Conn.(driver.SessionResetter); ok {
 		return c.ResetSession(ctx)
 	}

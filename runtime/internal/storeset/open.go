@@ -24,7 +24,8 @@ var Variables = []string{"OUTBOXGEN_STORES", "OUTBOXGEN_STORES_FILE"}
 
 // WithDefaults returns a complete configuration, or an error if c is invalid.
 func WithDefaults(c stores.Config) (stores.Config, error) {
-	c.Connections, c.Workers = cmp.Or(c.Connections, 64), cmp.Or(c.Workers, 64)
+	c.Connections = cmp.Or(c.Connections, 64)
+	c.Workers = cmp.Or(c.Workers, c.Connections/2)
 	c.PollInterval = cmp.Or(c.PollInterval, 2*time.Second)
 	c.IdleAfter = cmp.Or(c.IdleAfter, 15*time.Second)
 	c.ListInterval = cmp.Or(c.ListInterval, 10*time.Second)

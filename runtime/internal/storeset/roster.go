@@ -32,6 +32,18 @@ func (s rosterStores) Home() (roster.Store, error) {
 	return rosterStore{s.router, st}, err
 }
 
+func (s rosterStores) Available() (all []roster.Store) {
+	early := time.Since(s.router.set.started) < startPatience
+	for _, st := range s.router.set.all() {
+		st.mu.Lock()
+		if st.state == Ready || st.state == Starting && (st.answers || early) {
+			all = append(all, rosterStore{s.router, st})
+		}
+		st.mu.Unlock()
+	}
+	return all
+}
+
 func (s rosterStores) Visit(ctx context.Context, f func(context.Context, roster.Store) error) {
 	s.router.set.Perform(ctx, Duty{
 		Kind: Inbox, Urgent: true,

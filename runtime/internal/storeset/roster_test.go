@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -81,6 +82,7 @@ func (d *deployment) database(name string) *database {
 type release struct {
 	roster *roster.Roster
 	router *Router
+	ready  chan struct{}
 	stop   func()
 }
 
@@ -115,7 +117,9 @@ func (d *deployment) start(list string, consumers ...string) release {
 	for _, name := range consumers {
 		routers = append(routers, s.Router(member{name: name}))
 	}
-	r := release{roster: roster.New(routers), router: routers[0]}
+	r := release{roster: roster.New(routers), router: routers[0], ready: make(chan struct{})}
+	r.roster.DelayReadiness(ambient.WithStarting(d.Context(),
+		func(string) func() { return func() { close(r.ready) } }))
 	ctx, cancel := context.WithCancel(d.Context())
 	var running sync.WaitGroup
 	running.Go(func() { r.roster.Run(ctx) })
@@ -191,5 +195,25 @@ func TestRollbackPollsAnIdleStoreBeforeItAcceptsAnEvent(t *testing.T) {
 		next.stop()
 		time.Sleep(2 * time.Minute)
 		d.expect(old, "x", true)
+	})
+}
+
+func TestNewReplicaIsReadyOnlyOnceOldOnesRefuseItsEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := &deployment{T: t}
+		d.database("down").broken.Store(true)
+		old := d.start("a down x", "stock")
+		<-old.ready
+		next := d.start("0 down x", "stock", "mail")
+		m := &outbox.Message{Type: "mail", Headers: map[string]string{outbox.HeaderStore: "x"}}
+		for { // which keeps the old replica's view recent
+			select {
+			case <-next.ready:
+				d.expect(old, "x", false)
+				return
+			case <-time.After(50 * time.Millisecond):
+				_, _ = old.router.Handle(old.roster.Guard(t.Context(), m), m)
+			}
+		}
 	})
 }

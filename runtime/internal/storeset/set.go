@@ -78,10 +78,12 @@ func New(c Config) *Set {
 	c.JobWorkers = min(c.JobWorkers, c.Workers)
 	budget := site.NewBudget(c.Connections)
 	budget.AllowForJobs(c.JobWorkers)
+	jobs := shared.NewWorkers(c.Workers)
+	jobs.Crowded = budget.Crowded // or long jobs in many stores would stop all other work
 	return &Set{
 		config: c, budget: budget,
 		awake: turns{limit: c.Connections / 2}, visits: turns{limit: maxVisits},
-		transactions: shared.NewWorkers(c.Connections / 2), jobs: shared.NewWorkers(c.Workers),
+		transactions: shared.NewWorkers(c.Connections / 2), jobs: jobs,
 		gauges: gauges{series: map[string]*series{}, named: map[string]bool{}},
 		relist: make(chan struct{}, 1),
 		stores: map[string]*Store{}, scouts: map[string]*scout{}, listed: make(chan struct{}),
@@ -101,19 +103,27 @@ func (s *Set) Start(ctx context.Context, o metrics.Observer) (stop func(), err e
 	}
 	s.started = time.Now()
 	s.running.Go(func() { s.followList(lasting) })
-	s.running.Go(func() {
-		for sleep(lasting, time.Second, nil) {
-			s.gauges.reportStates(s.all(), map[string]bool{
-				"(list)": s.listFailure() != nil, "(unknown)": s.strays.exist(s.isListed),
-				"(connections)": s.budget.Starved(),
-			})
-		}
-	})
+	s.running.Go(func() { s.report(lasting) })
 	starting := func(st *Store) bool { return st.State() == Starting }
 	for end := s.started.Add(startPatience); time.Now().Before(end) && !s.Usable() &&
 		slices.ContainsFunc(s.all(), starting) && sleep(ctx, 10*time.Millisecond, nil); {
 	}
 	return stop, nil
+}
+
+// report sets the gauges of the whole set until ctx ends.
+func (s *Set) report(ctx context.Context) {
+	for starved := false; sleep(ctx, time.Second, nil); {
+		was := starved
+		if starved = s.budget.Starved(); starved && !was {
+			s.config.Logger.WarnContext(ctx, "stores are waiting for connections; raise "+
+				"stores.Config.Connections", "connections", s.config.Connections)
+		}
+		s.gauges.reportStates(s.all(), map[string]bool{
+			"(list)": s.listFailure() != nil, "(unknown)": s.strays.exist(s.isListed),
+			"(connections)": starved,
+		})
+	}
 }
 
 func (s *Set) followList(ctx context.Context) {

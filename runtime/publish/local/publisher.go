@@ -57,6 +57,8 @@ func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher 
 // Errors are logged and stored with the event.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if err := p.roster.Check(ctx, m); errors.Is(err, roster.ErrIncomplete) {
+		p.log.WarnContext(ctx, "leaving an event to another replica",
+			"event", m.TypeName(), "id", m.ID, "error", err)
 		return outbox.RetryAfter(outbox.Held(fmt.Errorf("outboxlocal: %w", err)), 2*time.Second)
 	} else if err != nil {
 		return outbox.Unreachable(fmt.Errorf("outboxlocal: %w", err))

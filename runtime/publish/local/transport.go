@@ -71,6 +71,7 @@ func (t *Transport) Publisher(
 	}
 	p := NewPublisher(t.config.Publisher, handlers...)
 	p.roster = roster.New(handlers)
+	p.roster.DelayReadiness(ctx)
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
 	running.Go(func() { p.roster.Run(ctx) })

@@ -63,6 +63,7 @@ func (s *serverUser) enter(ctx context.Context) error {
 		if err != nil {
 			return fmt.Errorf("outboxwebhook: %w", err)
 		}
+		receiver.roster.DelayReadiness(ctx)
 		ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))
 		s.ended = make(chan struct{})
 		go func() {

@@ -34,14 +34,8 @@ func Pool(db *stores.Database, configure ...func(*pgxpool.Config)) (*pgxpool.Poo
 	if err != nil {
 		return nil, err
 	}
-	member, before := s.Member(), c.BeforeConnect
-	c.BeforeConnect = func(ctx context.Context, c *pgx.ConnConfig) error {
-		if err := member.Admit(ctx); err != nil {
-			return err
-		}
-		return before(ctx, c)
-	}
-	pool, err := pgxpool.NewWithConfig(context.Background(), c)
+	member := s.Member()
+	pool, err := newPool(c, member)
 	if err == nil {
 		s.Add(member, pgxPool{pool})
 	}
@@ -56,12 +50,16 @@ func DB(db *stores.Database, configure ...func(*pgxpool.Config)) (*sql.DB, error
 	if err != nil {
 		return nil, err
 	}
-	connector := stdlib.GetConnector(*c.ConnConfig, stdlib.OptionBeforeConnect(c.BeforeConnect))
-	return s.OpenDB(connector, int(c.MaxConns), unwrapped), nil
+	member := s.Member()
+	connector := stdlib.GetConnector(*c.ConnConfig, stdlib.OptionBeforeConnect(c.BeforeConnect),
+		stdlib.OptionResetSession(func(ctx context.Context, _ *pgx.Conn) error {
+			return member.CheckReuse(ctx)
+		}))
+	return s.OpenDB(member, connector, int(c.MaxConns), unwrapped), nil
 }
 
 // unwrapped is like site.Wrap, but leaves pgx's connection within reach of the store.
-func unwrapped(c driver.Conn, closed func()) driver.Conn {
+func unwrapped(c driver.Conn, _ *site.Member, closed func()) driver.Conn {
 	done := c.(*stdlib.Conn).Conn().PgConn().CleanupDone()
 	go func() { <-done; closed() }()
 	return c
