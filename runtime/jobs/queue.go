@@ -118,8 +118,9 @@ func (q *queue) run(ctx context.Context, k *keeper) {
 			}
 		}
 		var next <-chan time.Time
-		starved := q.busy.Load() == 0 && q.free() == 0 // other stores have all the workers
-		if !idle || starved || pause < q.r.config.PollInterval || !q.r.prober.active.Load() {
+		if q.busy.Load() == 0 && q.free() == 0 { // other stores have all the workers
+			next = time.After(shared.RetryInterval)
+		} else if !idle || pause < q.r.config.PollInterval || !q.r.prober.active.Load() {
 			next = time.After(pause)
 		}
 		select {

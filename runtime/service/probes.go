@@ -6,12 +6,13 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Probes returns a handler for /healthz, /readyz and, if Config.Metrics serves it, /metrics. It has
 // no authentication. /readyz/serve is ready once the endpoints are, even if the broker is down.
-// Without the serve role, it is the same as /readyz.
+// Without the serve role, or on the local and webhook transports, it is the same as /readyz.
 func (s *Service) Probes() http.Handler {
 	var store storage.Operator = s.config.RelayStore
 	if s.stores != nil {
@@ -21,7 +22,7 @@ func (s *Service) Probes() http.Handler {
 	mux.Handle("GET /healthz", s.config.Health.Liveness())
 	mux.Handle("GET /readyz", s.config.Health.Readiness(store))
 	awaited := ""
-	if s.runs("serve") {
+	if s.runs("serve") && !broker.IsDirect(s.config.Transport) {
 		awaited = "serve"
 	}
 	mux.Handle("GET /readyz/serve", s.config.Health.ReadinessOf(awaited, store))

@@ -3,6 +3,10 @@ package stores_test
 import (
 	"context"
 	"database/sql"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
@@ -65,7 +69,8 @@ func withList(all ...stores.Location) func(*service.Config) {
 func (w *world) announcements(store service.Store) int {
 	rows, err := store.(storage.ProcessStore).ListProcesses(w.Context())
 	w.must(err)
-	return len(rows)
+	return len(slices.DeleteFunc(rows,
+		func(p storage.Process) bool { return !strings.HasPrefix(p.Report, `{"roster"`) }))
 }
 
 // withMailer adds a consumer.
@@ -97,4 +102,27 @@ func newMailer[Tx any](store inbox.Store[Tx], h handlers) *inbox.Inbox[Tx] {
 			return h(ctx, "mail "+m.Key)
 		},
 	})
+}
+
+func TestReplicaServesOnlyOnceItHasAnnouncedItsConsumersInEveryStore(t *testing.T) {
+	t.Parallel()
+	for name, connect := range map[string]func(*world) func(*service.Config){
+		"local": useLocal, "webhook": useWebhooks,
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, onSQLite)
+			all := w.add("a", "b", "c")
+			probes := w.start(connect(w)).Probes()
+			w.until("readiness", func() bool {
+				response := httptest.NewRecorder()
+				probes.ServeHTTP(response, httptest.NewRequest("GET", "/readyz/serve", nil))
+				return response.Code == http.StatusOK
+			})
+			for _, l := range all {
+				if w.announcements(w.outside(l)) == 0 {
+					t.Errorf("the store %s has no announcement", l.Name)
+				}
+			}
+		})
+	}
 }

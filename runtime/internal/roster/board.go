@@ -51,7 +51,7 @@ func (s sighting) refuse(m *outbox.Message) error {
 type board struct {
 	roster *Roster
 	store  Store
-	tried  atomic.Bool // a refresh has ended
+	joined atomic.Bool // a refresh has succeeded
 
 	turn            chan struct{} // a lock on the following fields
 	announced, read time.Time
@@ -116,7 +116,6 @@ func (b *board) refresh(ctx context.Context) error {
 	if time.Since(b.read) < viewAge {
 		return nil
 	}
-	defer b.tried.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, interval)
 	defer cancel()
 	err := b.store.Use(ctx, func(ctx context.Context, m Member) error {
@@ -141,6 +140,7 @@ func (b *board) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("look for other releases: %w", err)
 	}
+	b.joined.Store(true)
 	return nil
 }
 

@@ -24,8 +24,8 @@ func (r *Roster) DelayReadiness(ctx context.Context) {
 func (r *Roster) awaitAnnouncements(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, maxUnready)
 	defer cancel()
-	untried := func(st Store) bool { return !r.boardOf(st).tried.Load() }
-	for slices.ContainsFunc(r.stores.Available(), untried) &&
+	missing := func(st Store) bool { return !r.boardOf(st).joined.Load() }
+	for slices.ContainsFunc(r.stores.Available(), missing) &&
 		sleep(limited, 10*time.Millisecond) == nil {
 	}
 	if r.isAhead() {

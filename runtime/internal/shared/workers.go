@@ -2,13 +2,14 @@ package shared
 
 import (
 	"math"
+	"slices"
 	"sync"
 	"time"
 )
 
 // Workers divides a number of workers evenly between the accounts that are using any. An account
 // without a worker can take one beyond the limit, so the workers of a store that hangs cannot stop
-// another store. There is no queue.
+// another store.
 type Workers struct {
 	// Crowded, if set, ends that exception at a quarter over the limit whenever it returns true.
 	// Without it, an account that has no worker never waits for another.
@@ -17,25 +18,49 @@ type Workers struct {
 	limit int
 
 	mu           sync.Mutex
-	held, active int // workers, and accounts that have some
-	most         int // with all exceptions, as of reviewed
+	held, active int  // workers, and accounts that have some
+	most         int  // with all exceptions, as of reviewed
+	crowded      bool // likewise
 	reviewed     time.Time
+	queue        []*Account // recently refused
 }
 
-// reviewInterval lets a new worker take its connection before Crowded is asked again.
-const reviewInterval = 100 * time.Millisecond
+const (
+	// reviewInterval lets a new worker take its connection before Crowded is asked again.
+	reviewInterval = 100 * time.Millisecond
+	// RetryInterval is how often an account without room must ask again to keep its place.
+	RetryInterval = 200 * time.Millisecond
+)
 
-// isFull reports whether even an account without a worker must wait.
-func (w *Workers) isFull() bool {
-	if w.Crowded == nil || w.held < w.limit+max(1, w.limit/4) {
+// mustWait reports whether an account that has no worker cannot have one yet. While there is no
+// room for further exceptions, such accounts take turns.
+func (w *Workers) mustWait(a *Account) bool {
+	if w.Crowded == nil {
+		return false
+	}
+	w.queue = slices.DeleteFunc(w.queue,
+		func(other *Account) bool { return time.Since(other.refused) > 3*RetryInterval })
+	ahead, usual := 0, w.limit+max(1, w.limit/4)
+	for _, other := range w.queue {
+		if other == a {
+			break
+		} else if other.held == 0 {
+			ahead++
+		}
+	}
+	if w.held+ahead < usual {
 		return false
 	}
 	if time.Since(w.reviewed) >= reviewInterval {
-		if w.most, w.reviewed = w.held+1, time.Now(); w.Crowded() {
-			w.most = 0
-		}
+		w.most, w.crowded, w.reviewed = max(usual, w.held+1), w.Crowded(), time.Now()
 	}
-	return w.held >= w.most
+	if !w.crowded {
+		return w.held >= w.most
+	}
+	if a.refused = time.Now(); !slices.Contains(w.queue, a) {
+		w.queue = append(w.queue, a)
+	}
+	return true
 }
 
 // NewWorkers returns limit workers.
@@ -44,8 +69,9 @@ func NewWorkers(limit int) *Workers { return &Workers{limit: limit} }
 // Account counts the workers of one queue, consumer or API in one store. A nil Account is
 // unlimited.
 type Account struct {
-	all  *Workers
-	held int
+	all     *Workers
+	held    int
+	refused time.Time
 }
 
 // Open returns an account without workers.
@@ -63,7 +89,7 @@ func (a *Account) Room() int {
 
 func (a *Account) room() int {
 	w := a.all
-	if a.held == 0 && w.isFull() {
+	if a.held == 0 && w.mustWait(a) {
 		return 0
 	} else if a.held == 0 {
 		return max(1, min(w.limit/(w.active+1), w.limit-w.held))

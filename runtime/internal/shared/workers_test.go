@@ -1,6 +1,7 @@
 package shared
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -40,5 +41,32 @@ func TestWorkersFarBeyondTheLimitStartSlowlyAndOnlyWithRoom(t *testing.T) {
 		if crowded = true; first != 11 || second != 1 || started() != 0 {
 			t.Errorf("%d and then %d started; want 11, 1, and none when crowded", first, second)
 		}
+	})
+}
+
+func TestAccountsTakeTurnsWhileTheConnectionsAreCrowded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWorkers(4)
+		w.Crowded = func() bool { return true }
+		var backlogs sync.WaitGroup
+		end := time.Now().Add(time.Minute)
+		for range 12 {
+			backlogs.Go(func() {
+				a, done := w.Open(), 0
+				for time.Now().Before(end) {
+					if a.Take(1) == 0 {
+						time.Sleep(RetryInterval)
+						continue
+					}
+					time.Sleep(time.Second)
+					a.Add(-1)
+					done++
+				}
+				if done < 15 || done > 30 { // of 300 at most
+					t.Errorf("an account finished %d jobs", done)
+				}
+			})
+		}
+		backlogs.Wait()
 	})
 }

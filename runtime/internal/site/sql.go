@@ -25,12 +25,17 @@ func (s *Site) OpenDB(
 	return p.db
 }
 
-// CheckReuse is MustYield for driver.SessionResetter.
+// CheckReuse is MustYield for the driver.SessionResetter of a pool from OpenDB.
 func (m *Member) CheckReuse(ctx context.Context) error {
-	if m.MustYield(ctx) {
-		return driver.ErrBadConn
+	if !m.MustYield(ctx) {
+		return nil
 	}
-	return nil
+	// A full pool could not open another connection, and would pass the error to its caller.
+	s := m.pool.(*sqlPool).db.Stats()
+	if s.MaxOpenConnections > 0 && s.OpenConnections >= s.MaxOpenConnections-2 {
+		return nil
+	}
+	return driver.ErrBadConn
 }
 
 // admitted is a connector that waits for the budget.

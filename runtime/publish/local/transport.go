@@ -26,9 +26,12 @@ type TransportConfig struct {
 // none of them can run elsewhere.
 type Transport struct {
 	transport.Base
+	direct
 	config TransportConfig
 	opened broker.Closers
 }
+
+type direct = broker.Direct
 
 // NewTransport returns a transport.
 func NewTransport(config TransportConfig) *Transport { return &Transport{config: config} }

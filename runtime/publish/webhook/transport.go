@@ -36,11 +36,14 @@ type TransportConfig struct {
 // share one server, which runs while any of their subscribers does.
 type Transport struct {
 	outboxtransport.Base
+	direct
 	config TransportConfig
 	env    outboxtransport.Env
 	opened broker.Closers
 	server sharedServer
 }
+
+type direct = broker.Direct
 
 // NewTransport returns a transport, which does not listen yet.
 func NewTransport(config TransportConfig) *Transport {
