@@ -24,7 +24,7 @@ type Config struct {
 	// BatchPublisher.
 	Concurrency int
 	// MaxInFlight is the maximum number of events that have been read but not yet settled. Defaults
-	// to 4,096, or 2,048 for each of a service's several stores; the minimum is 64.
+	// to 4,096, or 1,024 for each of a service's several stores; the minimum is 64.
 	MaxInFlight int
 	// MaxInFlightBytes limits the total payload size of in-flight events. The relay can always read
 	// one event per shard, whatever its size. Defaults to 16 MiB.

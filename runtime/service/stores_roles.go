@@ -27,7 +27,7 @@ type (
 // relayStores runs a relay on each store that has events. They share the publisher.
 func (s *Service) relayStores(ctx context.Context, p outbox.Publisher, started func()) error {
 	config := s.config.Relay
-	config.MaxInFlight = cmp.Or(config.MaxInFlight, 2048) // larger reads delay the other stores
+	config.MaxInFlight = cmp.Or(config.MaxInFlight, 1024) // larger reads delay the other stores
 	// A relay checks its settings without using its store.
 	if _, err := outbox.NewRelay(struct{ storage.Store }{}, p, config); err != nil {
 		return err
