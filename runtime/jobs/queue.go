@@ -113,6 +113,9 @@ func (q *queue) run(ctx context.Context, k *keeper) {
 				pause = minPause
 				continue
 			}
+			if q.free() > 0 {
+				q.account.Leave()
+			}
 			if !q.ended.Load() { // keep frequent rings from saturating the database
 				sleep(ctx, min(max(minPause, 2*time.Since(began)), q.r.config.PollInterval))
 			}

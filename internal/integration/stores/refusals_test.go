@@ -61,10 +61,7 @@ func TestSchemaWithoutTablesIsNotMistakenForAnotherOnItsSearchPath(t *testing.T)
 		b := w.console(console.Config{Authorise: func(*http.Request) (console.Access, error) {
 			return console.Access{Actor: "operator", Write: true}, nil
 		}})
-		w.until("a counted store", func() bool {
-			return !strings.Contains(b.send("/", "").Body.String(), ">counting<")
-		})
-		b.await(200, "/").has(`bad">unmigrated`)
+		b.await(200, "/", `bad">unmigrated`)
 		b.post(503, "/pause", "do=pause&kind=consumer&name=capturer&reason=x")
 		w.command(2, "events list --store a").has(`a migration is missing`)
 		w.command(2, "status").has(`^a unmigrated -`)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -35,6 +36,10 @@ func TestStatusSummarisesAStoreWithAnUnreadableTable(t *testing.T) {
 		w.command(0, "status --store a").has(`The status is incomplete`)
 		w.command(0, "status").has(`^a idle 1`,
 			`store a: database: the status is incomplete\n error: .*inbox_attempt`)
+		check := func(context.Context) error { return &pgconn.PgError{Code: "42501"} }
+		denied := w.opening(func(_ stores.Location, o *stores.Opened) { o.CheckMigrations = check })
+		w.commandOf(denied, 0, "status --store a")
+		w.commandOf(denied, 0, "status").has(`^a idle 1`)
 	}, "databases")
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -104,10 +105,10 @@ func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (
 		return Summary{}, err
 	}
 	s, err := survey.NewReader(st.Store, consumers).Read(ctx, now, limit)
-	if err != nil && ctx.Err() != nil {
-		return Summary{}, err
-	} else if err != nil {
+	if handlertx.IsDenied(err) {
 		warn("the status is incomplete", err)
+	} else if err != nil {
+		return Summary{}, err
 	}
 	s.Topics = topics
 	v := summaryOf(s, relaying, limit)
@@ -115,11 +116,14 @@ func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (
 	return v, nil
 }
 
-// CheckServiceMigrations calls CheckMigrations, if it is set. Unless ctx has ended, its error wraps
-// outbox.ErrMigrationMissing.
+// CheckServiceMigrations calls CheckMigrations, if it is set and the role may read its table.
+// Unless ctx has ended, its error wraps outbox.ErrMigrationMissing.
 func (st *Store) CheckServiceMigrations(ctx context.Context) (err error) {
 	if st.CheckMigrations != nil {
 		err = st.CheckMigrations(ctx)
+	}
+	if handlertx.IsDenied(err) {
+		return nil
 	}
 	if err != nil && ctx.Err() == nil && !errors.Is(err, outbox.ErrMigrationMissing) {
 		return fmt.Errorf("%w: %w", outbox.ErrMigrationMissing, err)

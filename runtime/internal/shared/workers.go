@@ -97,6 +97,15 @@ func (a *Account) room() int {
 	return max(0, min(w.limit/w.active-a.held, w.limit-w.held))
 }
 
+// Leave gives up the account's turn, because it has no work.
+func (a *Account) Leave() {
+	if a != nil {
+		a.all.mu.Lock()
+		defer a.all.mu.Unlock()
+		a.refused = time.Time{}
+	}
+}
+
 // Take takes up to n workers, and returns their number.
 func (a *Account) Take(n int) int {
 	if a == nil {

@@ -70,3 +70,18 @@ func TestAccountsTakeTurnsWhileTheConnectionsAreCrowded(t *testing.T) {
 		backlogs.Wait()
 	})
 }
+
+func TestAccountWithoutWorkPassesItsTurnOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := NewWorkers(1)
+		w.Crowded = func() bool { return true }
+		holder, empty, next := w.Open(), w.Open(), w.Open()
+		holder.Add(2)
+		refused := empty.Room() + next.Room()
+		holder.Add(-1)
+		early := next.Room()
+		if empty.Leave(); refused != 0 || early != 0 || next.Room() != 1 {
+			t.Errorf("room was %d, %d and %d; want 0, 0 and 1", refused, early, next.Room())
+		}
+	})
+}
