@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226112335-624375cce28b
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226113152-3210946fdcef
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261226112335-624375cce28b
+	github.com/outboxgen/outboxgen v0.0.0-20261226113152-3210946fdcef
 )
 
 require (
