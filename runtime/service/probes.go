@@ -22,7 +22,7 @@ func (s *Service) Probes() http.Handler {
 	mux.Handle("GET /healthz", s.config.Health.Liveness())
 	mux.Handle("GET /readyz", s.config.Health.Readiness(store))
 	awaited := ""
-	if s.runs("serve") && !broker.IsDirect(s.config.Transport) {
+	if _, direct := s.config.Transport.(broker.Brokerless); s.runs("serve") && !direct {
 		awaited = "serve"
 	}
 	mux.Handle("GET /readyz/serve", s.config.Health.ReadinessOf(awaited, store))

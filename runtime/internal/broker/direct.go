@@ -1,12 +1,9 @@
 package broker
 
-// Direct is embedded, under an unexported alias, by transports that deliver without a broker.
+// Brokerless is a transport that delivers events straight to the consumers.
+type Brokerless interface{ isBrokerless() }
+
+// Direct implements Brokerless. Transports embed it under an unexported alias.
 type Direct struct{}
 
-func (Direct) isDirect() {}
-
-// IsDirect reports whether a transport embeds Direct.
-func IsDirect(transport any) bool {
-	_, ok := transport.(interface{ isDirect() })
-	return ok
-}
+func (Direct) isBrokerless() {}

@@ -26,12 +26,15 @@ type TransportConfig struct {
 // none of them can run elsewhere.
 type Transport struct {
 	transport.Base
+	//lint:ignore U1000 its unexported method implements broker.Brokerless
 	direct
 	config TransportConfig
 	opened broker.Closers
 }
 
 type direct = broker.Direct
+
+var _ broker.Brokerless = (*Transport)(nil)
 
 // NewTransport returns a transport.
 func NewTransport(config TransportConfig) *Transport { return &Transport{config: config} }

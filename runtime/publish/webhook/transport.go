@@ -36,6 +36,7 @@ type TransportConfig struct {
 // share one server, which runs while any of their subscribers does.
 type Transport struct {
 	outboxtransport.Base
+	//lint:ignore U1000 its unexported method implements broker.Brokerless
 	direct
 	config TransportConfig
 	env    outboxtransport.Env
@@ -44,6 +45,8 @@ type Transport struct {
 }
 
 type direct = broker.Direct
+
+var _ broker.Brokerless = (*Transport)(nil)
 
 // NewTransport returns a transport, which does not listen yet.
 func NewTransport(config TransportConfig) *Transport {
