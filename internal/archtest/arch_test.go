@@ -77,6 +77,8 @@ var imports = []struct {
 	{"runtime/adapter/pgxtx", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"runtime/stores/postgres", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
+	{"runtime/outboxtest/conformance", []string{"github.com/google/uuid", root + "/runtime/",
+		root + "/internal/eventually"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
 	{"gen/diag", []string{root + "/internal/escape"}},
@@ -96,6 +98,7 @@ var imports = []struct {
 	{"cmd", []string{root + "/gen", root + "/internal/escape", root + "/internal/exporter",
 		root + "/internal/importer"}},
 	{"internal/escape", nil},
+	{"internal/servicetest", []string{root + "/runtime/", root + "/internal/eventually"}},
 	{"internal/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }
 
