@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -81,7 +82,7 @@ var errRollback = errors.New("outboxtest: roll back")
 
 // inTx runs f in a transaction that commits if f returns nil.
 func (c *consuming[Tx]) inTx(f func(ctx context.Context, tx Tx) error) error {
-	ctx, cancel := context.WithTimeout(c.Context(), hangTimeout)
+	ctx, cancel := context.WithTimeout(c.Context(), eventually.Patience)
 	defer cancel()
 	_, err := c.InboxHarness.Store.InTx(ctx, inbox.InTxParams[Tx]{
 		Run: func(tx Tx) error { return f(ctx, tx) },
@@ -127,8 +128,7 @@ func (c *consuming[Tx]) testInFlight() {
 		err := c.inTx(func(ctx context.Context, tx Tx) error {
 			c.claimIn(ctx, tx, consumer, event, inbox.ClaimFresh)
 			var others sync.WaitGroup
-			// None waits for the end of this transaction, or all end with an error when hangTimeout
-			// does.
+			// None of these waits for this transaction. One that did would fail at its deadline.
 			for range 10 {
 				others.Go(func() { c.claim(consumer, event, inbox.ClaimInFlight, nil) })
 			}
@@ -169,7 +169,7 @@ func (c *consuming[Tx]) testCommitFails() {
 		c.Fatal("InTx returned nil though the commit failed")
 	}
 	c.equal("events", len(c.all()), 0)
-	c.eventually("the claim is gone", func() bool {
+	eventually.True(c, "the claim is gone", func() bool {
 		claim := inbox.ClaimInFlight // until the database has noticed
 		err := c.inTx(func(ctx context.Context, tx Tx) error {
 			r, err := c.InboxHarness.Store.Claim(ctx, tx,

@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -99,7 +100,7 @@ func (c *consuming[Tx]) expectOutcome(
 	var got inbox.Outcome
 	var err error
 	// A server may release a cancelled delivery's locks after that delivery has returned.
-	c.eventually("no other delivery has the event", func() bool {
+	eventually.True(c, "no other delivery has the event", func() bool {
 		got, err = i.Handle(c.Context(), m)
 		return !errors.Is(err, inbox.ErrInFlight) || errors.Is(wrapped, inbox.ErrInFlight)
 	})
@@ -455,7 +456,7 @@ func (c *consuming[Tx]) testForget() {
 	forgotten, chunks := pass(time.Hour)
 	c.equal("forgotten within the retention, chunks", fmt.Sprint(forgotten, chunks), "0 3")
 	forgotten = 0
-	c.eventually("all are forgotten", func() bool {
+	eventually.True(c, "all are forgotten", func() bool {
 		n, _ := pass(time.Microsecond)
 		forgotten += n
 		return forgotten == events

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -192,7 +193,7 @@ func (c *consuming[Tx]) testCountHandled() {
 		return fmt.Sprint(r.Counts)
 	}
 	c.equal("handled an hour ago", count(time.Hour), fmt.Sprintf("[{another 0} {%s 0}]", consumer))
-	c.eventually("all were handled a moment ago", func() bool {
+	eventually.True(c, "all were handled a moment ago", func() bool {
 		return count(time.Microsecond) == fmt.Sprintf("[{another 1} {%s 3}]", consumer)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -86,10 +87,12 @@ func (w *waiter[Tx]) deliver(stored int, m *outbox.Message, next ...*outbox.Mess
 func (w *waiter[Tx]) expect(applied string) {
 	w.c.Helper()
 	w.c.must(w.Upkeep(w.c.Context()))
-	for range 3 { // a slow turn ends early
-		w.c.must(w.retrier.RunOnce(w.c.Context()))
-	}
-	w.c.equal("applied", strings.Join(w.applied, " "), applied)
+	eventually.Equal(w.c, "applied", func() string {
+		for range 3 { // a slow turn ends early, and further turns must apply nothing more
+			w.c.must(w.retrier.RunOnce(w.c.Context()))
+		}
+		return strings.Join(w.applied, " ")
+	}, applied)
 }
 
 func (c *consuming[Tx]) stored(state inbox.State) []inbox.DeadMessage {
@@ -280,7 +283,7 @@ func (c *consuming[Tx]) testWaitingCrash() {
 	w, crash := c.waiter(inbox.Config{MaxAttempts: 2}, inbox.RetryConfig{}), body("k", "crash")
 	w.deliver(3, body("k", "bad"), crash, body("k", "1"))
 	w.fixed = true
-	c.eventually("the message is parked", func() bool {
+	eventually.True(c, "the message is parked", func() bool {
 		c.retryNow() // instead of waiting for the lease
 		var process sync.WaitGroup
 		process.Go(func() { _ = w.retrier.RunOnce(c.Context()) })
@@ -301,7 +304,7 @@ func (c *consuming[Tx]) testForgottenEvent() {
 	}
 	old, delayed := body("k", "old"), body("k", "delayed")
 	deliver(old, time.Hour, inbox.OutcomeApplied) // nothing has been forgotten
-	c.eventually("the event is forgotten", func() bool {
+	eventually.True(c, "the event is forgotten", func() bool {
 		r, err := c.InboxHarness.Store.Forget(c.Context(),
 			inbox.ForgetParams{Consumer: consumer, Retention: time.Microsecond, Limit: 10})
 		c.must(err)

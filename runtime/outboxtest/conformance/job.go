@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -190,7 +191,7 @@ var jobBasics = jobTests{
 		w.want("the same id", again, jobs.Ref{ID: kept.ID, Duplicate: true})
 		brief := w.enqueue(jobArgs{}, jobs.Retain(time.Millisecond))
 		w.start(w.store, jobs.Config{}, longJobs(w.complete))
-		w.await("deletion", func() bool {
+		eventually.True(w.t, "deletion", func() bool {
 			_, err := jobs.Find(w.ctx, w.store, brief.ID)
 			return errors.Is(err, jobs.ErrNotFound)
 		})
@@ -233,7 +234,7 @@ var jobBasics = jobTests{
 			w.want("other fields", w.enqueue(jobArgs{Kind: kind}).Duplicate, false)
 		}
 		w.enqueue(jobArgs{Kind: "instant"})
-		w.await("a new period",
+		eventually.True(w.t, "a new period",
 			func() bool { return !w.enqueue(jobArgs{Kind: "instant"}).Duplicate })
 	},
 	"RetryCoexistsWithANewerDuplicate": func(w *jobWorld) {

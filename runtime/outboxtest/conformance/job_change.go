@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -63,7 +64,7 @@ var jobChanges = jobTests{
 		}))
 		w.change(jobs.RunNow, second)
 		w.wantOrder(nil, "keyed")
-		w.await("the blocked job's wait to count", func() bool {
+		eventually.True(w.t, "the blocked job's wait to count", func() bool {
 			backlog, err := jobs.Count(w.ctx, w.store, 0)
 			return err == nil && backlog[0].Oldest > 0
 		})
@@ -89,7 +90,7 @@ var jobChanges = jobTests{
 	"FailedDeathHookIsRetriedWithoutTheHandler": func(w *jobWorld) {
 		ref := w.enqueue(keyedJob(1))
 		r, stop := w.start(w.store, jobs.Config{}, w.writeOnDead(txJobs(failJob, "keyed"), 1<<30))
-		w.await("retries of the hook", func() bool { return r.Stats().Retried > 1 })
+		eventually.True(w.t, "retries of the hook", func() bool { return r.Stats().Retried > 1 })
 		stop()
 		w.wantJob(ref, jobs.StateReady, 1)
 		jobstest.MakeDue(w.t, w.store)

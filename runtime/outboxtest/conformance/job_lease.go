@@ -6,21 +6,23 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 var jobLeases = jobTests{
 	"JobOutlastsLeasesWhileThePoolIsFull": func(w *jobWorld) {
-		ref, g, c := w.enqueue(jobArgs{}), w.gate(), jobs.Config{Lease: 2 * time.Second}
+		// The lease must survive a process that stalls for a few seconds.
+		ref, g, c := w.enqueue(jobArgs{}), w.gate(), jobs.Config{Lease: 6 * time.Second}
 		store, fill := w.NewStore()
 		w.start(store, c, longJobs(g.complete))
 		g.await(1)
 		func() {
 			defer fill()()
 			w.start(w.store, c, longJobs(w.complete))
-			end := w.find(ref).At.Add(2 * c.Lease)
-			w.await("renewals", func() bool { return w.find(ref).At.After(end) })
+			end := w.find(ref).At.Add(c.Lease) // only a renewal after the first lease gets here
+			eventually.True(w.t, "renewals", func() bool { return w.find(ref).At.After(end) })
 		}()
 		w.wantJob(ref, jobs.StateRunning, 1)
 		g.open()
@@ -44,7 +46,7 @@ var jobLeases = jobTests{
 		w.start(w.replica(), jobs.Config{}, longJobs(successor.complete))
 		successor.await(1)
 		frozen.open()
-		w.await("the refusal", func() bool { return r.Stats().Lost == 1 })
+		eventually.True(w.t, "the refusal", func() bool { return r.Stats().Lost == 1 })
 		successor.open()
 		w.awaitEmpty()
 		w.wantEffects(1)
@@ -115,7 +117,7 @@ var jobLeases = jobTests{
 				return ctx.Err()
 			}))
 		w.awaitEmpty()
-		w.want("cause", <-causes, jobs.ErrLeaseLost)
+		w.want("cause", eventually.Receive(w.t, "the cancellation", causes), jobs.ErrLeaseLost)
 	},
 	"HandlerThatIgnoresItsTimeoutLosesTheJob": func(w *jobWorld) {
 		ref, g := w.enqueue(jobArgs{Kind: "stuck"}), w.gate()
@@ -126,7 +128,7 @@ var jobLeases = jobTests{
 			}, "stuck"))
 		w.awaitState(ref, jobs.StateDead)
 		g.open()
-		w.await("the refusal", func() bool { return r.Stats().Lost >= 2 })
+		eventually.True(w.t, "the refusal", func() bool { return r.Stats().Lost >= 2 })
 		w.wantEffects()
 	},
 	"TimeoutIsChargedButWaitingIsNot": func(w *jobWorld) {

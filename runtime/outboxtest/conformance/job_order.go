@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -172,7 +173,7 @@ var jobOverlap = jobTests{
 		r, _ := w.start(w.store, jobs.Config{}, txJobs(w.write))
 		w.whileEnqueueing(jobArgs{N: 1}, func() {
 			w.enqueue(jobArgs{N: 2})
-			w.await("the later job", func() bool { return r.Stats().Done == 1 })
+			eventually.True(w.t, "the later job", func() bool { return r.Stats().Done == 1 })
 		})
 		w.awaitEmpty()
 		w.wantEffects(1, 2)

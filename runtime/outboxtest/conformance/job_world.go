@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -103,7 +104,7 @@ type jobWorld struct {
 }
 
 func newJobWorld(t *testing.T, h JobHarness) *jobWorld {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*eventually.Patience)
 	t.Cleanup(cancel)
 	w := &jobWorld{JobHarness: h, t: t, ctx: ctx}
 	w.store, w.fill = h.NewStore()
@@ -203,25 +204,14 @@ func (w *jobWorld) replica() jobs.Store {
 	return store
 }
 
-func (w *jobWorld) await(name string, done func() bool) {
-	w.t.Helper()
-	for !done() {
-		select {
-		case <-w.ctx.Done():
-			w.t.Fatalf("timed out waiting for %s", name)
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
-}
-
 func (w *jobWorld) awaitState(ref jobs.Ref, state jobs.State) {
 	w.t.Helper()
-	w.await("the state "+string(state), func() bool { return w.find(ref).State == state })
+	eventually.Equal(w.t, "the job's state", func() jobs.State { return w.find(ref).State }, state)
 }
 
 func (w *jobWorld) awaitEmpty() {
 	w.t.Helper()
-	w.await("an empty queue", func() bool {
+	eventually.True(w.t, "an empty queue", func() bool {
 		queue, err := w.store.JobStore().NextQueue(w.ctx, "")
 		return queue == "" && err == nil
 	})
@@ -247,7 +237,7 @@ func (g *jobGate) pass() {
 
 func (g *jobGate) await(handlers int) {
 	g.w.t.Helper()
-	g.w.await("handlers to start", func() bool { return len(g.arrived) >= handlers })
+	eventually.True(g.w.t, "handlers to start", func() bool { return len(g.arrived) >= handlers })
 }
 
 // complete is jobWorld.complete behind the gate.

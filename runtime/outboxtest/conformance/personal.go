@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -189,7 +190,7 @@ func (w *jobWorld) testCleanedErrors() {
 	ctx, cancel := context.WithCancel(w.ctx)
 	var running sync.WaitGroup
 	running.Go(func() { w.want("Run", runner.Run(ctx), nil) })
-	w.await("the failure", func() bool { return w.find(ref).Error != "" })
+	eventually.True(w.t, "the failure", func() bool { return w.find(ref).Error != "" })
 	cancel()
 	running.Wait()
 	expectCleaned(w.t, "stored", w.find(ref).Error, "no stock: order-1")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -59,10 +60,6 @@ var publisherTests = map[string]func(*publishing){
 }
 
 const (
-	// hangTimeout ends a test that hangs. It is long, since everything may be slow on a busy
-	// machine.
-	hangTimeout = 3 * time.Minute
-
 	secretKey     = "Schlüssel-geheim"
 	secretPayload = "Nutzlast-geheim"
 )
@@ -103,7 +100,7 @@ func (p *publishing) try(ctx context.Context, m *outbox.Message) error {
 func (p *publishing) publish(messages ...*outbox.Message) {
 	p.Helper()
 	for _, m := range messages {
-		ctx, cancel := context.WithTimeout(p.Context(), hangTimeout)
+		ctx, cancel := context.WithTimeout(p.Context(), eventually.Patience)
 		if err := p.try(ctx, m); err != nil {
 			p.Fatalf("publish: %v", err)
 		}
@@ -114,7 +111,7 @@ func (p *publishing) publish(messages ...*outbox.Message) {
 // receive returns the next n messages.
 func (p *publishing) receive(n int) []outbox.Message {
 	p.Helper()
-	ctx, cancel := context.WithTimeout(p.Context(), hangTimeout)
+	ctx, cancel := context.WithTimeout(p.Context(), eventually.Patience)
 	defer cancel()
 	messages, err := p.Receive(ctx, n)
 	if err != nil || len(messages) != n {
@@ -304,12 +301,7 @@ func testPublishCancelled(p *publishing) {
 	for _, ctx := range []context.Context{ended, passed} {
 		m, done := message(secretKey), make(chan error, 1)
 		go func() { done <- p.try(ctx, m) }()
-		var err error
-		select {
-		case err = <-done:
-		case <-time.After(hangTimeout):
-			p.Fatal("a publish has not returned though its context has ended")
-		}
+		err := eventually.Receive(p, "a publish whose context has ended", done)
 		switch {
 		case err == nil:
 			p.expect(m)
@@ -328,7 +320,7 @@ func testBrokerDown(p *publishing) {
 	p.publish(before)
 	p.Stop()
 	for range 3 { // the first one may find the connection still up
-		ctx, cancel := context.WithTimeout(p.Context(), hangTimeout)
+		ctx, cancel := context.WithTimeout(p.Context(), eventually.Patience)
 		if err := p.try(ctx, m); !errors.Is(err, outbox.ErrUnreachable) {
 			p.Errorf("got %v, want ErrUnreachable", err)
 		}
@@ -342,16 +334,15 @@ func testBrokerDown(p *publishing) {
 // untilPublished publishes m again until the broker is available.
 func (p *publishing) untilPublished(m *outbox.Message) {
 	p.Helper()
-	ctx, cancel := context.WithTimeout(p.Context(), hangTimeout)
+	ctx, cancel := context.WithTimeout(p.Context(), eventually.Patience)
 	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for err := p.try(ctx, m); err != nil; err = p.try(ctx, m) {
-		if !errors.Is(err, outbox.ErrUnreachable) {
+	eventually.Succeeds(p, func() error {
+		err := p.try(ctx, m)
+		if err != nil && !errors.Is(err, outbox.ErrUnreachable) {
 			p.Fatalf("while the broker starts: got %v, want ErrUnreachable", err)
 		}
-		<-tick.C
-	}
+		return err
+	})
 }
 
 func testAcknowledgedIsKept(p *publishing) {
@@ -380,11 +371,8 @@ func testAcknowledgedIsKept(p *publishing) {
 			}
 		})
 	}
-	select {
-	case <-many:
-	case <-time.After(hangTimeout):
-		p.Error("not 100 publishes in time")
-	}
+	p.Cleanup(running.Wait) // the publishers must not outlive a failed test
+	eventually.Receive(p, "100 publishes", many)
 	p.Stop()
 	running.Wait()
 	p.Restart()

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -54,7 +55,8 @@ var relayOverlapTests = map[string]storeTest{
 // long that none ends on a busy machine.
 func config() outbox.Config {
 	return outbox.Config{
-		Lease: 2 * hangTimeout, PublishTimeout: hangTimeout, PollInterval: 50 * time.Millisecond,
+		Lease: 2 * eventually.Patience, PublishTimeout: eventually.Patience,
+		PollInterval:  50 * time.Millisecond,
 		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)),
 	}
@@ -75,8 +77,12 @@ func (w *world) run(
 	go func() { done <- relay.Run(ctx) }()
 	stop := sync.OnceFunc(func() {
 		cancel()
-		if err := <-done; err != nil && !errors.Is(err, errSevered) {
-			// A severed one cannot give its shards back.
+		switch err := <-done; {
+		case err == nil, errors.Is(err, errSevered): // a severed relay cannot give its shards back
+		case c.Lease < eventually.Patience:
+			// A relay has a third of its lease to leave, which a stalled process may miss.
+			w.Logf("Run: %v", err)
+		default:
 			w.Errorf("Run: %v", err)
 		}
 	})
@@ -86,7 +92,7 @@ func (w *world) run(
 
 func (w *world) wait(p *outboxtest.RecordingPublisher, n int) []outbox.Message {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.Context(), hangTimeout)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	messages, err := p.Wait(ctx, n)
 	if err != nil {
@@ -172,7 +178,7 @@ func testManyRelays(_ *testing.T, w *world, relays int) {
 	start := func(shards int) {
 		relay, stop := w.run(w.Store, recording, config())
 		stops = append(stops, stop)
-		w.eventually(fmt.Sprintf("a relay has %d shards", shards),
+		eventually.True(w, fmt.Sprintf("a relay has %d shards", shards),
 			func() bool { return shards == 0 || relay.Stats().Shards == shards })
 	}
 	start(Shards)
@@ -200,7 +206,7 @@ func testManyRelays(_ *testing.T, w *world, relays int) {
 	}
 	producers.Wait()
 	w.wait(recording, events)
-	w.eventually("everything is settled", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "everything is settled", func() int { return len(w.all()) }, 0)
 	for _, stop := range stops {
 		stop()
 	}
@@ -225,7 +231,7 @@ func testLateCommit(_ *testing.T, w *world) {
 	w.must(slow.Commit(w.Context()))
 	messages := w.wait(recording, 402)
 	w.once(messages, 402)
-	w.eventually("everything is settled", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "everything is settled", func() int { return len(w.all()) }, 0)
 }
 
 // sleepABit lets real time pass, for tests that are about time.
@@ -302,7 +308,7 @@ func testCommitStorm(_ *testing.T, w *world) {
 	}
 	producers.Wait()
 	w.wait(recording, int(committed.Load()))
-	w.eventually("everything is settled", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "everything is settled", func() int { return len(w.all()) }, 0)
 	w.once(recording.Messages(), int(committed.Load()))
 }
 

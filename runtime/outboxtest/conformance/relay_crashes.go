@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -110,7 +111,7 @@ func testVanished(_ *testing.T, w *world) {
 	w.run(first, dying, c)
 	w.wait(recording, 1)
 	w.run(w.Store, recording, config())
-	w.eventually("everything is settled by another", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "everything is settled by another", func() int { return len(w.all()) }, 0)
 	w.equal("events published", w.distinct(recording), 3)
 }
 
@@ -131,7 +132,7 @@ func testStalled(_ *testing.T, w *world) {
 	w.equal("shards", len(owned), Shards)
 	w.expire(stalled)
 	heir := w.register(time.Minute)
-	w.eventually("the lease ends", func() bool {
+	eventually.True(w, "the lease ends", func() bool {
 		return len(w.take(heir, Shards, nil)) == Shards
 	})
 	n := w.settle(storage.SettleParams{Relay: stalled, Owned: owned, Published: at})
@@ -168,7 +169,7 @@ func testPoison(_ *testing.T, w *world) {
 					}
 					return outboxtest.Deliver
 				}}, c)
-		w.eventually("the relay dies of it, or it is dead", func() bool {
+		eventually.True(w, "the relay dies of it, or it is dead", func() bool {
 			select {
 			case <-died:
 				return true
@@ -179,9 +180,9 @@ func testPoison(_ *testing.T, w *world) {
 		stop()
 		mortal.sever() // if it has not died, it may not have been able to leave in time
 	}
-	c.PublishTimeout = hangTimeout
+	c.PublishTimeout = eventually.Patience
 	w.run(w.Store, recording, c)
-	w.eventually("the others are published", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "the others are published", func() int { return len(w.all()) }, 0)
 	letters := w.deadLetters(10)
 	w.equal("dead letters", len(letters), 1)
 	w.equal("the dead", fmt.Sprint(
@@ -195,15 +196,16 @@ func testHandOver(_ *testing.T, w *world) {
 	c.Lease, c.PublishTimeout = 3*time.Second, time.Second
 	recording := &outboxtest.RecordingPublisher{}
 	first, stopFirst := w.run(w.Store, recording, c)
-	w.eventually("the first has all shards", func() bool { return first.Stats().Shards == Shards })
+	eventually.Equal(w, "the first has all shards",
+		func() int { return first.Stats().Shards }, Shards)
 	second, _ := w.run(w.Store, recording, c)
-	w.eventually("each has half", func() bool {
+	eventually.True(w, "each has half", func() bool {
 		return first.Stats().Shards == Shards/2 && second.Stats().Shards == Shards/2
 	})
 	stopFirst()
-	w.eventually("the second has all", func() bool { return second.Stats().Shards == Shards })
+	eventually.Equal(w, "the second has all", func() int { return second.Stats().Shards }, Shards)
 	w.enqueue(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{N: 2})
-	w.eventually("both are published", func() bool { return w.distinct(recording) == 2 })
+	eventually.Equal(w, "both are published", func() int { return w.distinct(recording) }, 2)
 }
 
 // blocking publishes when it is told to.
@@ -227,7 +229,7 @@ func testDrain(_ *testing.T, w *world) {
 	relay, stop := w.run(w.Store, slow, c)
 	w.enqueue(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "a", N: 2},
 		outboxtest.Event{N: 3})
-	<-slow.began
+	eventually.Receive(w, "a publish to begin", slow.began)
 	stopped := make(chan struct{})
 	go func() { stop(); close(stopped) }()
 	for ended := false; !ended; { // wait for calls that have begun, however long they take

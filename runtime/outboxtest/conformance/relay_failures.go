@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -36,7 +37,7 @@ func testHeldKey(_ *testing.T, w *world) {
 	for _, m := range w.wait(recording, n) {
 		w.equal("key of what is published", m.Key, "free")
 	}
-	w.eventually("the key is held", func() bool { return relay.Stats().Held == 1 })
+	eventually.Equal(w, "the key is held", func() int { return relay.Stats().Held }, 1)
 	broken.Store(false)
 	messages := w.wait(recording, 2*n)
 	w.ordered(messages)
@@ -64,7 +65,8 @@ func testDeadLetterPath(_ *testing.T, w *world) {
 		outboxtest.Event{Entity: "a", N: 3}, outboxtest.Event{Entity: "a", N: 4})
 	messages := w.wait(recording, 2)
 	w.equal("published", fmt.Sprint(number(&messages[0]), number(&messages[1])), "2 4")
-	w.eventually("two are dead", func() bool { return relay.Stats().Dead == 2 })
+	eventually.Equal(w, "two are dead", func() int64 { return relay.Stats().Dead }, 2)
+	eventually.Equal(w, "dead letters", func() int { return len(w.deadLetters(10)) }, 2)
 	letters := w.deadLetters(10)
 	attempts := map[outbox.ID]int32{letters[0].ID: letters[0].Attempts,
 		letters[1].ID: letters[1].Attempts}
@@ -97,14 +99,15 @@ func testOutage(_ *testing.T, w *world) {
 		events = append(events, outboxtest.Event{Entity: fmt.Sprint(i % 20), N: int64(i + 1)})
 	}
 	w.enqueue(events...)
-	w.eventually("the breaker opens", func() bool { return relay.Stats().Open })
+	eventually.True(w, "the breaker opens", func() bool { return relay.Stats().Open })
 	before := tries.Load()
-	w.eventually("the broker is tried again, a little",
+	eventually.True(w, "the broker is tried again, a little",
 		func() bool { return tries.Load() >= before+3 })
+	// The tries go on, so they are counted before the query, which may be slow.
+	w.equal("tries during the outage are few", tries.Load() < 200, true)
 	for _, m := range w.all() {
 		w.equal("attempts", m.Attempts, 0)
 	}
-	w.equal("tries during the outage are few", tries.Load() < 200, true)
 	down.Store(false)
 	messages := w.wait(recording, 500)
 	w.ordered(messages)
@@ -126,7 +129,7 @@ func testHang(_ *testing.T, w *world) {
 	relay, _ := w.run(w.Store, faulty, c)
 	w.enqueue(outboxtest.Event{Entity: "hangs", N: 1})
 	n := 0
-	w.eventually("it is a dead letter, since others get through", func() bool {
+	eventually.True(w, "it is a dead letter, since others get through", func() bool {
 		n++
 		w.enqueue(outboxtest.Event{Entity: "passes", N: int64(n)})
 		return relay.Stats().Dead == 1
@@ -147,7 +150,7 @@ func testPanic(_ *testing.T, w *world) {
 	relay, _ := w.run(w.Store, faulty, config())
 	w.enqueue(outboxtest.Event{Entity: "panics", N: 1}, outboxtest.Event{Entity: "panics", N: 2})
 	w.ordered(w.wait(recording, 2))
-	w.equal("retried", relay.Stats().Retried, 1)
+	eventually.Equal(w, "retried", func() int64 { return relay.Stats().Retried }, 1)
 }
 
 func testLostAcknowledgement(_ *testing.T, w *world) {
@@ -164,7 +167,7 @@ func testLostAcknowledgement(_ *testing.T, w *world) {
 	ids := w.enqueue(outboxtest.Event{Entity: "a", N: 1})
 	messages := w.wait(recording, 2)
 	w.equal("ids", fmt.Sprint(messages[0].ID, messages[1].ID), fmt.Sprint(ids[0], ids[0]))
-	w.eventually("it is settled", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "it is settled", func() int { return len(w.all()) }, 0)
 }
 
 // testManyHeld holds more keys than are resumed at once, and lets all go.
@@ -190,7 +193,7 @@ func testManyHeld(_ *testing.T, w *world) {
 		}
 		w.enqueue(events...)
 	}
-	w.eventually("all keys are held", func() bool { return relay.Stats().Held == 300 })
+	eventually.Equal(w, "all keys are held", func() int { return relay.Stats().Held }, 300)
 	broken.Store(false)
 	messages := w.wait(recording, 900)
 	w.ordered(messages)

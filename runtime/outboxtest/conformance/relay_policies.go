@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -99,7 +100,7 @@ func numbers(messages []outbox.Message, key string) (list []int64) {
 func (w *world) blocking() storage.DeadLetter {
 	w.Helper()
 	var letters []storage.DeadLetter
-	w.eventually("there is a dead letter", func() bool {
+	eventually.True(w, "there is a dead letter", func() bool {
 		letters = w.deadLetters(10)
 		return len(letters) > 0
 	})
@@ -117,7 +118,7 @@ func testStrict(_ *testing.T, w *world) {
 	w.wait(&r.RecordingPublisher, 1)
 	letter := w.blocking()
 	w.equal("its number", number(&letter.Message), 1)
-	w.eventually("the key is held", func() bool { return relay.Stats().Held == 1 })
+	eventually.Equal(w, "the key is held", func() int { return relay.Stats().Held }, 1)
 	w.enqueue(StrictEvent{Entity: "a", N: 4}, StrictEvent{Entity: "b", N: 11})
 	w.equal("published", numbers(w.wait(&r.RecordingPublisher, 2), "a"), []int64(nil))
 
@@ -134,7 +135,7 @@ func testStrict(_ *testing.T, w *world) {
 	w.equal("published after it was discarded",
 		numbers(w.wait(&r.RecordingPublisher, 5), "a"), []int64{1, 2, 4})
 	w.equal("dead letters in the end", len(w.deadLetters(10)), 0)
-	w.eventually("nothing is left", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "nothing is left", func() int { return len(w.all()) }, 0)
 }
 
 func testStrictAfterRestart(_ *testing.T, w *world) {
@@ -166,7 +167,7 @@ func testRetryPolicy(_ *testing.T, w *world) {
 	}
 	relay, _ := w.run(w.Store, p, c)
 	w.enqueue(BriefEvent{Entity: "a"})
-	w.eventually("the event is dead", func() bool { return relay.Stats().Dead == 1 })
+	eventually.Equal(w, "the event is dead", func() int64 { return relay.Stats().Dead }, 1)
 	w.equal("attempts", attempts.Load(), 2)
 	w.equal("attempts of the dead letter", w.deadLetters(1)[0].Attempts, 2)
 }
@@ -190,7 +191,7 @@ func testUnordered(_ *testing.T, w *world) {
 	w.enqueue(events...)
 	messages := w.wait(r, 3)
 	w.equal("keys", fmt.Sprint(messages[0].Key, messages[1].Key, messages[2].Key), "aaa")
-	w.eventually("the first is put off", func() bool { return relay.Stats().Retried == 1 })
+	eventually.True(w, "the first is put off", func() bool { return relay.Stats().Retried == 1 })
 	w.equal("held keys", relay.Stats().Held, 0)
 }
 
@@ -227,7 +228,7 @@ func testDelayed(_ *testing.T, w *world) {
 	if at.Before(due.Add(-time.Millisecond)) || at.After(latest.Add(time.Millisecond)) {
 		w.Errorf("it says that it is of %v, want %v, when it was due", at, due)
 	}
-	w.eventually("the outbox is empty", func() bool { return len(w.all()) == 0 })
+	eventually.Equal(w, "the outbox is empty", func() int { return len(w.all()) }, 0)
 	backlog, err := w.outbox.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: 100})
 	w.must(err)
 	w.equal("delayed and pending events", fmt.Sprint(backlog.Delayed, backlog.Pending), "2 0")
@@ -239,7 +240,7 @@ func testHoldingKey(_ *testing.T, w *world) {
 	w.later(outboxtest.Event{Entity: "a", N: 1}, outbox.After(time.Hour), outbox.HoldingKey())
 	w.enqueue(outboxtest.Event{Entity: "a", N: 2}, outboxtest.Event{Entity: "b", N: 1})
 	w.equal("published", w.wait(r, 1)[0].Key, "b")
-	w.eventually("the key is held", func() bool { return relay.Stats().Held == 1 })
+	eventually.Equal(w, "the key is held", func() int { return relay.Stats().Held }, 1)
 	w.later(outboxtest.Event{Entity: "c", N: 1}, outbox.After(time.Millisecond),
 		outbox.HoldingKey())
 	w.enqueue(outboxtest.Event{Entity: "c", N: 2})
@@ -267,7 +268,7 @@ func testDelayedOrder(_ *testing.T, w *world) {
 		tx = enqueue(first)
 	}
 	w.must(tx.Commit(w.Context()))
-	w.eventually("all are due", func() bool {
+	eventually.True(w, "all are due", func() bool {
 		moved, err := w.outbox.EnqueueDue(w.Context(), storage.EnqueueDueParams{Limit: 7})
 		w.must(err)
 		return moved.Enqueued == 0 && len(w.all()) == n

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -190,20 +191,6 @@ func (w *world) expire(relay storage.ID) {
 	w.must(err)
 }
 
-// eventually waits until condition holds.
-func (w *world) eventually(what string, condition func() bool) {
-	w.Helper()
-	deadline, tick := time.After(hangTimeout), time.NewTicker(2*time.Millisecond)
-	defer tick.Stop()
-	for !condition() {
-		select {
-		case <-deadline:
-			w.Fatalf("not within %v: %s", hangTimeout, what)
-		case <-tick.C:
-		}
-	}
-}
-
 func positions(items []storage.Item) []storage.Position {
 	out := make([]storage.Position, len(items))
 	for i := range items {
@@ -270,7 +257,7 @@ func testExpiry(t *testing.T, w *world) {
 	w.expire(gone)
 	heir := w.register(time.Minute)
 	var taken []storage.Ownership
-	w.eventually("the lease ends", func() bool {
+	eventually.True(w, "the lease ends", func() bool {
 		taken = w.take(heir, Shards, nil)
 		return len(taken) > 0
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -150,7 +151,7 @@ func testWatermark(t *testing.T, w *world) {
 	}
 	w.must(tx.Commit(t.Context()))
 	late := w.all()[0].Seq
-	w.eventually("the watermark covers everything", func() bool {
+	eventually.True(w, "the watermark covers everything", func() bool {
 		ask()
 		if at.Late {
 			announced = min(announced, at.LateAfter)

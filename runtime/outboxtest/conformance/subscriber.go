@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -105,6 +106,8 @@ var subscriberTests = map[string]struct {
 type subscribing struct {
 	*testing.T
 	SubscriberHarness
+	published int // the number of messages, including foreign and malformed ones
+	members   []*member
 }
 
 // handlerFunc is a handler that says what became of a delivery.
@@ -148,13 +151,14 @@ func (s *subscribing) subscribe(h inbox.Handler, config subscribe.Config) *membe
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))
 	m.cancel = cancel
+	s.members = append(s.members, m)
 	go func() {
 		defer close(m.done)
 		m.err = m.Subscriber.Run(ctx)
 	}()
 	s.Cleanup(func() {
 		cancel()
-		<-m.done
+		eventually.Receive(s, "Run to return", m.done)
 		for _, secret := range []string{secretKey, secretPayload} {
 			if strings.Contains(m.log.String(), secret) {
 				s.Errorf("the log has a key or a payload:\n%s", m.log)
@@ -168,7 +172,7 @@ func (s *subscribing) subscribe(h inbox.Handler, config subscribe.Config) *membe
 func (s *subscribing) end(m *member) {
 	s.Helper()
 	m.cancel()
-	wait(s, m.done)
+	eventually.Receive(s, "Run to return", m.done)
 	if m.err != nil {
 		s.Errorf("Run: %v", m.err)
 	}
@@ -180,45 +184,54 @@ func (s *subscribing) publish(messages ...*outbox.Message) {
 		if err := s.Publisher.Publish(s.Context(), m); err != nil {
 			s.Fatalf("publish: %v", err)
 		}
+		s.published++
 	}
 }
 
-// eventually polls until ok.
-func (s *subscribing) eventually(what string, ok func() bool) {
+// publishWith publishes a message with PublishForeign or PublishMalformed.
+func (s *subscribing) publishWith(publish func(context.Context) error) {
 	s.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(hangTimeout); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			s.Fatalf("not in time: %s", what)
-		}
+	if err := publish(s.Context()); err != nil {
+		s.Fatalf("publish: %v", err)
 	}
+	s.published++
 }
 
-// untilSettled waits until so many messages are left to be handled.
+// untilSettled waits until all but left of the published messages are settled. It asks the members
+// as well as the broker, because a broker may report no pending messages before it has counted the
+// new ones.
 func (s *subscribing) untilSettled(left int) {
 	s.Helper()
-	s.eventually(fmt.Sprintf("all but %d acknowledged", left), func() bool {
+	eventually.Succeeds(s, func() error {
+		var settled int64
+		for _, m := range s.members {
+			stats := m.Subscriber.Stats()
+			settled += stats.Acknowledged + stats.Ignored + stats.Parked + stats.Foreign
+		}
+		if want := int64(s.published - left); settled < want {
+			return fmt.Errorf("the members have settled %d messages, want %d", settled, want)
+		}
 		n, err := s.Unsettled(s.Context())
-		return err == nil && n == left
+		if err == nil && n != left {
+			return fmt.Errorf("the broker has %d unsettled messages, want %d", n, left)
+		}
+		return err
 	})
 }
 
+// expect waits until a member has the given statistics.
 func (s *subscribing) expect(m *member, want subscribe.Stats) {
 	s.Helper()
-	if got := m.Subscriber.Stats(); got != want {
-		s.Errorf("got %+v, want %+v", got, want)
-	}
+	eventually.Equal(s, "the member's statistics", m.Subscriber.Stats, want)
 }
 
-func wait[T any](t testing.TB, ch <-chan T) (came T) {
-	t.Helper()
-	select {
-	case came = <-ch:
-	case <-time.After(hangTimeout):
-		t.Fatal("nothing came in time")
-	}
-	return came
+// expectAndEnd checks a member's statistics before and after ending the member. The broker's count
+// of unsettled messages cannot show whether a message that stays there has been attempted yet.
+func (s *subscribing) expectAndEnd(m *member, want subscribe.Stats) {
+	s.Helper()
+	s.expect(m, want)
+	s.end(m)
+	s.expect(m, want)
 }
 
 // body returns a message with a payload that may appear in logs.
@@ -262,7 +275,7 @@ func testConcurrency(s *subscribing) {
 	}), subscribe.Config{Concurrency: 4})
 	opened := sync.OnceFunc(func() { close(gate) })
 	s.Cleanup(opened) // if the test fails before
-	s.eventually("four handlers at once", func() bool { return now.Load() == 4 })
+	eventually.Equal(s, "handlers at once", now.Load, 4)
 	opened()
 	s.untilSettled(0)
 	if most.Load() != 4 {
@@ -293,11 +306,9 @@ func testCounts(s *subscribing) {
 		func(ctx context.Context, m *outbox.Message) (inbox.Outcome, error) {
 			return handlers[m.Type](ctx, m)
 		}), subscribe.Config{})
-	// A broker may report no pending messages before it has counted the new ones.
-	s.eventually("a delivery", func() bool { return m.Subscriber.Stats() != subscribe.Stats{} })
+
 	s.untilSettled(0)
-	s.end(m)
-	s.expect(m, subscribe.Stats{
+	s.expectAndEnd(m, subscribe.Stats{
 		Acknowledged: 7, Duplicates: 1, Ignored: 1, Retried: 3, UnknownVersion: 1, Malformed: 1,
 	})
 }
@@ -344,7 +355,7 @@ func testSharedWork(s *subscribing) {
 				}
 			}), subscribe.Config{Concurrency: 1, DrainTimeout: time.Millisecond}))
 	}
-	wait(s, both)
+	eventually.Receive(s, "a delivery to each member", both)
 	s.untilSettled(0)
 	var acknowledged int64
 	for _, m := range members {

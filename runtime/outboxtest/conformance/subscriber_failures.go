@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -32,8 +33,7 @@ func testComesAgain(s *subscribing) {
 		}
 	}), subscribe.Config{MinRetryDelay: 1, MaxRetryDelay: time.Millisecond})
 	s.untilSettled(0)
-	s.end(m)
-	s.expect(m, subscribe.Stats{Acknowledged: 1, Retried: 3})
+	s.expectAndEnd(m, subscribe.Stats{Acknowledged: 1, Retried: 3})
 	for _, want := range []string{"no stock", "attempt=1", "thing.happened@1", "goroutine 7"} {
 		if !strings.Contains(m.log.String(), want) {
 			s.Errorf("the log has no %q:\n%s", want, m.log)
@@ -65,7 +65,8 @@ func testOrderWhileRetried(s *subscribing) {
 		defer mu.Unlock()
 		this := string(m.Payload)
 		if m.Key == "k0" && failures[this] < 3 {
-			if failures[this]++; len(failures) == 1 && failures[this] == 1 {
+			failures[this]++
+			if len(failures) == 1 && failures[this] == 1 {
 				close(failed)
 			}
 			return errors.New("not yet")
@@ -76,11 +77,10 @@ func testOrderWhileRetried(s *subscribing) {
 		last[m.Key] = this
 		return nil
 	}), subscribe.Config{Concurrency: 3})
-	wait(s, failed)
+	eventually.Receive(s, "a failure", failed)
 	s.publishInTurn(keys, each/2, each) // successors that are fetched only after the failure
 	s.untilSettled(0)
-	s.end(m)
-	s.expect(m, subscribe.Stats{Acknowledged: keys * each, Retried: 3 * each})
+	s.expectAndEnd(m, subscribe.Stats{Acknowledged: keys * each, Retried: 3 * each})
 }
 
 // testOthersContinue has a key that comes again after weeks, and not before the others are handled.
@@ -101,8 +101,7 @@ func testOthersContinue(s *subscribing) {
 		Concurrency: 2, MinRetryDelay: 10_000 * time.Hour, MaxRetryDelay: 10_000 * time.Hour,
 	})
 	s.untilSettled(bad)
-	s.end(m)
-	s.expect(m, subscribe.Stats{Acknowledged: good, Retried: 1})
+	s.expectAndEnd(m, subscribe.Stats{Acknowledged: good, Retried: 1})
 }
 
 func testCrash(s *subscribing) {
@@ -119,14 +118,14 @@ func testCrash(s *subscribing) {
 	}), subscribe.Config{})
 	released := sync.OnceFunc(func() { close(release) })
 	s.Cleanup(released)
-	wait(s, started)
+	eventually.Receive(s, "a handler to start", started)
 	crashed.Crash()
 	again := make(chan bool, 100)
 	s.subscribe(applying(func(ctx context.Context, _ *outbox.Message) error {
 		again <- inbox.IsRedelivery(ctx)
 		return nil
 	}), subscribe.Config{})
-	if !wait(s, again) {
+	if !eventually.Receive(s, "a redelivery", again) {
 		s.Error("the handler was not told that the message had been delivered before")
 	}
 	released()
@@ -146,7 +145,8 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 		allBegan := sync.OnceFunc(func() { close(all) })
 		first := s.subscribe(applying(func(_ context.Context, m *outbox.Message) error {
 			mu.Lock()
-			if began[m.Key] = true; len(began) == keys {
+			began[m.Key] = true
+			if len(began) == keys {
 				allBegan()
 			}
 			mu.Unlock()
@@ -158,7 +158,7 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 		}), subscribe.Config{MinRetryDelay: time.Hour, MaxRetryDelay: time.Hour})
 		released := sync.OnceFunc(func() { close(release) })
 		s.Cleanup(released)
-		wait(s, all)
+		eventually.Receive(s, "a delivery of each key", all)
 		s.publishInTurn(keys, each/2, each)
 		if crashes {
 			first.Crash()
@@ -178,14 +178,12 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 			}
 			return nil
 		}), subscribe.Config{})
+		eventually.Equal(s, "events applied in order, by key", func() map[string]int {
+			mu.Lock()
+			defer mu.Unlock()
+			return maps.Clone(applied)
+		}, map[string]int{"k0": each, "k1": each, "k2": each, "k3": each})
 		s.untilSettled(0)
-		mu.Lock()
-		defer mu.Unlock()
-		for k := range keys {
-			if n := applied[fmt.Sprint("k", k)]; n != each {
-				s.Errorf("applied %d events of key %d in their order, want %d", n, k, each)
-			}
-		}
 	}
 }
 
@@ -207,9 +205,9 @@ func testExtended(s *subscribing) {
 	}), subscribe.Config{})
 	released := sync.OnceFunc(func() { close(release) })
 	s.Cleanup(released)
-	wait(s, started)
+	eventually.Receive(s, "a handler to start", started)
 	// Both are extended three times per AckWait.
-	s.eventually("extended for two AckWaits", func() bool { return s.Extensions() >= 2*2*3 })
+	eventually.True(s, "extended for two AckWaits", func() bool { return s.Extensions() >= 2*2*3 })
 	released()
 	s.untilSettled(0)
 	s.end(m)
@@ -235,16 +233,13 @@ func testHangs(s *subscribing) {
 // testUnreadable leaves the malformed message with the broker: another release may read it.
 func testUnreadable(s *subscribing) {
 	for _, publish := range []func(context.Context) error{s.PublishForeign, s.PublishMalformed} {
-		if err := publish(s.Context()); err != nil {
-			s.Fatal(err)
-		}
+		s.publishWith(publish)
 		s.publish(message(secretKey))
 	}
 	m := s.subscribe(applying(func(context.Context, *outbox.Message) error { return nil }),
 		subscribe.Config{MinRetryDelay: 10_000 * time.Hour, MaxRetryDelay: 10_000 * time.Hour})
 	s.untilSettled(1)
-	s.end(m)
-	s.expect(m, subscribe.Stats{Acknowledged: 2, Malformed: 1, Foreign: 1})
+	s.expectAndEnd(m, subscribe.Stats{Acknowledged: 2, Malformed: 1, Foreign: 1})
 	for _, want := range []string{"no event of an outbox", "cannot be read"} {
 		if !strings.Contains(m.log.String(), want) {
 			s.Errorf("the log has no %q:\n%s", want, m.log)
@@ -257,9 +252,7 @@ func testUnreadable(s *subscribing) {
 func testAdopted(s *subscribing) {
 	const n = 3
 	for range n {
-		if err := s.PublishForeign(s.Context()); err != nil {
-			s.Fatal(err)
-		}
+		s.publishWith(s.PublishForeign)
 	}
 	var mu sync.Mutex
 	deliveries := map[outbox.ID]int{}
@@ -269,7 +262,8 @@ func testAdopted(s *subscribing) {
 		if got := m.TypeName() + " " + string(m.Payload); got != "thing.reported@7 adopted" {
 			s.Errorf("got %s", got)
 		}
-		if deliveries[m.ID]++; deliveries[m.ID] == 1 {
+		deliveries[m.ID]++
+		if deliveries[m.ID] == 1 {
 			return errors.New("not yet")
 		}
 		return nil
@@ -284,8 +278,7 @@ func testAdopted(s *subscribing) {
 		},
 	})
 	s.untilSettled(0)
-	s.end(m)
-	s.expect(m, subscribe.Stats{Acknowledged: n, Retried: n})
+	s.expectAndEnd(m, subscribe.Stats{Acknowledged: n, Retried: n})
 	if _, zero := deliveries[outbox.ID{}]; len(deliveries) != n || zero {
 		s.Errorf("got deliveries %v, want %d messages, each twice", deliveries, n)
 	}
@@ -301,7 +294,7 @@ func testUnknownVersion(s *subscribing) {
 			return inbox.OutcomeFailed, inbox.ErrUnknownVersion
 		}), subscribe.Config{})
 	s.publish(message(secretKey))
-	s.eventually("handed back", func() bool { return returned.Load() > 0 })
+	eventually.True(s, "handed back", func() bool { return returned.Load() > 0 })
 	s.subscribe(applying(func(context.Context, *outbox.Message) error {
 		applied.Add(1)
 		return nil
@@ -377,13 +370,15 @@ func testBrokerOutage(s *subscribing) {
 	}), subscribe.Config{})
 	released := sync.OnceFunc(func() { close(release) })
 	s.Cleanup(released)
-	wait(s, started)
+	eventually.Receive(s, "a handler to start", started)
 	s.Stop()
 	released()
 	s.Restart()
-	s.eventually("published after the restart", func() bool {
-		return s.Publisher.Publish(s.Context(), after) == nil
-	})
+	eventually.Succeeds(s, func() error { return s.Publisher.Publish(s.Context(), after) })
+	s.published++
+	// A redelivery of the first event would satisfy untilSettled's count.
+	eventually.True(s, "the event after the restart is handled",
+		func() bool { return slices.Contains(handled.all(), after.ID.String()) })
 	s.untilSettled(0)
 	s.end(m)
 	// Deliveries may repeat, but not after a later event of the key was handled for the first time
@@ -409,7 +404,7 @@ func testGracefulEnd(s *subscribing) {
 	}), subscribe.Config{Concurrency: 1})
 	released := sync.OnceFunc(func() { close(release) })
 	s.Cleanup(released)
-	wait(s, started)
+	eventually.Receive(s, "a handler to start", started)
 	first.cancel()
 	var rest atomic.Int64
 	second := s.subscribe(applying(func(context.Context, *outbox.Message) error {
@@ -443,6 +438,6 @@ func testCancelledEnd(s *subscribing) {
 		<-ctx.Done()
 		return ctx.Err()
 	}), subscribe.Config{DrainTimeout: 10 * time.Millisecond})
-	wait(s, started)
+	eventually.Receive(s, "a handler to start", started)
 	s.end(m)
 }

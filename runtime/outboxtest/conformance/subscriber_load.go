@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -80,7 +81,7 @@ func testCleanStop(s *subscribing) {
 			return nil
 		}), subscribe.Config{})
 		if total.Load() < n {
-			wait(s, busy)
+			eventually.Receive(s, "a busy handler", busy)
 		}
 		if round == stops {
 			s.untilSettled(0)

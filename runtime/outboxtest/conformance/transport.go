@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -175,20 +176,15 @@ func (d *deployment) subscribe(t transport.Transport) (all []transport.Subscribe
 		all = append(all, s)
 	}
 	for _, s := range all {
-		wait(d, s.Joined())
+		eventually.Receive(d, "the subscriber to join", s.Joined())
 	}
 	return all, stop
-}
-
-func (d *deployment) eventually(condition string, holds func() bool) {
-	d.Helper()
-	(&subscribing{T: d.T}).eventually(condition, holds)
 }
 
 func (d *deployment) expect(sent []*outbox.Message) {
 	for _, c := range d.topology.Consumers {
 		for _, m := range sent {
-			d.eventually(c.Name+" handles an event of "+m.Topic, func() bool {
+			eventually.True(d, c.Name+" handles an event of "+m.Topic, func() bool {
 				_, handled := d.handled.Load(c.Name + m.ID.String())
 				return handled || !slices.Contains(c.AllTopics(), m.Topic)
 			})
@@ -198,7 +194,7 @@ func (d *deployment) expect(sent []*outbox.Message) {
 
 func (d *deployment) expectNoLag(subscribers []transport.Subscriber) {
 	for _, s := range subscribers {
-		d.eventually("the lag is 0", func() bool {
+		eventually.True(d, "the lag is 0", func() bool {
 			lag, err := s.Lag(d.Context())
 			return lag == 0 && err == nil || errors.Is(err, errors.ErrUnsupported)
 		})
