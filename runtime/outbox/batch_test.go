@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -73,21 +75,9 @@ func publishAll(t *testing.T, p *batches, keys, each int) ([]outbox.Message, out
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- relay.Run(ctx) }()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(2 * time.Minute); len(store.Pending()) > 0; <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d events are pending after two minutes", len(store.Pending()))
-		}
-	}
-	cancel()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	stop := servicetest.Go(t, relay.Run)
+	eventually.Equal(t, "pending events", func() int { return len(store.Pending()) }, 0)
+	stop()
 	return p.Messages(), relay.Stats()
 }
 

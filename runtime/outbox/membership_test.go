@@ -1,10 +1,11 @@
 package outbox_test
 
 import (
-	"context"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -34,32 +35,12 @@ func runUntilItHas(
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		if err := relay.Run(ctx); err != nil {
-			t.Errorf("Run: %v", err)
-		}
-	}()
-	leave = func() {
-		cancel()
-		<-ended
-	}
-	t.Cleanup(leave)
+	leave = servicetest.Go(t, relay.Run)
 	untilItHas(t, relay, shards)
 	return relay, leave
 }
 
 func untilItHas(t *testing.T, relay *outbox.Relay, shards int) {
 	t.Helper()
-	tick, deadline := time.NewTicker(time.Millisecond), time.After(time.Minute)
-	defer tick.Stop()
-	for relay.Stats().Shards != shards {
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("the relay has %d shards, want %d", relay.Stats().Shards, shards)
-		}
-	}
+	eventually.Equal(t, "the relay's shards", func() int { return relay.Stats().Shards }, shards)
 }

@@ -226,6 +226,7 @@ func (b *broker) count(figure func() int) int {
 
 // TestSubscriberOnABrokerInMemory also shows that the suite can be passed without a server.
 func TestSubscriberOnABrokerInMemory(t *testing.T) {
+	t.Parallel()
 	conformance.TestSubscriber(t,
 		func(_ *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
 			b := newBroker(ackWait)

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -47,22 +49,17 @@ func TestUpkeepRunsOnceWhileAnyPartDoes(t *testing.T) {
 		t.Fatal(err)
 	}
 	begin := func() (end func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		done := make(chan error, 1)
 		b := newBroker(time.Minute)
-		go func() { done <- s.RunPart(ctx, &source{broker: b}) }()
+		end = servicetest.Go(t, func(ctx context.Context) error {
+			return s.RunPart(ctx, &source{broker: b})
+		})
 		publish(t, b, event("order.placed", ""))
-		<-handled
-		return func() {
-			cancel()
-			if err := <-done; err != nil {
-				t.Error(err)
-			}
-		}
+		eventually.Receive(t, "the event to be handled", handled)
+		return end
 	}
 	for range 2 {
 		first := begin()
-		<-h.begun
+		eventually.Receive(t, "the upkeep to begin", h.begun)
 		second := begin()
 		first()
 		if h.running.Load() != 1 {
@@ -87,10 +84,8 @@ func TestWhatAConsumerGivesUpOnIsAcknowledgedOrComesBackLate(t *testing.T) {
 			return inbox.OutcomeFailed, fmt.Errorf("%w: no stock", inbox.ErrBlocked)
 		}), log)
 	publish(t, b, event("order.placed", "parked"), event("order.placed", "blocked"))
-	eventually(t, "both are done with", func() bool { return s.Stats().Parked == 2 })
-	if err := end(); err != nil {
-		t.Fatal(err)
-	}
+	eventually.Equal(t, "both are done with", func() int64 { return s.Stats().Parked }, 2)
+	end()
 	if got, want := s.Stats(), (subscribe.Stats{Parked: 2, Blocked: 3}); got != want {
 		t.Errorf("got %+v, want %+v", got, want)
 	}

@@ -11,11 +11,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
-
-// patience ends a test that hangs.
-const patience = time.Minute
 
 // answers is a Receipt that keeps what it is told.
 type answers struct {
@@ -77,13 +75,9 @@ func (d *dispatch) deliver(key string, sequence uint64) *answers {
 // expect waits until the delivery with the sequence begins.
 func (d *dispatch) expect(sequence uint64) {
 	d.Helper()
-	select {
-	case got := <-d.begun:
-		if got.Sequence != sequence {
-			d.Fatalf("sequence %d began, want %d", got.Sequence, sequence)
-		}
-	case <-time.After(patience):
-		d.Fatalf("sequence %d did not begin", sequence)
+	got := eventually.Receive(d, fmt.Sprint("sequence ", sequence, " to begin"), d.begun)
+	if got.Sequence != sequence {
+		d.Fatalf("sequence %d began, want %d", got.Sequence, sequence)
 	}
 }
 
@@ -242,15 +236,8 @@ func TestWhatIsHeldIsExtended(t *testing.T) {
 	d := newDispatch(t, 1, 3*time.Millisecond)
 	held := []*answers{d.deliver("k", 1), d.deliver("k", 2), d.deliver("other", 3)}
 	end := d.beginHeartbeats(t.Context())
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	deadline := time.Now().Add(patience)
 	for _, a := range held {
-		for ; len(a.got()) < 2; <-tick.C {
-			if time.Now().After(deadline) {
-				t.Fatal("not extended in time")
-			}
-		}
+		eventually.True(t, "two extensions", func() bool { return len(a.got()) >= 2 })
 	}
 	end()
 	for _, a := range held {

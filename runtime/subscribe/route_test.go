@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -110,6 +111,7 @@ func TestReadingAheadOfASlowStoreResumesAsItsBacklogShrinks(t *testing.T) {
 }
 
 func TestRetriesForAnUnavailableStoreLeaveHandlersForOthers(t *testing.T) {
+	t.Parallel()
 	const took, handlers = 100 * time.Millisecond, 16
 	var attempts atomic.Int64
 	s := &script{handle: func(context.Context, string) error {
@@ -162,7 +164,7 @@ func TestEachStoreKeepsKeyOrderWhileRoutingAndHandlersFail(t *testing.T) {
 		defer mu.Unlock()
 		return m.Type, fail()
 	}}, io.Discard)
-	eventually(t, "all events", func() bool {
+	eventually.True(t, "all events", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return total >= n

@@ -15,13 +15,12 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
-
-// patience ends a test that hangs.
-const patience = time.Minute
 
 type handlerFunc func(ctx context.Context, m *outbox.Message) (inbox.Outcome, error)
 
@@ -42,10 +41,10 @@ func publish(t *testing.T, b *broker, messages ...*outbox.Message) {
 	}
 }
 
-// run runs a subscriber until the returned function is called, which returns Run's error.
+// run runs a subscriber until stop is called or the test ends.
 func run(
 	t *testing.T, s subscribe.Source, h inbox.Handler, log io.Writer,
-) (_ *subscribe.Subscriber, end func() error) {
+) (_ *subscribe.Subscriber, stop func()) {
 	t.Helper()
 	subscriber, err := subscribe.New(s, h, subscribe.Config{
 		Concurrency: 1, MinRetryDelay: 1, MaxRetryDelay: time.Millisecond,
@@ -54,26 +53,7 @@ func run(
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error, 1)
-	go func() { done <- subscriber.Run(ctx) }()
-	end = sync.OnceValue(func() error {
-		cancel()
-		return <-done
-	})
-	t.Cleanup(func() { _ = end() })
-	return subscriber, end
-}
-
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not in time: %s", what)
-		}
-	}
+	return subscriber, servicetest.Go(t, subscriber.Run)
 }
 
 // What waits for an event that is being handled is released behind it, in case that fails.
@@ -88,15 +68,16 @@ func TestOtherKeysAreReleasedBeforeHandlersEnd(t *testing.T) {
 			<-release
 			return inbox.OutcomeApplied, nil
 		}), io.Discard)
-	<-started
-	ended := make(chan error, 1)
-	go func() { ended <- end() }()
+	eventually.Receive(t, "the handler to start", started)
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		end()
+	}()
 	released := func() int { return b.count(func() int { return b.released }) }
-	eventually(t, "the other key released", func() bool { return released() > 0 })
+	eventually.True(t, "the other key released", func() bool { return released() > 0 })
 	close(release)
-	if err := <-ended; err != nil {
-		t.Error(err)
-	}
+	eventually.Receive(t, "Run to return", ended)
 	if n := released(); n != 3 {
 		t.Errorf("%d released, want 3", n)
 	}
@@ -122,10 +103,11 @@ func TestRunEndsOnceTheConsumerIsGone(t *testing.T) {
 	}
 	done := make(chan error, 1)
 	go func() { done <- subscriber.Run(context.Background()) }()
-	<-started
+	eventually.Receive(t, "the handler to start", started)
 	member.crash()
 	close(release)
-	if err := <-done; !errors.Is(err, subscribe.ErrConsumerGone) {
+	err = eventually.Receive(t, "Run to return", done)
+	if !errors.Is(err, subscribe.ErrConsumerGone) {
 		t.Errorf("got %v, want ErrConsumerGone", err)
 	}
 	if n := b.count(func() int { return len(b.kept) }); n != 1 {
@@ -175,17 +157,9 @@ func TestASubscriberCanWaitForAMigration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- subscriber.Run(ctx) }()
-	eventually(t, "the message is applied", func() bool {
-		return b.count(func() int { return len(b.kept) }) == 0
-	})
-	cancel()
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
+	servicetest.Go(t, subscriber.Run)
+	eventually.Equal(t, "the message is applied",
+		func() int { return b.count(func() int { return len(b.kept) }) }, 0)
 }
 
 // TestWhatComesAgainAndAgainIsLoggedOnce counts the lines on types that are ignored, and on
@@ -205,9 +179,8 @@ func TestWhatComesAgainAndAgainIsLoggedOnce(t *testing.T) {
 			}
 			return inbox.OutcomeIgnored, nil
 		}), log)
-	eventually(t, "all settled", func() bool {
-		return b.count(func() int { return len(b.kept) }) == 0
-	})
+	eventually.Equal(t, "all settled",
+		func() int { return b.count(func() int { return len(b.kept) }) }, 0)
 	for _, line := range []string{
 		"level=INFO.*event=ignored@1", "level=INFO.*event=ignored.too@1",
 		"level=WARN.*event=unknown@1",
@@ -245,7 +218,8 @@ func TestFailedFetchesAreLogged(t *testing.T) {
 	}}, handlerFunc(func(context.Context, *outbox.Message) (inbox.Outcome, error) {
 		return inbox.OutcomeApplied, nil
 	}), log)
-	eventually(t, "settled", func() bool { return b.count(func() int { return len(b.kept) }) == 0 })
+	eventually.Equal(t, "settled",
+		func() int { return b.count(func() int { return len(b.kept) }) }, 0)
 	for line, want := range map[string]int{"no leader": 1, "asleep": 0} {
 		if got := len(regexp.MustCompile(line).FindAllString(log.String(), -1)); got != want {
 			t.Errorf("%d lines match %s, want %d:\n%s", got, line, want, log)
