@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -112,7 +113,7 @@ func TestServersKilledLeaderPreservesEventsAndOrder(t *testing.T) {
 	var killing sync.WaitGroup
 	for i := range each {
 		if i == each/2 {
-			eventually(t, "some are applied", func() bool { return l.count() > 0 })
+			eventually.True(t, "some are applied", func() bool { return l.count() > 0 })
 			topics, err := c.Admin.ListTopics(t.Context(), s.name)
 			check(t, err)
 			killing.Go(func() { c.Kill(int(topics[s.name].Partitions[0].Leader)) })
@@ -121,7 +122,7 @@ func TestServersKilledLeaderPreservesEventsAndOrder(t *testing.T) {
 		for key := range keys {
 			batch = append(batch, s.event(strconv.Itoa(key), strconv.Itoa(i)))
 		}
-		eventually(t, fmt.Sprint("batch ", i, " is published"), func() bool {
+		eventually.True(t, fmt.Sprint("batch ", i, " is published"), func() bool {
 			errs := p.PublishBatch(t.Context(), batch)
 			if slices.ContainsFunc(errs, func(err error) bool {
 				return err != nil && !errors.Is(err, outbox.ErrUnreachable)
@@ -133,7 +134,7 @@ func TestServersKilledLeaderPreservesEventsAndOrder(t *testing.T) {
 	}
 	killing.Wait()
 	l.calmDown()
-	eventually(t, "all are applied", func() bool { return l.count() == keys*each })
+	eventually.True(t, "all are applied", func() bool { return l.count() == keys*each })
 	if len(l.faults) > 0 {
 		t.Errorf("events were applied out of order: %q", l.faults)
 	}

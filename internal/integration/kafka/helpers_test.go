@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -24,9 +26,8 @@ import (
 )
 
 const (
-	patience = 3 * time.Minute // ends a test that hangs
-	topic    = "orders.placed"
-	group    = "stock"
+	topic = "orders.placed"
+	group = "stock"
 )
 
 // world is a cluster of three brokers.
@@ -192,7 +193,7 @@ func (w *world) start(
 func (r *running) stop(t *testing.T) {
 	t.Helper()
 	r.cancel()
-	err := receive(t, r.done)
+	err := eventually.Receive(t, "Run to return", r.done)
 	r.done <- err
 	check(t, err)
 }
@@ -200,17 +201,24 @@ func (r *running) stop(t *testing.T) {
 // logs waits until the subscriber has logged a text.
 func (r *running) logs(t *testing.T, text string) {
 	t.Helper()
-	eventually(t, "a line of the log with "+text, func() bool {
-		return strings.Contains(r.log.String(), text)
+	eventually.Succeeds(t, func() error {
+		if log := r.log.String(); !strings.Contains(log, text) {
+			return fmt.Errorf("the log has no %q:\n%.4000s", text, log)
+		}
+		return nil
 	})
 }
 
-// untilSettled waits until all but some messages of topic are handled.
+// untilSettled waits until all but some messages of topic are handled. It compares the stored
+// records with the group's commits, so it cannot miss a record that was just published.
 func (w *world) untilSettled(t *testing.T, left int) {
 	t.Helper()
-	eventually(t, "handled", func() bool {
+	eventually.Succeeds(t, func() error {
 		n, err := w.unsettled(t.Context(), topic)
-		return err == nil && n == left
+		if err == nil && n != left {
+			return fmt.Errorf("got %d unsettled messages, want %d", n, left)
+		}
+		return err
 	})
 }
 
@@ -266,29 +274,6 @@ func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func receive[T any](t *testing.T, ch <-chan T) T {
-	t.Helper()
-	select {
-	case x := <-ch:
-		return x
-	case <-time.After(patience):
-		t.Fatal("nothing came in time")
-		panic("unreachable")
-	}
-}
-
-// eventually polls until ok.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not in time: %s", what)
-		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -52,7 +53,7 @@ func (s *site) commitBeyondLog(epoch int32) {
 func (s *site) commitBeyondEmptyLog() {
 	s.commit(kadm.Offset{At: 2, LeaderEpoch: -1})
 	first := s.subscribe()
-	eventually(s.T, "the commit is corrected", func() bool { return s.committed().At == 0 })
+	eventually.True(s.T, "the commit is corrected", func() bool { return s.committed().At == 0 })
 	first.stop(s.T)
 	s.publish("k", "1 2 3")
 	s.subscribe()
@@ -100,7 +101,7 @@ func (s *site) transactions() {
 	s.transact(producer, "aborted", kgo.TryAbort)
 	r := s.subscribe()
 	s.expect(4, "first")
-	eventually(s.T, "the lag is zero", func() bool { return r.Stats().Lag == 0 })
+	eventually.Equal(s.T, "the lag is zero", func() int64 { return r.Stats().Lag }, 0)
 	s.expire(4)
 	s.transact(producer, "second", kgo.TryCommit)
 	s.expect(6, "second")

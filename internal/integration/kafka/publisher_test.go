@@ -17,17 +17,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
 
 func TestPublisher(t *testing.T) {
+	t.Parallel()
 	conform(t, func(p *outboxkafka.Publisher) outbox.Publisher { return p })
 }
 
 // TestPublisherInBatches has a neighbour that is refused in each batch.
 func TestPublisherInBatches(t *testing.T) {
+	t.Parallel()
 	conform(t, func(p *outboxkafka.Publisher) outbox.Publisher { return besideARefusal{p} })
 }
 
@@ -259,7 +262,7 @@ func TestAMissingTopicIsUnreachable(t *testing.T) {
 	}
 	check(t, p.Publish(t.Context(), event("k", "{}")))
 	check(t, w.Cluster().CreateTopic("returns", 1, nil))
-	eventually(t, "published", func() bool { return p.Publish(t.Context(), m) == nil })
+	eventually.Succeeds(t, func() error { return p.Publish(t.Context(), m) })
 }
 
 func TestAClosedPublisherSaysSo(t *testing.T) {
@@ -359,9 +362,10 @@ func TestAPublishThatGaveUpReordersNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	gaveUp := make(chan error, 1)
 	go func() { gaveUp <- p.Publish(ctx, first) }()
-	receive(t, asked)
+	eventually.Receive(t, "the request", asked)
 	cancel()
-	if err := receive(t, gaveUp); !errors.Is(err, context.Canceled) {
+	err := eventually.Receive(t, "the publisher to give up", gaveUp)
+	if !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want context.Canceled", err)
 	}
 	published := make(chan error, 1)
@@ -369,7 +373,7 @@ func TestAPublishThatGaveUpReordersNothing(t *testing.T) {
 		published <- errors.Join(p.Publish(t.Context(), first), p.Publish(t.Context(), second))
 	}()
 	free()
-	check(t, receive(t, published))
+	check(t, eventually.Receive(t, "the publishes", published))
 	var bodies string
 	for _, r := range w.stored(t, topic) {
 		bodies += string(r.Value)
@@ -408,7 +412,7 @@ func TestAThrottledPublishIsStoredOnce(t *testing.T) {
 	pauses := make(throttled, 100)
 	p := w.publisher(t, kgo.WithHooks(pauses))
 	check(t, p.Publish(t.Context(), event("k", "{}")))
-	if got := receive(t, pauses); got != 50*time.Millisecond {
+	if got := eventually.Receive(t, "a pause", pauses); got != 50*time.Millisecond {
 		t.Errorf("a pause of %v, want 50 ms", got)
 	}
 	if got := count(w.Cluster(), topic); got != 1 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -95,7 +96,7 @@ func TestMembersComeAndGoAtRandom(t *testing.T) {
 	for range 8 {
 		before := l.count()
 		next, nextLine := join()
-		eventually(t, "some are applied", func() bool {
+		eventually.True(t, "some are applied", func() bool {
 			return l.count() >= min(before+200, (keys-1)*each)
 		})
 		if rand.IntN(2) == 0 {
@@ -108,6 +109,8 @@ func TestMembersComeAndGoAtRandom(t *testing.T) {
 	}
 	l.calmDown()
 	w.untilSettled(t, 0)
+	l.mu.Lock() // a member that was cut off may still be handling a duplicate
+	defer l.mu.Unlock()
 	if len(l.applied) != keys*each || len(l.faults) > 0 {
 		t.Errorf("%d of %d events were applied; %d not in order, such as %q", len(l.applied),
 			keys*each, len(l.faults), l.faults[:min(5, len(l.faults))])

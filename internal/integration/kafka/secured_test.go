@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
@@ -45,7 +46,7 @@ func TestServersSecuredKafka(t *testing.T) {
 		s.ExpectNotJoined(subscriber)
 		cluster.AllowGroups(t, "tenant", "shop.")
 		s.ExpectProblems("Read right")
-		eventually(t, "the group has a member", func() bool {
+		eventually.True(t, "the group has a member", func() bool {
 			groups, err := cluster.Admin.DescribeGroups(t.Context(), "shop.stock")
 			return err == nil && groups["shop.stock"].State == "Stable"
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
@@ -40,8 +41,8 @@ func TestTLSAndSASL(t *testing.T) {
 	}
 	got := make(chan outbox.ID, 10)
 	w.start(t, outboxkafka.SubscriberConfig{}, handing(got), secure("admin")...)
-	receive(t, got)
-	receive(t, got)
+	eventually.Receive(t, "a delivery", got)
+	eventually.Receive(t, "a delivery", got)
 
 	err := w.publisher(t, secure("wrong")...).Publish(t.Context(), batch[0])
 	if !errors.Is(err, outbox.ErrUnreachable) {

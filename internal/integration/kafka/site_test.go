@@ -3,6 +3,7 @@ package servertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
@@ -41,7 +43,7 @@ func (s *site) ensure(partitions int) {
 	s.Helper()
 	check(s, outboxkafka.EnsureTopic(s.Context(), []kgo.Opt{s.w.brokers()},
 		outboxkafka.TopicConfig{Name: s.name, Partitions: partitions}))
-	eventually(s.T, "the leaders answer", func() bool {
+	eventually.True(s.T, "the leaders answer", func() bool {
 		ends, err := s.admin.ListEndOffsets(s.Context(), s.name)
 		return err == nil && ends.Error() == nil
 	})
@@ -51,7 +53,7 @@ func (s *site) recreate() {
 	s.Helper()
 	_, err := s.admin.DeleteTopic(s.Context(), s.name)
 	check(s, err)
-	eventually(s.T, "the topic is deleted", func() bool {
+	eventually.True(s.T, "the topic is deleted", func() bool {
 		topics, err := s.admin.ListTopics(s.Context())
 		return err == nil && !topics.Has(s.name)
 	})
@@ -98,7 +100,7 @@ func (s *site) expect(offset int64, payloads string) (handled []*outbox.Message)
 	s.Helper()
 	var got []string
 	want := strings.Fields(payloads)
-	eventually(s.T, "handled and committed: "+payloads, func() bool {
+	eventually.Succeeds(s, func() error {
 		committed := s.committed().At
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -106,10 +108,15 @@ func (s *site) expect(offset int64, payloads string) (handled []*outbox.Message)
 			got, handled = append(got, string(m.Payload)), append(handled, m)
 		}
 		s.handled = nil
-		return committed == offset && slices.Contains(got, want[len(want)-1])
+		if committed != offset || len(got) < len(want) || !slices.Contains(got, want[len(want)-1]) {
+			return fmt.Errorf("committed %d and handled %v, want %d and %v",
+				committed, got, offset, want)
+		}
+		return nil
 	})
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		s.Errorf("handled %v, want %v", got, want)
 	}
 	return handled
@@ -128,8 +135,8 @@ func (s *site) committed() kadm.Offset {
 func (s *site) commit(c kadm.Offset) {
 	s.Helper()
 	c.Topic = s.name
-	eventually(s.T, "the commit is accepted", func() bool {
-		return s.admin.CommitAllOffsets(s.Context(), s.name, kadm.Offsets{s.name: {0: c}}) == nil
+	eventually.Succeeds(s, func() error {
+		return s.admin.CommitAllOffsets(s.Context(), s.name, kadm.Offsets{s.name: {0: c}})
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
@@ -28,5 +29,5 @@ func TestMemberWithoutPartitionsMaintainsItsInbox(t *testing.T) {
 	t.Parallel()
 	var h maintainedInbox
 	newWorld(t).start(t, outboxkafka.SubscriberConfig{}, &h, kgo.ConsumeTopics("missing"))
-	eventually(t, "upkeep", h.maintained.Load)
+	eventually.True(t, "upkeep", h.maintained.Load)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -29,7 +30,10 @@ type plain struct{ *outboxkafka.Subscriber }
 
 func (p plain) Stats() subscribe.Stats { return p.Subscriber.Stats().Stats }
 
-func TestSubscriber(t *testing.T) { testSubscriber(t) }
+func TestSubscriber(t *testing.T) {
+	t.Parallel()
+	testSubscriber(t)
+}
 
 // TestSubscriberWithAssignmentsOfTheBroker uses the group protocol of Kafka 4 (KIP-848).
 func TestSubscriberWithAssignmentsOfTheBroker(t *testing.T) {
@@ -113,9 +117,7 @@ func TestAPoisonMessageStopsNobodyElse(t *testing.T) {
 	})
 	first := w.start(t, outboxkafka.SubscriberConfig{}, handler)
 	w.untilSettled(t, n)
-	if lag := first.Stats().Lag; lag != 2*n {
-		t.Errorf("the lag is %d, want %d", lag, 2*n)
-	}
+	eventually.Equal(t, "the lag", func() int64 { return first.Stats().Lag }, 2*n)
 	first.stop(t)
 	check(t, w.Cluster().MoveTopicPartition(topic, 0, (w.Cluster().LeaderFor(topic, 0)+1)%3))
 	second := w.start(t, outboxkafka.SubscriberConfig{}, handler)
@@ -173,7 +175,7 @@ func TestAPartitionMovesOnceItsHandlersHaveEnded(t *testing.T) {
 	})
 	w.start(t, outboxkafka.SubscriberConfig{Concurrency: n}, handler)
 	for range n {
-		receive(t, busy)
+		eventually.Receive(t, "a busy handler", busy)
 	}
 	w.start(t, outboxkafka.SubscriberConfig{}, handler)
 	_, err := w.Cluster().WaitGroupStable(t.Context(), group, 2)
@@ -196,7 +198,7 @@ func TestRunEndsIfTheDatabaseCannotBeUsed(t *testing.T) {
 		func(context.Context, *outbox.Message) error {
 			return fmt.Errorf("claim: %w", outbox.ErrUnusable)
 		}))
-	err := receive(t, r.done)
+	err := eventually.Receive(t, "Run to return", r.done)
 	r.done <- err
 	if !errors.Is(err, outbox.ErrUnusable) {
 		t.Errorf("Run returned %v, want ErrUnusable", err)
@@ -237,7 +239,7 @@ func TestLostMessagesAreReported(t *testing.T) {
 	})
 	r.logs(t, "lost records")
 	w.publish(t, event("k", "2"))
-	eventually(t, "both handled after the loss", func() bool { return handled.Load() >= 3 })
+	eventually.True(t, "both handled after the loss", func() bool { return handled.Load() >= 3 })
 }
 
 // early has messages published ten minutes ago.
@@ -270,13 +272,13 @@ func TestWhatWaitsOutlivesALoss(t *testing.T) {
 			got <- m.ID
 			return nil
 		}))
-	receive(t, got)
+	eventually.Receive(t, "a delivery", got)
 	w.Cluster().Fault(kfake.Fault{
 		Keys: []kmsg.Key{kmsg.Fetch}, Topic: topic, Err: kerr.OffsetOutOfRange,
 	})
 	r.logs(t, "was reset to offset 1")
 	cured.Store(true)
-	for receive(t, got) != waits.ID {
+	for eventually.Receive(t, "a delivery", got) != waits.ID {
 	}
 }
 
@@ -288,12 +290,12 @@ func TestATopicThatIsCreatedAgainIsRead(t *testing.T) {
 	w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
 		func(_ context.Context, m *outbox.Message) error { got <- string(m.Payload); return nil }))
 	w.publish(t, event("k", "1"), event("k", "2"))
-	receive(t, got)
-	receive(t, got)
+	eventually.Receive(t, "a delivery", got)
+	eventually.Receive(t, "a delivery", got)
 	check(t, w.Cluster().DeleteTopic(topic))
 	check(t, w.Cluster().CreateTopic(topic, 1, nil))
 	w.publish(t, event("k", "new"))
-	if body := receive(t, got); body != "new" {
+	if body := eventually.Receive(t, "a delivery", got); body != "new" {
 		t.Errorf("handled %s, want the new topic's first message", body)
 	}
 }
@@ -337,7 +339,7 @@ func TestANewGroupBeginsWithTheOldestMessage(t *testing.T) {
 	got := make(chan outbox.ID, 1)
 	w.start(t, outboxkafka.SubscriberConfig{}, handing(got), kgo.ConsumeTopics(`orders\..*`),
 		kgo.ConsumeRegex(), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
-	if id := receive(t, got); id != want.ID {
+	if id := eventually.Receive(t, "a delivery", got); id != want.ID {
 		t.Errorf("got %v, want %v", id, want.ID)
 	}
 }
@@ -391,7 +393,8 @@ func TestStructuredEventsAreRead(t *testing.T) {
 	got := make(chan *outbox.Message, 1)
 	w.start(t, outboxkafka.SubscriberConfig{}, handlerFunc(
 		func(_ context.Context, m *outbox.Message) error { got <- m; return nil }))
-	if m := receive(t, got); m.ID != want.ID || m.Key != "k" || string(m.Payload) != `{"a":1}` {
+	m := eventually.Receive(t, "a delivery", got)
+	if m.ID != want.ID || m.Key != "k" || string(m.Payload) != `{"a":1}` {
 		t.Errorf("got %v with key %q and payload %s", m, m.Key, m.Payload)
 	}
 }

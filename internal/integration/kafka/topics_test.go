@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )
@@ -54,7 +55,7 @@ func TestATopicThatLosesEventsIsNamed(t *testing.T) {
 			}
 		}
 		s := w.start(t, outboxkafka.SubscriberConfig{}, handing(nil), kgo.ConsumeTopics(setting))
-		eventually(t, "the subscriber says so", func() bool {
+		eventually.True(t, "the subscriber says so", func() bool {
 			return strings.Contains(s.log.String(), "set "+setting)
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
@@ -148,13 +149,13 @@ func TestImpairedMemberRejoinsAnEmptyGroup(t *testing.T) {
 	})
 	config := outboxkafka.SubscriberConfig{MaxRetryDelay: time.Second}
 	left, other := w.start(t, config, h), w.start(t, config, h)
-	eventually(t, "a member leaves", func() bool {
+	eventually.True(t, "a member leaves", func() bool {
 		left, other = other, left
 		return strings.Contains(left.log.String(), "leaving the group for a while")
 	})
 	other.stop(t)
 	recovered.Store(true)
-	receive(t, got)
+	eventually.Receive(t, "a delivery", got)
 }
 
 func newShop(t *testing.T) *transporttest.Service {

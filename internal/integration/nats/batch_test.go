@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
@@ -103,11 +104,11 @@ func TestABatchIsSentAgainUntilThereIsAStream(t *testing.T) {
 	const n = 100
 	result := make(chan []error, 1)
 	go func() { result <- p.PublishBatch(t.Context(), batchOf(n, "returns.made")) }()
-	eventually(t, "sent three times", func() bool { return nc.Stats().OutMsgs >= 3*n })
+	eventually.True(t, "sent three times", func() bool { return nc.Stats().OutMsgs >= 3*n })
 	w.stream, err = w.js.CreateStream(t.Context(),
 		jetstream.StreamConfig{Name: "RETURNS", Subjects: []string{"returns.>"}})
 	check(t, err)
-	check(t, errors.Join(receive(t, result)...))
+	check(t, errors.Join(eventually.Receive(t, "the result", result)...))
 	w.stored(t, n)
 }
 
@@ -159,7 +160,7 @@ func TestTheBrokerGoesInTheMiddleOfBatches(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "some batches", func() bool {
+	eventually.True(t, "some batches", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
 		return len(sent) >= 2000
@@ -167,7 +168,7 @@ func TestTheBrokerGoesInTheMiddleOfBatches(t *testing.T) {
 	w.server.Stop()
 	running.Wait()
 	check(t, w.server.Restart())
-	eventually(t, "the rest is published", func() bool {
+	eventually.True(t, "the rest is published", func() bool {
 		var rest []*outbox.Message
 		for i, err := range p.PublishBatch(t.Context(), failed) {
 			if err != nil {
@@ -190,9 +191,9 @@ func TestABatchUnderWayEndsWhenTheConnectionIsClosed(t *testing.T) {
 	result := make(chan []error, 1)
 	p := publisher(t, js)
 	go func() { result <- p.PublishBatch(context.Background(), batchOf(10, "silent")) }()
-	receive(t, asked)
+	eventually.Receive(t, "the request", asked)
 	nc.Close()
-	for i, err := range receive(t, result) {
+	for i, err := range eventually.Receive(t, "the result", result) {
 		if !errors.Is(err, outbox.ErrUnreachable) {
 			t.Errorf("message %d: got %v, want ErrUnreachable", i, err)
 		}
@@ -234,7 +235,7 @@ func TestAnAnswerThatHasComeCounts(t *testing.T) {
 	// Its answer comes behind those of the others.
 	check(t, p.PublishBatch(t.Context(), batchOf(1, "last"))[0])
 	cancel()
-	for i, err := range receive(t, result) {
+	for i, err := range eventually.Receive(t, "the result", result) {
 		switch bodies[i%3] {
 		case "ignored":
 			if !errors.Is(err, context.Canceled) || errors.Is(err, outbox.ErrUnreachable) {
@@ -278,7 +279,8 @@ func TestTheCallersOwnLimitIsLeftAlone(t *testing.T) {
 	_, err := w.nc.SubscribeSync("silent")
 	check(t, err)
 	nc, _ := w.connect(t)
-	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1))
+	js, err := jetstream.New(nc, jetstream.WithPublishAsyncMaxPending(1),
+		jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	_, err = js.PublishAsync("silent", nil)
 	check(t, err)

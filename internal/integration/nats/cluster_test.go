@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -34,7 +35,7 @@ func startCluster(t *testing.T) (map[string]*server.Server, string) {
 		check(t, err)
 		s.Start()
 		t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-		if !s.ReadyForConnections(patience) {
+		if !s.ReadyForConnections(eventually.Patience) {
 			t.Fatal("the server is not ready")
 		}
 		servers[s.Name()], urls = s, append(urls, s.ClientURL())
@@ -46,15 +47,15 @@ func startCluster(t *testing.T) (map[string]*server.Server, string) {
 func TestServersOrderedReplicasSurviveLeaderChanges(t *testing.T) {
 	servers, urls := startCluster(t)
 	connect := func() jetstream.JetStream {
-		nc, err := nats.Connect(urls, nats.MaxReconnects(-1), nats.Timeout(patience))
+		nc, err := nats.Connect(urls, nats.MaxReconnects(-1), nats.Timeout(eventually.Patience))
 		check(t, err)
 		t.Cleanup(nc.Close)
-		js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(patience))
+		js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 		check(t, err)
 		return js
 	}
 	w, k := &world{js: connect()}, newKeyOrder(t)
-	eventually(t, "a replicated stream", func() bool {
+	eventually.True(t, "a replicated stream", func() bool {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
 		var err error
@@ -78,7 +79,7 @@ func TestServersOrderedReplicasSurviveLeaderChanges(t *testing.T) {
 		check(t, err)
 		if info := c.CachedInfo(); round < 3 {
 			_, err := w.js.Conn().Request(
-				"$JS.API.CONSUMER.LEADER.STEPDOWN.ORDERS."+info.Name, nil, patience)
+				"$JS.API.CONSUMER.LEADER.STEPDOWN.ORDERS."+info.Name, nil, eventually.Patience)
 			check(t, err)
 			k.publish(w, 10)
 		} else {

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -35,7 +36,7 @@ func TestOrderedSubscriberTakesOverPlainDurable(t *testing.T) {
 				return k.handler()(ctx, m)
 			})
 		k.publish(w, 3)
-		eventually(t, "the other keys", func() bool { return unsettled(t, w) == 3 })
+		w.untilSettled(t, 3)
 		startOrdered(t, w.js, config, k.handler())
 		old.stop(t)
 		k.publish(w, 3)
@@ -52,15 +53,14 @@ func TestChangingPartitionsDoesNotRepeatHistory(t *testing.T) {
 		k.publish(w, 2)
 		r := startOrdered(t, w.js, config, k.handler())
 		k.await()
-		eventually(t, "all acknowledged", func() bool {
-			settled := 0
+		eventually.Equal(t, "consumers that have acknowledged everything", func() (settled int) {
 			for c := range w.stream.ListConsumers(t.Context()).Info() {
 				if c.NumPending == 0 && c.NumAckPending == 0 {
 					settled++
 				}
 			}
-			return settled == partitions
-		})
+			return settled
+		}, partitions)
 		r.stop(t)
 		if got := r.Stats().Acknowledged; got != 2*orderKeys {
 			t.Errorf("%d partitions: handled %d events, want %d", partitions, got, 2*orderKeys)
@@ -81,7 +81,7 @@ func TestUnsafePartitionChangesAreRefused(t *testing.T) {
 	config.Consumer.FilterSubject = "orders.placed"
 	w.publish(t, event("k", "0"))
 	r := startOrdered(t, w.js, config, failWith(errors.New("blocked")))
-	eventually(t, "a failure", func() bool { return r.Stats().Retried > 0 })
+	eventually.True(t, "a failure", func() bool { return r.Stats().Retried > 0 })
 	config.Partitions, config.Subscriber.MinRetryDelay, config.Subscriber.MaxRetryDelay = 2, 1, 1
 	for filter, want := range map[string]string{
 		"orders.placed": "apply events twice", "orders.>": "separate deploys",
@@ -118,13 +118,13 @@ func TestForbiddenHeartbeatsAreReported(t *testing.T) {
 func TestPlainMixedFleetDoesNotWaitForAckWait(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	config := jetstream.ConsumerConfig{AckWait: patience * 2 / 3}
+	config := jetstream.ConsumerConfig{AckWait: eventually.Patience * 2 / 3}
 	start(t, w.consumer(t, config), outboxnats.SubscriberConfig{},
 		failWith(inbox.ErrUnknownVersion))
-	eventually(t, "the old replica", func() bool { return w.look(t).NumWaiting > 0 })
+	eventually.True(t, "the old replica", func() bool { return w.look(t).NumWaiting > 0 })
 	newKeyOrder(t).publish(w, 4)
 	start(t, w.consumer(t, config), outboxnats.SubscriberConfig{}, failWith(nil))
-	eventually(t, "all applied", func() bool { return unsettled(t, w) == 0 })
+	w.untilSettled(t, 0)
 }
 
 // The test runs itself as a consumer process that exits as soon as Run returns. Any answer left in
@@ -151,9 +151,9 @@ func TestExitingProcessHandsMessagesBack(t *testing.T) {
 
 func consumeAndExit(t *testing.T, kind, url string) {
 	link := &slowConn{}
-	nc, err := nats.Connect(url, nats.Timeout(patience), nats.SetCustomDialer(link))
+	nc, err := nats.Connect(url, nats.Timeout(eventually.Patience), nats.SetCustomDialer(link))
 	check(t, err)
-	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(patience))
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	h := handlerFunc(func(context.Context, *outbox.Message) error {

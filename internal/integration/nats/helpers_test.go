@@ -15,14 +15,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
-
-// patience ends a test that hangs. It is no measure of anything.
-const patience = 3 * time.Minute
 
 // world is a server with a stream ORDERS on the subjects orders.>.
 type world struct {
@@ -50,10 +48,11 @@ func newWorld(t testing.TB, changes ...func(*jetstream.StreamConfig)) *world {
 func (w *world) connect(t testing.TB) (*nats.Conn, jetstream.JetStream) {
 	t.Helper()
 	nc, err := nats.Connect(w.server.URL(),
-		nats.Timeout(patience), nats.MaxReconnects(-1), nats.ReconnectWait(50*time.Millisecond))
+		nats.Timeout(eventually.Patience), nats.MaxReconnects(-1),
+		nats.ReconnectWait(50*time.Millisecond))
 	check(t, err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(3*time.Minute))
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	return nc, js
 }
@@ -99,8 +98,40 @@ func publisher(t testing.TB, js jetstream.JetStream) *outboxnats.Publisher {
 // unsettled returns how many messages the consumer has still to get or to acknowledge.
 func unsettled(t *testing.T, w *world) int {
 	t.Helper()
-	info := w.look(t)
-	return int(info.NumPending) + info.NumAckPending
+	n, err := w.outstanding(t.Context(), "stock")
+	check(t, err)
+	return n
+}
+
+// outstanding counts the messages that the named consumers, or else all consumers, have not
+// acknowledged. The consumers must read the whole stream.
+//
+// The server updates NumPending some time after it has confirmed a publish, so a test that relied
+// on it could end early. The stream's last sequence has no such delay.
+func (w *world) outstanding(ctx context.Context, names ...string) (n int, err error) {
+	stream, err := w.js.Stream(ctx, "ORDERS")
+	if err != nil {
+		return 0, err
+	}
+	last, found := stream.CachedInfo().State.LastSeq, false
+	list := stream.ListConsumers(ctx)
+	for info := range list.Info() {
+		if len(names) == 0 || slices.Contains(names, info.Name) {
+			found = true
+			undelivered := max(int(info.NumPending), int(last)-int(info.Delivered.Stream))
+			n += undelivered + info.NumAckPending
+		}
+	}
+	if list.Err() == nil && !found {
+		return 0, jetstream.ErrConsumerNotFound
+	}
+	return n, list.Err()
+}
+
+// untilSettled waits until all but left messages of the consumer are acknowledged.
+func (w *world) untilSettled(t *testing.T, left int) {
+	t.Helper()
+	eventually.Equal(t, "unsettled messages", func() int { return unsettled(t, w) }, left)
 }
 
 func event(key, body string) *outbox.Message {
@@ -151,7 +182,7 @@ func start(
 func (r *running) stop(t *testing.T) {
 	t.Helper()
 	r.cancel()
-	err := receive(t, r.done)
+	err := eventually.Receive(t, "Run to return", r.done)
 	r.done <- err
 	check(t, err)
 }
@@ -181,17 +212,6 @@ func check(t testing.TB, err error) {
 	}
 }
 
-func receive[T any](t *testing.T, ch <-chan T) T {
-	t.Helper()
-	select {
-	case x := <-ch:
-		return x
-	case <-time.After(patience):
-		t.Fatal("nothing came in time")
-		panic("unreachable")
-	}
-}
-
 // answers subscribes to what is told to the broker about a message, by its number in the stream.
 func (w *world) answers(t *testing.T, sequence int) *nats.Subscription {
 	t.Helper()
@@ -205,7 +225,7 @@ func (w *world) answers(t *testing.T, sequence int) *nats.Subscription {
 func heartbeats(t *testing.T, answers *nats.Subscription, n int) {
 	t.Helper()
 	for n > 0 {
-		answer, err := answers.NextMsg(patience)
+		answer, err := answers.NextMsg(eventually.Patience)
 		check(t, err)
 		if strings.HasPrefix(string(answer.Data), "+WPI") {
 			n--
@@ -220,17 +240,5 @@ func inOrder(t *testing.T, calls []string) {
 	t.Helper()
 	if second := slices.Index(calls, "second"); second < 2 {
 		t.Errorf("handled %q, want the first twice before the second", calls)
-	}
-}
-
-// eventually polls until ok.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatalf("not in time: %s", what)
-		}
 	}
 }

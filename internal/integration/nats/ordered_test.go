@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -34,7 +35,7 @@ func TestOrderedSubscriber(t *testing.T) {
 					s, err := outboxnats.NewOrderedSubscriber(t.Context(), js, h, config)
 					return conformance.Member{Subscriber: s, Crash: nc.Close}, err
 				},
-				Unsettled: w.outstanding,
+				Unsettled: func(ctx context.Context) (int, error) { return w.outstanding(ctx) },
 			})
 		})
 }
@@ -47,7 +48,7 @@ func TestOrderedReplicasSharePartitionsAndHandThemOver(t *testing.T) {
 	var replicas []*orderedReplica
 	for range 3 {
 		replicas = append(replicas, startOrdered(t, w.js, config, k.handler()))
-		eventually(t, "every replica has work", func() bool {
+		eventually.True(t, "every replica has work", func() bool {
 			var before []int64
 			for _, r := range replicas {
 				before = append(before, r.Stats().Acknowledged)
@@ -78,7 +79,7 @@ func TestOrderedSubscriberWaitsForLostDeliveries(t *testing.T) {
 	config := orderedConfig(1)
 	config.Consumer.AckWait = 3 * time.Second // longer than the client waits for a silent pull
 	startOrdered(t, js, config, k.handler())
-	eventually(t, "a lost delivery", func() bool {
+	eventually.True(t, "a lost delivery", func() bool {
 		k.publish(w, 1)
 		k.await()
 		before := w.look(t).Delivered.Consumer
@@ -171,10 +172,10 @@ func TestOrderedHandoverDoesNotWaitForRetryDelays(t *testing.T) {
 	config := orderedConfig(1)
 	config.Subscriber.MinRetryDelay, config.Subscriber.MaxRetryDelay = 99*time.Hour, 99*time.Hour
 	first := startOrdered(t, w.js, config, failWith(errors.New("the database is down")))
-	eventually(t, "all failed", func() bool { return first.Stats().Retried >= n })
+	eventually.True(t, "all failed", func() bool { return first.Stats().Retried >= n })
 	first.stop(t)
 	startOrdered(t, w.js, config, failWith(nil))
-	eventually(t, "all applied", func() bool { return unsettled(t, w) == 0 })
+	w.untilSettled(t, 0)
 }
 
 func failWith(err error) handlerFunc {

@@ -16,6 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -109,14 +111,16 @@ func testAPublishUnderWayEndsWhenTheBrokerGoes(t *testing.T, by way) {
 	m.Topic = "silent"
 	result := make(chan error, 1)
 	go func() { result <- by(publisher(t, w.js)).Publish(context.Background(), m) }()
-	receive(t, asked)
+	eventually.Receive(t, "the request", asked)
 	w.server.Stop()
-	if err := receive(t, result); !errors.Is(err, outbox.ErrUnreachable) {
+	if err := eventually.Receive(t, "the result", result); !errors.Is(err, outbox.ErrUnreachable) {
 		t.Errorf("got %v, want ErrUnreachable", err)
 	}
 }
 
-func TestAClosedConnectionIsUnreachable(t *testing.T) { eachWay(t, testAClosedConnectionIsUnreachable) }
+func TestAClosedConnectionIsUnreachable(t *testing.T) {
+	eachWay(t, testAClosedConnectionIsUnreachable)
+}
 
 func testAClosedConnectionIsUnreachable(t *testing.T, by way) {
 	w := newWorld(t)
@@ -163,54 +167,54 @@ func testWhatTheUserMayNotPublishIsToldAtOnce(t *testing.T, by way) {
 		})
 	}
 	running.Wait()
-	if err := receive(t, own); !errors.Is(err, nats.ErrPermissionViolation) {
+	if err := eventually.Receive(t, "the error handler", own); !errors.Is(err,
+		nats.ErrPermissionViolation) {
 		t.Errorf("the connection's own handler got %v", err)
 	}
 }
 
 // TestWhoMayNotHearAnswersIsToldWhy cannot know that each publish has failed: some stream may have
 // kept it.
-func TestWhoMayNotHearAnswersIsToldWhy(t *testing.T) { eachWay(t, testWhoMayNotHearAnswersIsToldWhy) }
+func TestWhoMayNotHearAnswersIsToldWhy(t *testing.T) {
+	eachWay(t, testWhoMayNotHearAnswersIsToldWhy)
+}
 
 func testWhoMayNotHearAnswersIsToldWhy(t *testing.T, by way) {
 	js := connectAs(t,
 		&server.Permissions{Subscribe: &server.SubjectPermission{Deny: []string{"_INBOX.>"}}})
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
-	err := by(publisher(t, js)).Publish(ctx, event("k", `{}`))
-	if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, outbox.ErrUnreachable) {
-		t.Errorf("got %v, want a time-out", err)
-	}
-	if err == nil ||
-		!strings.Contains(err.Error(), `Permissions Violation for Subscription to "_INBOX`) {
-		t.Errorf("got %v, want the reason", err)
-	}
+	p := by(publisher(t, js))
+	// The server's refusal may arrive after any deadline. It then explains the next time-out.
+	eventually.Succeeds(t, func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		err := p.Publish(ctx, event("k", `{}`))
+		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, outbox.ErrUnreachable) {
+			t.Fatalf("got %v, want a time-out", err)
+		}
+		if !strings.Contains(err.Error(), `Permissions Violation for Subscription to "_INBOX`) {
+			return fmt.Errorf("got %w, want the reason", err)
+		}
+		return nil
+	})
 }
 
 // connectAs returns a connection of a user with permissions, to a server with a stream on orders.>.
 func connectAs(t *testing.T, may *server.Permissions, opts ...nats.Option) jetstream.JetStream {
 	t.Helper()
-	s, err := server.NewServer(&server.Options{
-		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true, JetStream: true,
-		StoreDir: t.TempDir(),
-		Users: []*server.User{{Username: "owner", Password: "owner"},
-			{Username: "relay", Password: "relay", Permissions: may}},
-	})
+	s, err := natsenv.Start(natsenv.Config{Configure: func(o *server.Options) {
+		o.Users = []*server.User{
+			{Username: "owner", Password: "owner"},
+			{Username: "relay", Password: "relay", Permissions: may},
+		}
+	}})
 	check(t, err)
-	s.Start()
-	t.Cleanup(func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-	})
-	if !s.ReadyForConnections(patience) {
-		t.Fatal("the server is not ready")
-	}
+	t.Cleanup(func() { check(t, s.Close()) })
 	as := func(name string, opts ...nats.Option) jetstream.JetStream {
-		nc, err := nats.Connect(s.ClientURL(), append(opts, nats.Timeout(patience),
+		nc, err := nats.Connect(s.URL(), append(opts, nats.Timeout(eventually.Patience),
 			nats.UserInfo(name, name))...)
 		check(t, err)
 		t.Cleanup(nc.Close)
-		js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(3*time.Minute))
+		js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 		check(t, err)
 		return js
 	}
@@ -340,7 +344,8 @@ func testAServerWithoutAnswersFromJetStreamIsUnreachable(t *testing.T, by way) {
 	m.Topic = "returns.made"
 	err = by(publisher(t, js)).Publish(t.Context(), m)
 	if !errors.Is(err, outbox.ErrUnreachable) || errors.Is(err, jetstream.ErrStreamNotFound) {
-		t.Errorf("got %v, want ErrUnreachable, and nothing said of the streams of another domain", err)
+		t.Errorf("got %v, want ErrUnreachable, and nothing said of the streams of another domain",
+			err)
 	}
 }
 

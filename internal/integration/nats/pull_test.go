@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
@@ -47,7 +48,7 @@ func TestConsumerWithoutEnsureReceivesMessages(t *testing.T) {
 	check(t, err)
 	w.publish(t, event("k", "1"))
 	start(t, c, outboxnats.SubscriberConfig{}, failWith(nil))
-	eventually(t, "the acknowledgement", func() bool { return unsettled(t, w) == 0 })
+	w.untilSettled(t, 0)
 }
 
 func TestMessagesThatExpireBehindASlowHandlerAreLogged(t *testing.T) {
@@ -59,15 +60,15 @@ func TestMessagesThatExpireBehindASlowHandlerAreLogged(t *testing.T) {
 	start(t, w.consumer(t, orderedConfig(1).Consumer),
 		outboxnats.SubscriberConfig{Concurrency: 1, Logger: log.logger(slog.LevelError)},
 		func(context.Context, *outbox.Message) error { <-stalled.Done(); return nil })
-	eventually(t, "a full queue", func() bool {
+	eventually.True(t, "a full queue", func() bool {
 		w.publish(t, event("k", "1"))
 		return w.look(t).Delivered.Consumer >= 4
 	})
 	w.publish(t, event("k", "unread"))
-	eventually(t, "expiry", func() bool {
+	eventually.True(t, "expiry", func() bool {
 		info, err := w.stream.Info(t.Context())
 		return err == nil && info.State.Msgs == 0
 	})
 	resume()
-	eventually(t, "an error", func() bool { return log.has("expired before") })
+	eventually.True(t, "an error", func() bool { return log.has("expired before") })
 }

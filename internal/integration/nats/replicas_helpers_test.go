@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -49,7 +50,8 @@ func startOrdered(
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
-	r := &orderedReplica{s, cancel, sync.OnceValue(func() error { return receive(t, done) })}
+	wait := func() error { return eventually.Receive(t, "the result", done) }
+	r := &orderedReplica{s, cancel, sync.OnceValue(wait)}
 	t.Cleanup(func() { _ = r.wait() })
 	return r
 }
@@ -64,22 +66,14 @@ func (r *orderedReplica) stop(t *testing.T) {
 func (w *world) connectByProxy(t *testing.T) (*tcpproxy.Proxy, jetstream.JetStream) {
 	t.Helper()
 	proxy := tcpproxy.New(t, strings.TrimPrefix(w.server.URL(), "nats://"))
-	nc, err := nats.Connect(proxy.Address(), nats.Timeout(patience), nats.MaxReconnects(-1),
+	nc, err := nats.Connect(proxy.Address(), nats.Timeout(eventually.Patience),
+		nats.MaxReconnects(-1),
 		nats.ReconnectWait(10*time.Millisecond))
 	check(t, err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(patience))
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	return proxy, js
-}
-
-// outstanding counts the messages that the stream's consumers have not acknowledged.
-func (w *world) outstanding(ctx context.Context) (n int, err error) {
-	list := w.stream.ListConsumers(ctx)
-	for info := range list.Info() {
-		n += int(info.NumPending) + info.NumAckPending
-	}
-	return n, list.Err()
 }
 
 const orderKeys = 20
@@ -123,11 +117,11 @@ func (k *keyOrder) handler() handlerFunc {
 
 func (k *keyOrder) await() {
 	k.t.Helper()
-	eventually(k.t, "all events applied", func() bool {
+	eventually.Equal(k.t, "applied events by key", func() map[string]int {
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		return maps.Equal(k.published, k.applied)
-	})
+		return maps.Clone(k.applied)
+	}, k.published)
 }
 
 func (r *record) Write(p []byte) (int, error) {

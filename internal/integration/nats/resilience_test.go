@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -40,13 +41,13 @@ func TestRunEndsThoughNoPullWasToldOfTheEnd(t *testing.T) {
 			release := make(chan struct{})
 			r := start(t, c, outboxnats.SubscriberConfig{Concurrency: 1},
 				func(context.Context, *outbox.Message) error { <-release; return nil })
-			eventually(t, "no room", func() bool {
+			eventually.True(t, "no room", func() bool {
 				info := w.look(t)
 				return info.NumAckPending == 4 && info.NumWaiting == 0
 			})
 			end(t, w)
 			close(release)
-			err := receive(t, r.done)
+			err := eventually.Receive(t, "Run to return", r.done)
 			r.done <- err
 			if !errors.Is(err, subscribe.ErrConsumerGone) {
 				t.Errorf("Run returned %v, want ErrConsumerGone", err)
@@ -68,15 +69,15 @@ func TestWhatIsReleasedDoesNotComeBackAtOnce(t *testing.T) {
 		<-release
 		return nil
 	})
-	receive(t, started)
-	eventually(t, "both pulled, and a pull under way", func() bool {
+	eventually.Receive(t, "a handler to start", started)
+	eventually.True(t, "both pulled, and a pull under way", func() bool {
 		info := w.look(t)
 		return info.NumAckPending == 2 && info.NumWaiting == 1
 	})
 	answers, err := w.nc.SubscribeSync("$JS.ACK.ORDERS.>")
 	check(t, err)
 	r.cancel()
-	eventually(t, "the last pull has ended", func() bool {
+	eventually.True(t, "the last pull has ended", func() bool {
 		info := w.look(t)
 		return info.NumWaiting == 0
 	})
@@ -85,7 +86,7 @@ func TestWhatIsReleasedDoesNotComeBackAtOnce(t *testing.T) {
 	check(t, w.nc.Flush()) // the answers that the broker has got are here
 	released := 0
 	for n, _, _ := answers.Pending(); n > 0; n-- {
-		answer, err := answers.NextMsg(patience)
+		answer, err := answers.NextMsg(eventually.Patience)
 		check(t, err)
 		if strings.HasPrefix(string(answer.Data), "-NAK") {
 			released++
@@ -103,18 +104,20 @@ func TestAnOutageDoesNotLetSuccessorsPass(t *testing.T) {
 	c := w.consumer(t, jetstream.ConsumerConfig{AckWait: time.Second})
 	w.publish(t, event("k", "first"), event("k", "second"))
 	var calls record
+	stopped := make(chan struct{})
 	start(t, c, outboxnats.SubscriberConfig{}, func(_ context.Context, m *outbox.Message) error {
 		calls.add(string(m.Payload))
 		if len(calls.all()) == 1 {
 			w.server.Stop()
+			close(stopped)
 			return errors.New("failed once")
 		}
 		return nil
 	})
-	eventually(t, "the first failed", func() bool { return len(calls.all()) > 0 })
+	eventually.Receive(t, "the outage to begin", stopped)
 	<-time.After(6 * time.Second) // the outage, which outlasts the delay, AckWait, and two pulls
 	check(t, w.server.Restart())
-	eventually(t, "the second handled",
+	eventually.True(t, "the second handled",
 		func() bool { return slices.Contains(calls.all(), "second") })
 	inOrder(t, calls.all())
 }
@@ -146,11 +149,11 @@ func TestWhatHasNoRoomIsNotOverdue(t *testing.T) {
 	t.Cleanup(endSlow) // if the test fails before
 	t.Cleanup(fail)
 	w.publish(t, event("k", "first"), event("k", "second"))
-	eventually(t, "the first begun", first.Load)
+	eventually.True(t, "the first begun", first.Load)
 	for i := range 20 {
 		w.publish(t, event(fmt.Sprint(i), "slow"))
 	}
-	eventually(t, "no room", func() bool {
+	eventually.True(t, "no room", func() bool {
 		info := w.look(t)
 		return info.Delivered.Consumer >= 8 && info.NumWaiting == 0 // with those that came twice
 	})
@@ -158,7 +161,7 @@ func TestWhatHasNoRoomIsNotOverdue(t *testing.T) {
 	fail()
 	heartbeats(t, waits, 10) // for longer than the delay and AckWait
 	endSlow()
-	eventually(t, "the second handled",
+	eventually.True(t, "the second handled",
 		func() bool { return slices.Contains(calls.all(), "second") })
 	inOrder(t, calls.all())
 }
@@ -172,7 +175,7 @@ func TestAConsumersLimitOnPullsIsKept(t *testing.T) {
 	}
 	start(t, c, outboxnats.SubscriberConfig{},
 		func(context.Context, *outbox.Message) error { return nil })
-	eventually(t, "all acknowledged", func() bool { return unsettled(t, w) == 0 })
+	w.untilSettled(t, 0)
 }
 
 // TestAnAnswerToALostStreamReachesNoOther: a stream that is made anew counts from 1 again, and
@@ -190,8 +193,8 @@ func TestAnAnswerToALostStreamReachesNoOther(t *testing.T) {
 	})
 	releaseOnce := sync.OnceFunc(func() { close(release) })
 	t.Cleanup(releaseOnce) // if the test fails before
-	receive(t, started)
-	eventually(t, "a pull under way", func() bool {
+	eventually.Receive(t, "a handler to start", started)
+	eventually.True(t, "a pull under way", func() bool {
 		info := w.look(t)
 		return info.NumWaiting == 1
 	})
@@ -204,11 +207,11 @@ func TestAnAnswerToALostStreamReachesNoOther(t *testing.T) {
 	check(t, err)
 	c = w.consumer(t, jetstream.ConsumerConfig{})
 	w.publish(t, event("k", "new"))
-	batch, err := c.Fetch(1)
+	batch, err := c.Fetch(1, jetstream.FetchMaxWait(eventually.Patience))
 	check(t, err)
-	receive(t, batch.Messages())
+	eventually.Receive(t, "the new message", batch.Messages())
 	releaseOnce()
-	if err := receive(t, r.done); err == nil {
+	if err := eventually.Receive(t, "Run to return", r.done); err == nil {
 		t.Error("Run returned nil")
 	}
 	r.done <- nil

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
@@ -25,7 +26,7 @@ func TestRejectionWorksOnOldServers(t *testing.T) {
 	check(t, err)
 	start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 		func(context.Context, *outbox.Message) error { return nil })
-	answer, err := answers.NextMsg(patience)
+	answer, err := answers.NextMsg(eventually.Patience)
 	check(t, err)
 	if strings.HasPrefix(string(answer.Data), "+TERM ") {
 		t.Errorf("answered %q", answer.Data)
@@ -56,10 +57,10 @@ func TestRemovedFailingEventIsLogged(t *testing.T) {
 					start(t, w.consumer(t, config.Consumer), config.Subscriber, h)
 				}
 				w.publish(t, event(key, "first"), event(key, "second"))
-				eventually(t, "a failure", func() bool { return calls.has("first") })
+				eventually.True(t, "a failure", func() bool { return calls.has("first") })
 				check(t, w.stream.DeleteMsg(t.Context(), 1))
-				eventually(t, "an error", func() bool { return log.has("MaxAge") })
-				eventually(t, "the successor", func() bool { return unsettled(t, w) == 0 })
+				eventually.True(t, "an error", func() bool { return log.has("MaxAge") })
+				w.untilSettled(t, 0)
 			})
 		}
 	}
@@ -78,14 +79,14 @@ func TestMessagesThatExpiredUnreadAreLogged(t *testing.T) {
 	stream.MaxAge, stream.Duplicates = 100*time.Millisecond, 100*time.Millisecond
 	_, err := w.js.UpdateStream(t.Context(), stream)
 	check(t, err)
-	eventually(t, "expiry", func() bool {
+	eventually.True(t, "expiry", func() bool {
 		info, err := w.stream.Info(t.Context())
 		return err == nil && info.State.Msgs == 0
 	})
 	var log record
 	config.Subscriber.Logger = log.logger(slog.LevelError)
 	startOrdered(t, w.js, config, k.handler())
-	eventually(t, "an error", func() bool { return log.has("MaxAge") })
+	eventually.True(t, "an error", func() bool { return log.has("MaxAge") })
 }
 
 func TestCheckTopicReportsAsyncPersistence(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
@@ -21,10 +22,11 @@ import (
 )
 
 func TestSubscriber(t *testing.T) {
+	t.Parallel()
 	conformance.TestSubscriber(t,
 		func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
 			w := newWorld(t, onTopic)
-			c := w.consumer(t, jetstream.ConsumerConfig{AckWait: ackWait})
+			w.consumer(t, jetstream.ConsumerConfig{AckWait: ackWait})
 			return w.harness(t, conformance.SubscriberHarness{
 				Subscribe: func(
 					h inbox.Handler, cfg outboxnats.SubscriberConfig,
@@ -36,13 +38,7 @@ func TestSubscriber(t *testing.T) {
 					s, err := outboxnats.NewSubscriber(own, h, cfg)
 					return conformance.Member{Subscriber: s, Crash: nc.Close}, err
 				},
-				Unsettled: func(ctx context.Context) (int, error) {
-					info, err := c.Info(ctx) // Each member has a value of its own.
-					if err != nil {
-						return 0, err
-					}
-					return int(info.NumPending) + info.NumAckPending, nil
-				},
+				Unsettled: func(ctx context.Context) (int, error) { return w.outstanding(ctx) },
 			})
 		})
 }
@@ -108,7 +104,7 @@ func TestSuccessorsGoOnWhenTheirPredecessorDoesNotComeBack(t *testing.T) {
 		})
 		return errors.New("failed once")
 	})
-	receive(t, done)
+	eventually.Receive(t, "the result", done)
 }
 
 func TestRunEndsWithTheConsumerOrTheConnection(t *testing.T) {
@@ -126,9 +122,9 @@ func TestRunEndsWithTheConsumerOrTheConnection(t *testing.T) {
 			got := make(chan struct{}, 1)
 			r := start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 				func(context.Context, *outbox.Message) error { got <- struct{}{}; return nil })
-			receive(t, got)
+			eventually.Receive(t, "a delivery", got)
 			end(t, w)
-			err := receive(t, r.done)
+			err := eventually.Receive(t, "Run to return", r.done)
 			r.done <- err
 			if !errors.Is(err, subscribe.ErrConsumerGone) {
 				t.Errorf("Run returned %v, want ErrConsumerGone", err)
@@ -153,7 +149,7 @@ func TestHeadersOfOtherClients(t *testing.T) {
 	got := make(chan *outbox.Message, 1)
 	start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 		func(_ context.Context, m *outbox.Message) error { got <- m; return nil })
-	m := receive(t, got)
+	m := eventually.Receive(t, "a delivery", got)
 	want := map[string]string{outbox.HeaderTraceparent: traceparent}
 	if diff := cmp.Diff(want, m.Headers); diff != "" || m.Key != "lower" ||
 		m.TypeName() != "order.placed@1" || m.Topic != "orders.placed" {

@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/nats-io/nkeys"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
@@ -21,15 +22,13 @@ import (
 )
 
 func fromEnv() transport.Transport {
-	return outboxnats.TransportFromEnv(outboxnats.TransportConfig{}, nats.Timeout(patience))
+	return outboxnats.TransportFromEnv(outboxnats.TransportConfig{},
+		nats.Timeout(eventually.Patience))
 }
 
 // hosted starts a server, and sets NATS_URL.
 func hosted(t *testing.T, configure func(*server.Options)) *natsenv.Server {
-	s, err := natsenv.Start(natsenv.Config{Configure: func(o *server.Options) {
-		o.AuthTimeout = patience.Seconds()
-		configure(o)
-	}})
+	s, err := natsenv.Start(natsenv.Config{Configure: configure})
 	check(t, err)
 	t.Cleanup(func() { check(t, s.Close()) })
 	t.Setenv("NATS_URL", s.URL())
@@ -38,10 +37,10 @@ func hosted(t *testing.T, configure func(*server.Options)) *natsenv.Server {
 
 func administer(t *testing.T, s *natsenv.Server, options ...nats.Option) jetstream.JetStream {
 	conn, err := nats.Connect(s.URL(),
-		append(options, nats.UserInfo("admin", "hunter2"), nats.Timeout(patience))...)
+		append(options, nats.UserInfo("admin", "hunter2"), nats.Timeout(eventually.Patience))...)
 	check(t, err)
 	t.Cleanup(conn.Close)
-	js, err := jetstream.New(conn)
+	js, err := jetstream.New(conn, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	return js
 }
@@ -49,7 +48,7 @@ func administer(t *testing.T, s *natsenv.Server, options ...nats.Option) jetstre
 func TestTransportConformance(t *testing.T) {
 	files := certs.New(t)
 	s := hosted(t, func(o *server.Options) {
-		o.TLSConfig, o.TLSTimeout, o.Username, o.Password = files.Server, 60, "admin", "hunter2"
+		o.TLSConfig, o.Username, o.Password = files.Server, "admin", "hunter2"
 	})
 	js := administer(t, s, nats.RootCAs(files.CA), nats.ClientCert(files.Cert, files.Key))
 	transporttest.New(t, fromEnv(), "orders").ExpectRefusal("certificate authority")

@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -30,21 +32,14 @@ func TestVerifyWarnsOfRisksWithoutFailing(t *testing.T) {
 			return publisher(t, w.js), nil
 		},
 	}
-	verify := func() string {
-		var out strings.Builder
-		p := operate.Process{Args: []string{"verify"}, Stdout: &out, Stderr: &out}
-		if code := operate.Run(t.Context(), config, p); code != operate.ExitOK {
-			t.Fatalf("exit code %d:\n%s", code, &out)
-		}
-		return out.String()
-	}
+	verify := func() string { return servicetest.Command(t, config, "verify") }
 	if out := verify(); strings.Count(out, "WARNING") != 2 ||
 		!strings.Contains(out, "AsyncPersistMode") ||
 		!strings.Contains(out, "ORDERS.stock: outboxnats: key order is not protected") {
 		t.Errorf("want warnings about persistence and the durable stock, got:\n%s", out)
 	}
 	startOrdered(t, w.js, orderedConfig(1), failWith(nil))
-	eventually(t, "protected order", func() bool {
+	eventually.True(t, "protected order", func() bool {
 		return !strings.Contains(verify(), "key order")
 	})
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -98,9 +100,7 @@ func (s *Service) Start() transport.Subscriber {
 			Logger: slog.New(slog.NewTextHandler(s.Output(), nil)), MaxRetryDelay: time.Second,
 		})
 	s.must(err)
-	ended := make(chan error)
-	go func() { ended <- subscriber.Run(s.Context()) }()
-	s.Cleanup(func() { s.must(<-ended) })
+	servicetest.Go(s, subscriber.Run)
 	return subscriber
 }
 
@@ -117,26 +117,15 @@ func (s *Service) ExpectNotJoined(subscriber transport.Subscriber) {
 // ExpectDelivery publishes m until that succeeds, and expects the subscriber to handle it.
 func (s *Service) ExpectDelivery(subscriber transport.Subscriber, m *outbox.Message) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), 2*time.Minute)
+	ctx, cancel := context.WithTimeout(s.Context(), eventually.Patience)
 	defer cancel()
 	p, err := s.Transport.Publisher(ctx, s.Topology)
 	s.must(err)
 	m.Topic = s.Topology.Consumers[0].Topics[0]
-	for tick := time.Tick(50 * time.Millisecond); p.Publish(ctx, m) != nil; <-tick {
-		s.must(ctx.Err())
-	}
-	select {
-	case <-subscriber.Joined():
-	case <-ctx.Done():
-		s.Fatal("the subscriber did not join")
-	}
-	select {
-	case id := <-s.Handled:
-		if id != m.ID {
-			s.Errorf("got the event %s, want %s", id, m.ID)
-		}
-	case <-ctx.Done():
-		s.Fatal("the event did not arrive")
+	eventually.Succeeds(s, func() error { return p.Publish(ctx, m) })
+	eventually.Receive(s, "the subscriber to join", subscriber.Joined())
+	if id := eventually.Receive(s, "the event", s.Handled); id != m.ID {
+		s.Errorf("got the event %s, want %s", id, m.ID)
 	}
 }
 
@@ -146,13 +135,10 @@ func (s *Service) ExpectTakeover(standby *Service, m *outbox.Message) {
 	s.failure = &inbox.HandlerError{Err: errors.New("cannot connect")}
 	s.ExpectDelivery(s.Start(), m)
 	standby.Start()
-	for timeout := time.After(2 * time.Minute); ; {
-		select {
-		case <-s.Handled:
-		case <-standby.Handled:
-			return
-		case <-timeout:
-			s.Fatal("the standby did not take over")
+	eventually.True(s, "the standby takes over", func() bool {
+		for len(s.Handled) > 0 { // a full channel would block the first replica
+			<-s.Handled
 		}
-	}
+		return len(standby.Handled) > 0
+	})
 }

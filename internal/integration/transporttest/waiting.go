@@ -1,7 +1,6 @@
 package transporttest
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -14,7 +13,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/console/sample"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -39,17 +40,19 @@ func (s *Service) ExpectIsolation(successors int) {
 	lag, stop := p.run()
 	want := p.publish("failing", 1+successors)
 	healthy := p.publish("healthy", 1)
-	p.await("the broker is empty", func() bool { return lag() == 0 && p.has(healthy) })
-	p.command("no stock", "list", "--waiting")
-	p.command("", "discard", "--all", "--write", "--reason", "only dead messages")
+	p.expectApplied(healthy)
+	eventually.Equal(p, "the lag", lag, 0)
+	p.expectApplied(healthy)
+	p.command("no stock", "list --waiting")
+	p.command("", "discard --all --write --reason only-dead-messages")
 	stop()
 
 	lag, _ = p.run()
 	want = slices.Concat(healthy, want, p.publish("failing", 1))
-	p.await("the next replica has emptied the broker", func() bool { return lag() == 0 })
+	eventually.Equal(p, "the next replica's lag", lag, 0)
 	p.fixed.Store(true)
-	p.command("", "retry-now", "--all", "--write", "--reason", "fixed")
-	p.await("the key is applied in order", func() bool { return p.has(want) })
+	p.command("", "retry-now --all --write --reason fixed")
+	p.expectApplied(want)
 }
 
 // ExpectRereadToBeParked reads a topic again under another name, after the inbox has forgotten its
@@ -64,9 +67,9 @@ func (s *Service) ExpectRereadToBeParked() {
 	p.fixed.Store(true)
 	_, stop := p.run()
 	want, operator := p.publish("k", 1), p.db.Store.(inbox.Operator)
-	p.await("the event is applied", func() bool { return p.has(want) })
+	p.expectApplied(want)
 	stop()
-	p.await("the event is forgotten", func() bool {
+	eventually.True(p, "the event is forgotten", func() bool {
 		_, err := operator.Forget(s.Context(),
 			inbox.ForgetParams{Consumer: "stock", Retention: retention, Limit: 10})
 		s.must(err)
@@ -77,11 +80,12 @@ func (s *Service) ExpectRereadToBeParked() {
 	})
 	s.Topology.Consumers[0].Group = "again"
 	p.run()
-	p.await("the event is parked", func() bool {
+	eventually.Equal(p, "parked messages", func() int {
 		r, err := operator.ListDeadMessages(s.Context(), inbox.ListDeadMessagesParams{Limit: 1})
 		s.must(err)
-		return len(r.Messages) == 1 && p.has(want)
-	})
+		return len(r.Messages)
+	}, 1)
+	p.expectApplied(want)
 }
 
 func (s *Service) openShop(config inbox.Config) *shop {
@@ -108,13 +112,9 @@ func (p *shop) run() (lag func() int64, stop func()) {
 			Logger: slog.New(slog.NewTextHandler(p.Output(), nil)), MaxRetryDelay: time.Second,
 		})
 	p.must(err)
-	ctx, cancel := context.WithCancel(p.Context())
-	ended := make(chan error)
-	go func() { ended <- subscriber.Run(ctx) }()
-	stop = sync.OnceFunc(func() { cancel(); p.must(<-ended) })
-	p.Cleanup(stop)
+	stop = servicetest.Go(p, subscriber.Run)
 	return func() int64 {
-		if n, err := subscriber.Lag(ctx); err == nil {
+		if n, err := subscriber.Lag(p.Context()); err == nil {
 			return n
 		}
 		return -1
@@ -137,33 +137,24 @@ func (p *shop) publish(key string, n int) (skus []string) {
 	return skus
 }
 
-func (p *shop) has(applied []string) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Equal(p.applied, applied)
+// expectApplied waits until exactly these orders are applied, in this order.
+func (p *shop) expectApplied(want []string) {
+	p.Helper()
+	eventually.Equal(p, "applied orders", func() []string {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		return slices.Clone(p.applied)
+	}, want)
 }
 
 // command repeats an inbox command until its output contains want.
-func (p *shop) command(want string, args ...string) {
-	p.await(fmt.Sprint(args, " prints ", want), func() bool {
-		var out strings.Builder
-		code := operate.Run(p.Context(), operate.Config{Store: p.db.Store, Types: sample.Types()},
-			operate.Process{
-				Args: append([]string{"inbox"}, args...), Stdout: &out, Stderr: &out, User: "test",
-			})
-		if code != operate.ExitOK {
-			p.Fatalf("%v: %s", args, &out)
-		}
-		return strings.Contains(out.String(), want)
-	})
-}
-
-func (p *shop) await(condition string, holds func() bool) {
+func (p *shop) command(want, command string) {
 	p.Helper()
-	deadline, tick := time.Now().Add(2*time.Minute), time.Tick(100*time.Millisecond)
-	for !holds() {
-		if (<-tick).After(deadline) {
-			p.Fatal("timed out waiting until", condition)
+	config := operate.Config{Store: p.db.Store, Types: sample.Types()}
+	eventually.Succeeds(p, func() error {
+		if out := servicetest.Command(p, config, "inbox "+command); !strings.Contains(out, want) {
+			return fmt.Errorf("inbox %s: got %q, want %q in it", command, out, want)
 		}
-	}
+		return nil
+	})
 }

@@ -109,6 +109,10 @@ func (s *Server) Restart() error {
 	}
 	options := &server.Options{
 		Host: host, Port: s.port, JetStream: true, StoreDir: s.store, NoLog: true, NoSigs: true,
+		// By default, the server drops a client that stalls for 2 seconds while it connects, or
+		// for 10 while it reads.
+		AuthTimeout: startTimeout.Seconds(), TLSTimeout: startTimeout.Seconds(),
+		WriteDeadline: startTimeout,
 	}
 	if s.configure != nil {
 		s.configure(options)
