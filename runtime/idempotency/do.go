@@ -2,6 +2,7 @@ package idempotency
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -96,7 +97,7 @@ func execute[Tx any](
 	ctx context.Context, store Store[Tx], s *settings, r Request, handle handler[Tx],
 ) (a answer, err error) {
 	c := &call[Tx]{settings: s, store: store, scope: r.Scope, handle: handle}
-	if err := c.identify(r); err != nil {
+	if err := cmp.Or(s.checkNilKey(ctx, r.Key), c.identify(r)); err != nil {
 		return a, err
 	}
 	c.writes = (*wake.Bell)(store.Doorbell()).Hold()

@@ -53,7 +53,7 @@ type Param struct {
 	Number bool   // the member is a JSON number
 }
 
-// An Option configures how an endpoint reports.
+// An Option configures an endpoint.
 type Option func(*settings)
 
 // WithLogger sets the logger for failures and warnings. The default is slog.Default.
@@ -62,6 +62,10 @@ func WithLogger(l *slog.Logger) Option { return func(s *settings) { s.logger = l
 // WithObserver sets the receiver of the endpoint's metrics.
 func WithObserver(o metrics.Observer) Option { return func(s *settings) { s.observer = o } }
 
+// RefuseNilKey answers a request whose key is the nil UUID with [ErrKey]. By default, the key is
+// accepted with a warning.
+func RefuseNilKey() Option { return func(s *settings) { s.refuseNilKey = true } }
+
 // settings is an endpoint with its defaults and options applied.
 type settings struct {
 	Endpoint
@@ -69,6 +73,8 @@ type settings struct {
 	observer metrics.Observer
 	once     bool  // the handler cannot be called twice for one request
 	hold     *hold // of one request with "finish"
+
+	refuseNilKey bool
 }
 
 func configure(e *Endpoint, opts []Option) *settings {
