@@ -73,6 +73,7 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	}
+	text.Legacy = err == nil && old.IsLegacy()
 	c, list := text.Parse()
 	r := Result{Sources: text.Files, Diagnostics: list}
 	for _, i := range text.Imports {
@@ -120,9 +121,15 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		r.Plan, r.Known = g.plan, g.plan
 		r.Diagnostics.Add(g.orphans()...)
 		r.Notes = g.startingPoints()
+		if c.Legacy && text.Legacy && !old.Legacy {
+			r.Notes = append(r.Notes, legacyNote)
+		}
 	}
 	return r, err
 }
+
+const legacyNote = "this project keeps the former defaults for isolation, jobs, lints and " +
+	"exports; to adopt the current ones, set legacy_defaults to false"
 
 // recallAll serves a catalogue with errors: its files can be compared with what the last run
 // generated.

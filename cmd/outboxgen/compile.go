@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/gomod"
+	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/remote"
 	"github.com/outboxgen/outboxgen/gen/sqlc"
@@ -108,7 +109,13 @@ func (s *session) read() (*catalogue.Text, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.file, err)
 	}
-	return catalogue.Read(s.file, data, s.FS()), nil
+	text := catalogue.Read(s.file, data, s.FS())
+	// Commands that need the lock report what is wrong with it.
+	locked, _ := fs.ReadFile(s.FS(), lock.Name)
+	if l, err := lock.Parse(locked); err == nil {
+		text.Legacy = l.IsLegacy()
+	}
+	return text, nil
 }
 
 // input returns what compiling the catalogue depends on. sqlc works in the directory that temp

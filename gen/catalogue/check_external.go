@@ -34,8 +34,8 @@ func (k *checker) externalOptions(e *eventDraft) {
 	}
 }
 
-// personalPlaces refuses a type or key in a field that is personal data. An id there is only a
-// warning, since it is hashed.
+// personalPlaces warns of a type, id or key in a field that is personal data. It cannot refuse
+// one, because released catalogues have them.
 func (k *checker) personalPlaces(e *eventDraft) {
 	x := cmp.Or(e.Places, new(Places))
 	for i, places := range [][]string{x.Type, x.ID, x.Key} {
@@ -47,11 +47,11 @@ func (k *checker) personalPlaces(e *eventDraft) {
 			steps := strings.FieldsFunc(path, func(r rune) bool { return r == '.' })
 			if f := k.personalField(e.fieldDrafts, steps); f != nil {
 				what := []string{"type", "id", "key"}[i]
-				rule, shown := diag.EventKeyPII, "the "+what
+				shown := "the " + what
 				if what == "id" {
-					rule, shown = diag.LintIDPII, "its hash in the id"
+					shown = "its hash in the id"
 				}
-				k.add(diag.New(rule, e.Pos,
+				k.add(diag.New(diag.LintIDPII, e.Pos,
 					"%s is personal data, but %s of %s appears in logs and lists",
 					place, shown, e.TypeName()).
 					WithHelp("choose another place for external.%s", what).

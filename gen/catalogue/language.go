@@ -73,6 +73,9 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		func(d *decoder, p source.Pair, c *draft) {
 			exportTable.decode(d, p.Value, p.Key.Pos, &c.Catalogue)
 		}},
+	{"legacy_defaults", kindBool, false,
+		"true: keep the defaults of release 29beab3b; default: what outboxgen.lock records",
+		func(_ *decoder, p source.Pair, c *draft) { c.Legacy = p.Value.Text == "true" }},
 	{"include", kindList, false,
 		"additional files with declarations, such as [events/*.yaml]",
 		func(*decoder, source.Pair, *draft) {}}, // Read has done it
@@ -232,7 +235,11 @@ func (d *decoder) catalogue(t *Text) *draft {
 		copyTable.decode(d, root, root.Pos, c)
 		return c
 	}
+	c.Legacy = t.Legacy
 	catalogueTable.decode(d, root, root.Pos, c)
+	if export := root.Get("export"); export == nil || export.Value.Get("full") == nil {
+		c.ExportFull = c.Legacy
+	}
 	d.contracts(c)
 	return c
 }

@@ -19,13 +19,28 @@ var lints = []func(*linter){
 	(*linter).empty, (*linter).docs, (*linter).tense, (*linter).unhandled, (*linter).money,
 	(*linter).unused, (*linter).loops, (*linter).forgotten, (*linter).numbers, (*linter).keys,
 	(*linter).headers, (*linter).queues, (*linter).jobs, (*linter).endpoints,
-	(*linter).subjects,
+	(*linter).subjects, (*linter).soften,
 	(*linter).silence, // the last
 }
 
 type linter struct {
 	*draft
 	list *diag.List
+}
+
+// laterLints lists the warnings that release 29beab3b did not have.
+var laterLints = []string{
+	diag.LintIDPII, diag.LintSubject, diag.LintJobUnique, diag.LintJobSchedule,
+}
+
+// soften turns later warnings into advice for a catalogue with legacy defaults, because any warning
+// makes the command lint fail.
+func (l *linter) soften() {
+	for i, d := range *l.list {
+		if l.Legacy && slices.Contains(laterLints, d.Rule) {
+			(*l.list)[i].Severity = diag.Info
+		}
+	}
 }
 
 func (l *linter) empty() {

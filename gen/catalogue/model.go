@@ -28,6 +28,8 @@ type Catalogue struct {
 	Exceptions []Exception
 	Exports    []Export
 	ExportFull bool // exports include the parts that other teams do not need
+	// Legacy keeps the defaults of release 29beab3b where later releases have others.
+	Legacy bool
 	// FormerEvents lists the names of removed events, sorted. They come from lock.Lock, not from
 	// the file.
 	FormerEvents []string

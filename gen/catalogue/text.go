@@ -18,6 +18,8 @@ type Text struct {
 	Included []string
 	// Imports lists the services whose events consumers handle.
 	Imports []*Import
+	// Legacy is the default of the key legacy_defaults. Callers take it from lock.Lock.IsLegacy.
+	Legacy bool
 
 	dir        fs.FS        // of the file, or nil
 	root       *source.Node // nil if a file cannot be read

@@ -160,7 +160,8 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 		return integer(n).Op("*").Qual("time", unit)
 	})
 	add(!c.Since.IsZero(), "Since", func() jen.Code { return instant(c.Since) })
-	add(c.Isolation != "", "Isolation", func() jen.Code { return jen.Lit(c.Isolation) })
+	level := g.isolation(c.Isolation)
+	add(level != "", "Isolation", func() jen.Code { return jen.Lit(level) })
 	add(c.Batch > 1, "Batch", number(c.Batch))
 	add(c.Set > 0, "Set", number(c.Set))
 	fields = append(fields, pair("Topics", texts(topicsOf(c))))
@@ -369,4 +370,13 @@ func emit(c *catalogue.Consumer, cause string) jen.Code {
 				jen.Id("ctx"), selector("tx", "Tx"), jen.Id("versions"), jen.Id("opts"),
 			)),
 		)
+}
+
+// isolation returns the level of a consumer's or endpoint's transactions, or "" for the database's.
+// Package jobs chooses the level of a legacy job itself.
+func (g *generator) isolation(declared string) string {
+	if declared == "" && g.catalogue.Legacy {
+		return "read_committed"
+	}
+	return declared
 }

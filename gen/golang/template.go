@@ -140,6 +140,7 @@ type holes struct {
 	Tx, Pool                 string // the driver's types
 	DBTX                     string // the variable tx as an outboxdb.DBTX
 	Pgx                      bool   // the driver is pgx, without database/sql
+	Legacy                   bool   // see catalogue.Catalogue
 	Shards                   int
 	Retention, DeadRetention string              // Go expressions
 	Prefix                   string              // of every table's name
@@ -186,6 +187,7 @@ func (g *generator) holes() (h holes, err error) {
 	h = holes{
 		Engine:        g.dialect.Name,
 		Service:       c.Service,
+		Legacy:        c.Legacy,
 		Tx:            driverTypeText(g.driver.Tx),
 		Pool:          driverTypeText(g.driver.Pool),
 		Shards:        c.Relay.Shards,

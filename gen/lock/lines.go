@@ -157,6 +157,9 @@ func (l *Lock) Encode() ([]byte, error) {
 	e.member("comment", l.Comment)
 	e.member("outboxgen", l.Language)
 	e.member("catalogue", l.Catalogue)
+	if l.Legacy {
+		e.member("legacy", true)
+	}
 	for _, x := range l.Model.Exceptions {
 		e.member("exceptions "+x, true)
 	}

@@ -35,6 +35,8 @@ type Lock struct {
 	// FormerEvents lists the names of removed events, sorted, so that consumers can distinguish
 	// them from a newer release's events.
 	FormerEvents []string `json:"former_events,omitempty"`
+	// Legacy records that the code was generated with legacy defaults. See IsLegacy.
+	Legacy bool `json:"legacy,omitempty"`
 
 	SQL        string            `json:"sql"`   // the hash of sqlc's input
 	Files      map[string]string `json:"files"` // the hash of each generated file, by path
@@ -60,9 +62,20 @@ type Migration struct {
 func New(name string, c *catalogue.Catalogue) *Lock {
 	return &Lock{
 		Comment: output.Marker, Format: format, Language: catalogue.LanguageVersion,
-		Catalogue: name, Model: Normalise(c), FormerEvents: c.FormerEvents,
+		Catalogue: name, Model: Normalise(c), FormerEvents: c.FormerEvents, Legacy: c.Legacy,
 		Files: map[string]string{}, layout: layoutOf(c),
 	}
+}
+
+// IsLegacy reports whether the generated code has the defaults of release 29beab3b. Locks up to
+// that release do not say so, but lack a file that every later release generates.
+func (l *Lock) IsLegacy() bool {
+	for name := range l.Files {
+		if strings.HasSuffix(name, "internal/outboxstore/identity.gen.go") {
+			return l.Legacy
+		}
+	}
+	return l.Legacy || len(l.Files) > 0
 }
 
 // FormerEventsOf returns the FormerEvents of the next lock: the current and former events of this

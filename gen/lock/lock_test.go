@@ -123,7 +123,8 @@ func TestTheModelLeavesOutNothingByMistake(t *testing.T) {
 		left   []string // what changes nobody's code or messages, or follows from the rest
 	}{
 		{reflect.TypeFor[catalogue.Catalogue](), reflect.TypeFor[lock.Model](),
-			[]string{"File", "Migrations", "Exceptions", "FormerEvents", "Exports", "ExportFull"}},
+			[]string{"File", "Migrations", "Exceptions", "FormerEvents", "Exports", "ExportFull",
+				"Legacy"}}, // which is in lock.Lock
 		{reflect.TypeFor[catalogue.Go](), reflect.TypeFor[lock.Go](), []string{"Examples"}},
 		{reflect.TypeFor[catalogue.Database](), reflect.TypeFor[lock.Database](),
 			[]string{"SchemaPos", "PrefixPos", "Features", "Erasable",

@@ -16,7 +16,7 @@ import (
 // FinishHandler is like [Handler] for an endpoint with "finish". handle returns the arguments of a
 // job, which is enqueued in its transaction. The job's result is the response, and the key's
 // ttl starts when the job is done. If the job is a duplicate, the request fails with
-// [ErrDuplicateJob].
+// [ErrDuplicateJob]; with legacy defaults, it gets the result of the existing job instead.
 func FinishHandler[Tx, In, Args any](
 	store Store[Tx], e *Endpoint, scope func(*http.Request) string,
 	handle func(context.Context, Tx, In) (Args, error),
@@ -24,14 +24,17 @@ func FinishHandler[Tx, In, Args any](
 ) http.Handler {
 	shared := configure(e, opts)
 	shared.OptionalKey = false // a client needs its key to fetch the result
-	if _, ok := store.(holder); !ok {
+	_, holds := store.(holder)
+	legacy := !holds
+	if !holds {
 		shared.log(context.Background(), slog.LevelWarn,
 			"keys can expire before their jobs are done; run outboxgen generate")
 	}
 	// The margin keeps the result for longer than the key.
 	retention := shared.TTL + shared.Timeout + databaseTimeout
 	if args, ok := any(new(Args)).(jobs.Args); ok {
-		retention = max(retention, args.OutboxJob().Type.Retention)
+		job := args.OutboxJob().Type
+		retention, legacy = max(retention, job.Retention), legacy || job.Legacy
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		s := *shared
@@ -43,7 +46,12 @@ func FinishHandler[Tx, In, Args any](
 			}
 			ref, err := enqueue(ctx, tx, args,
 				jobs.ForRequest(), jobs.WithID(s.hold.job), jobs.Retain(retention))
-			if err == nil && ref.Duplicate {
+			switch {
+			case err != nil || !ref.Duplicate:
+			case legacy:
+				s.log(ctx, slog.LevelWarn, "the request gets the result of an existing job; "+
+					"generate with legacy_defaults set to false to refuse it", "job", ref.ID)
+			default:
 				err = ErrDuplicateJob
 			}
 			return answer{job: ref.ID.String()}, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -86,6 +87,10 @@ const (
 // once a minute, and endpoints delete expired keys as they add new ones.
 func Sweep(ctx context.Context, s Sweeper) (total int, err error) {
 	reviewErr := reviewDue(ctx, s, true)
+	if handlertx.IsDenied(reviewErr) { // endpoints can read their jobs, and review keys too
+		warnOfDeniedJobs()
+		reviewErr = nil
+	}
 	for {
 		n, err := s.SweepKeys(ctx, sweepChunk)
 		if total += n; err != nil || n < sweepChunk {
@@ -93,6 +98,11 @@ func Sweep(ctx context.Context, s Sweeper) (total int, err error) {
 		}
 	}
 }
+
+var warnOfDeniedJobs = sync.OnceFunc(func() {
+	slog.Warn("idempotency: the keys of finished jobs are deleted only while requests arrive; " +
+		"grant the relay SELECT on job")
+})
 
 // sweepIfDue keeps the table bounded in a service without a relay. It runs within a request, so
 // there is no goroutine to stop and short-lived processes sweep too.

@@ -221,7 +221,7 @@ func (a *admission) drop(j *record) {
 
 // take makes j an ordinary job and the value's holder, unless it could overlap a running holder.
 func (a *admission) take(ctx context.Context, j *record, replaces bool) error {
-	_, err := a.e.Guard(ctx, guardOf(a.value)) // enqueuers then need not wait for this commit
+	_, err := guardValue(ctx, a.e, a.value) // enqueuers then need not wait for this commit
 	if err == nil {
 		err = a.e.NoWait(ctx, a.value)
 	}

@@ -145,7 +145,7 @@ func (c caller) apply(
 		} else {
 			m.Running++
 		}
-		if _, err = c.Editor().Guard(ctx, guardOf(r.Unique)); err == nil {
+		if _, err = guardValue(ctx, c.Editor(), r.Unique); err == nil {
 			err = f(r)
 		}
 		if err != nil {
@@ -227,7 +227,7 @@ func (c caller) hold(ctx context.Context, s selection) (held []*record, _ error)
 // holdNewer locks the selected job if it is newer than the caller's snapshot.
 func (c caller) holdNewer(ctx context.Context, s selection) (*record, error) {
 	e := c.Editor()
-	if _, err := e.Guard(ctx, guardOf(s.value)); err != nil { // enqueuers then do not wait
+	if _, err := guardValue(ctx, e, s.value); err != nil { // enqueuers then do not wait
 		return nil, err
 	}
 	seq, err := e.Locate(ctx, s.id, s.value)

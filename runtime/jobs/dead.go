@@ -129,7 +129,7 @@ func (q *queue) callHook(
 	defer cancel()
 	args, undecodable := route.Type.Decode(payload)
 	err := q.r.handleInTurn(ctx, jobstore.Handler{
-		RunIdle: c.Lease, FinishIdle: c.Lease, Isolation: route.Type.Isolation,
+		RunIdle: c.Lease, FinishIdle: c.Lease, Isolation: q.r.isolation(route.Type),
 		Run: func(tx any) error {
 			if undecodable != nil { // no retry could succeed, so the job dies without its hook
 				return nil

@@ -62,7 +62,7 @@ func At(t time.Time) Option {
 }
 
 // WithID sets the job's id. While a job with that id is stored, the new one is a duplicate. It is
-// an error if that job has another name.
+// an error if that job has another name, unless the catalogue has legacy defaults.
 func WithID(id outbox.ID) Option { return func(o *options) { o.job.ID = id } }
 
 // Retain keeps the job and its result for at least d after it is done. For a duplicate it applies
@@ -161,7 +161,10 @@ func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 		if err != nil {
 			return err
 		}
-		due, d.headers.DropArgs = d.due(now), d.keptForWindowOnly()
+		due = now // a legacy job belongs to the window in which it is enqueued
+		if !d.spec.Type.isLegacy(s.Editor()) {
+			due, d.headers.DropArgs = d.due(now), d.keptForWindowOnly()
+		}
 		d.job.Retention = max(d.job.Retention, due.Truncate(period).Add(period).Sub(now))
 	}
 	d.job.Unique, d.job.UniqueWhile = d.spec.value(due), d.spec.Type.Unique

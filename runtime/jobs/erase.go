@@ -25,7 +25,7 @@ func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, er
 		if erased = r != nil && r.State != StateRunning; r == nil {
 			return err
 		}
-		if _, err := s.Editor().Guard(ctx, guardOf(r.Unique)); err != nil {
+		if _, err := guardValue(ctx, s.Editor(), r.Unique); err != nil {
 			return err
 		}
 		if !erased {

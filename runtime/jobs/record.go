@@ -5,11 +5,14 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -44,6 +47,23 @@ func guardOf(value outbox.ID) int {
 	}
 	return 1 + standbyPriority(value)%1024
 }
+
+// guardValue tries to take the lock of a unique value. On MySQL the lock is a row of job_lock, on
+// which a role from before that table has no rights. The unique index still keeps such a role from
+// inserting duplicates, but makes it wait for the transaction of a concurrent twin.
+func guardValue(ctx context.Context, e jobstore.Editor, value outbox.ID) (jobstore.Guard, error) {
+	g, err := e.Guard(ctx, guardOf(value))
+	if !handlertx.IsDenied(err) {
+		return g, err
+	}
+	warnOfDeniedLocks()
+	return e.Guard(ctx, 0)
+}
+
+var warnOfDeniedLocks = sync.OnceFunc(func() {
+	slog.Warn("jobs: unique jobs can wait for each other's transactions; " +
+		"grant SELECT and UPDATE on job_lock")
+})
 
 var errRegenerate = fmt.Errorf("jobs: run outboxgen generate to use this feature: %w",
 	storage.ErrUnsupported)

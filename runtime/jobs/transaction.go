@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -93,6 +94,14 @@ func (a *Attempt) complete(ctx context.Context, f func(context.Context, any) (an
 	return err
 }
 
+// isolation returns the level of a job's transactions, or "" for the database's.
+func (r *Runner) isolation(t *Type) string {
+	if t.Isolation == "" && t.isLegacy(r.db.Editor()) {
+		return handlertx.ReadCommitted
+	}
+	return t.Isolation
+}
+
 // transact runs f in a transaction whose last statement is the fenced move that f returns.
 func (a *Attempt) transact(
 	ctx context.Context, f func(context.Context, any) (jobstore.Move, error),
@@ -103,7 +112,8 @@ func (a *Attempt) transact(
 	defer handler.Wait()
 	err := r.handleInTurn(ctx, jobstore.Handler{
 		RunIdle: a.timeout() + time.Second, FinishIdle: r.config.Lease,
-		Isolation: a.route.Type.Isolation, Job: a.job.Ref, Pinned: func() { a.pinned.Store(true) },
+		Isolation: r.isolation(a.route.Type), Job: a.job.Ref,
+		Pinned: func() { a.pinned.Store(true) },
 		Failed: func() bool { return m.Failure != "" },
 		Run: func(tx any) error {
 			if !called {

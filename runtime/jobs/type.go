@@ -45,7 +45,13 @@ type Type struct {
 	HasSubject bool
 	// Answers lists the error codes of the endpoints that the job finishes. It is nil if unknown.
 	Answers []string
+	// Legacy keeps the rules of release 29beab3b, as the catalogue's legacy_defaults describes.
+	Legacy bool
 }
+
+// isLegacy reports whether jobs of the type follow the rules of release 29beab3b. That release's
+// generated code cannot set Legacy, but is recognised because its store has no editor.
+func (t *Type) isLegacy(e jobstore.Editor) bool { return t.Legacy || e == nil }
 
 // String returns the name and version, such as payment.capture@1.
 func (t *Type) String() string { return storage.TypeName(t.Name, t.Version) }

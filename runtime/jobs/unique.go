@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"time"
 
@@ -27,9 +28,10 @@ type offer struct {
 	held bool    // the unique value is taken, so the job can only be a standby
 }
 
-// insert stores a job unless it is a duplicate. Duplicates leave the existing job unlocked.
+// insert stores a job unless it is a duplicate. Only a legacy duplicate locks the existing job.
 func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
-	if c.Editor() == nil || d.job.Unique == uuid.Nil && !d.chosenID {
+	locks := c.Editor() == nil || d.spec.Type.Legacy && !d.headers.Replace
+	if locks || d.job.Unique == uuid.Nil && !d.chosenID {
 		return c.insertOrLock(ctx, d)
 	}
 	o := offer{caller: c, draft: d}
@@ -55,7 +57,7 @@ func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
 // searches the caller's own writes.
 func (o *offer) try(ctx context.Context, conflicted bool) (inserted bool, err error) {
 	if !o.guard.Locked {
-		if o.guard, err = o.Editor().Guard(ctx, guardOf(o.job.Unique)); err != nil {
+		if o.guard, err = guardValue(ctx, o.Editor(), o.job.Unique); err != nil {
 			return false, err
 		}
 		// A request's job cannot be merged later, so it waits for a concurrent twin.
@@ -234,8 +236,9 @@ func (d *draft) idTaken(other string) error {
 		other)}
 }
 
-// insertOrLock serves jobs that cannot be duplicates, and stores without an Editor. For these it
-// locks a pending twin, which then cannot start before it can see the caller's writes.
+// insertOrLock serves jobs that cannot be duplicates, and legacy jobs. For the latter it locks a
+// pending twin, which then cannot start before it can see the caller's writes. It stores no
+// standby, so runners of release 29beab3b can start every job that it inserts.
 func (c caller) insertOrLock(ctx context.Context, d *draft) (Ref, error) {
 	for range 100 { // the twin may release its value between the two statements
 		if inserted, err := c.Insert(ctx, d.job); err != nil {
@@ -248,7 +251,8 @@ func (c caller) insertOrLock(ctx context.Context, d *draft) (Ref, error) {
 			var same []jobstore.Job
 			same, err = c.Get(ctx, []outbox.ID{id}, false)
 			if len(same) > 0 && same[0].Type != d.job.Type {
-				return Ref{}, d.idTaken(same[0].Type)
+				slog.WarnContext(ctx, "jobs: a job was dropped as a duplicate",
+					"error", d.idTaken(same[0].Type))
 			}
 		}
 		if err != nil || id != uuid.Nil {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 type DB struct {
 	pool    *sql.DB
 	slots   *handlertx.Slots // for running handlers and pinned connections
+	shared  atomic.Bool      // Share has been called
 	hooks   func() bool
 	running sync.Map // of *sql.Tx to *handlerTx
 	pinned  atomic.Int64
@@ -40,9 +42,16 @@ type session struct {
 // session behind a driver's connection, or nil to use the connection itself.
 func New(pool *sql.DB, identify func(driverConn any) any) *DB {
 	d := &DB{pool: pool, sessions: map[any]*session{}, identify: identify}
-	// One connection stays free, so that handlers which also use the pool cannot deadlock.
-	d.slots, d.hooks = handlertx.SlotsOf(pool, 1), sync.OnceValue(d.mayHaveHooks)
+	d.slots, d.hooks = handlertx.NewSlots(d.countSlots), sync.OnceValue(d.mayHaveHooks)
 	return d
+}
+
+// countSlots leaves one connection free, so that handlers which also use the pool cannot deadlock.
+func (d *DB) countSlots() int {
+	if !d.shared.Load() && d.pool.Stats().MaxOpenConnections == 0 {
+		return math.MaxInt32
+	}
+	return handlertx.PoolSize(d.pool) - 1
 }
 
 // Conn is a connection taken from the pool, for one goroutine.

@@ -1,7 +1,6 @@
 package pgsql
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -15,8 +14,12 @@ import (
 )
 
 // Share sets the number of owners that share the pool: one per consumer, one for jobs and one for
-// endpoints.
-func (d *DB) Share(owners int) { d.slots.Declare(owners) }
+// endpoints. Stores with legacy defaults do not call it, and keep two rules of release 29beab3b:
+// an unlimited pool does not limit handlers, and a handler's session is not reset.
+func (d *DB) Share(owners int) {
+	d.shared.Store(true)
+	d.slots.Declare(owners)
+}
 
 func (d *DB) runner() handlertx.Runner[*handlerTx] {
 	return handlertx.Runner[*handlerTx]{Slots: d.slots, Begin: d.beginHandler}
@@ -43,9 +46,6 @@ type Job struct {
 
 // RunJob implements jobstore.DB.Handle.
 func (d *DB) RunJob(ctx context.Context, h jobstore.Handler, j Job) error {
-	if !handlertx.CanPin(j.Statements(nil)) { // an earlier release generated the store
-		h.Isolation = cmp.Or(h.Isolation, handlertx.ReadCommitted)
-	}
 	return d.runner().RunJob(ctx, h, handlertx.Job[*handlerTx]{
 		Before: func(t *handlerTx) error {
 			return t.sql.Pin(ctx, h, j.Statements(t.tx),
@@ -70,6 +70,7 @@ func (d *DB) beginHandler(
 ) error {
 	return d.begin(ctx, levels[o.Isolation], func(inner *transaction) (err error) {
 		t := &handlerTx{transaction: inner}
+		t.conn.session.settings.MaybePooled = !d.shared.Load()
 		t.sql, err = t.conn.session.settings.Open(o, d.hooks(), func(q string, dest ...any) error {
 			return t.tx.QueryRowContext(ctx, q).Scan(dest...)
 		})

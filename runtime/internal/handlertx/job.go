@@ -40,12 +40,6 @@ type pinner interface {
 	PinJob(ctx context.Context, ctid string) (rows int64, err error)
 }
 
-// CanPin reports whether a store can run jobs above READ COMMITTED on PostgreSQL.
-func CanPin(s jobstore.Statements) bool {
-	_, ok := s.(pinner)
-	return ok
-}
-
 // Pin locks a job's row if the transaction is strict. PostgreSQL would refuse the completion of a
 // job whose lease was renewed after the snapshot. Renewal and expiry both skip a locked row.
 //

@@ -15,6 +15,8 @@ type Sessions struct {
 	// PID is the process id announced at login, which differs from the server's behind a pooler.
 	// Drivers that call Watch set it.
 	PID uint32
+	// MaybePooled treats the connection as one that goes through a pooler.
+	MaybePooled bool
 
 	known map[string]*session
 }
@@ -62,7 +64,7 @@ func (c *Sessions) Open(
 		}
 		ms, _ := strconv.Atoi(idle) // always a number
 		s.idle, s.strict = time.Duration(ms)*time.Millisecond, !strings.HasPrefix(level, "read ")
-		s.pooler = c.PID != 0 && fmt.Sprint(c.PID) != pid
+		s.pooler = c.MaybePooled || c.PID != 0 && fmt.Sprint(c.PID) != pid
 		if c.known == nil {
 			c.known = map[string]*session{}
 		}
