@@ -4,7 +4,6 @@
 #   RACE=-race GOTEST=-count=1 scripts/test.sh short|default|servers|mysql MODULE...
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
-top=$PWD
 tier=$1
 shift
 
@@ -32,15 +31,11 @@ race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.
 	-gcflags=github.com/ncruces/go-sqlite3-wasm/...=-race=false}
 export GORACE=${GORACE:-atexit_sleep_ms=0}
 
-# gotest runs go test, without vet, which make lint runs. In CI it also fails if a test is skipped
-# that scripts/skips.txt does not list.
-gotest() {
-	if [ -n "$checkskips" ]; then
-		go test -vet=off -json "$@" | "$checkskips" "$top/scripts/skips.txt"
-	else
-		go test -vet=off "$@"
-	fi
-}
+# The compiler and the linker spend much of their time collecting garbage.
+export GOGC=${GOGC:-400}
+
+# gotest runs go test without vet, which make lint runs. internal/testreport reads the output.
+gotest() { go test -vet=off -json "$@"; }
 
 # run tests the packages listed on standard input, with the given flags.
 run() {
@@ -97,12 +92,10 @@ tier_servers() {
 
 # modules tests each module in turn, and continues after a failure.
 modules() {
-	local dir failed=
+	local dir
 	for dir; do
-		(cd "$dir" && "tier_$tier") || failed+=" $dir"
+		(cd "$dir" && "tier_$tier") || touch "$temp/failed"
 	done
-	[ -z "$failed" ] || echo "failed:$failed" >&2
-	[ -z "$failed" ]
 }
 
 # report_missing lists the suites that could not get a server. It fails if a database was missing.
@@ -128,20 +121,17 @@ trap 'rm -rf "$temp"' EXIT
 export OUTBOXGEN_TEST_MISSING=$temp/missing
 : >"$OUTBOXGEN_TEST_MISSING"
 
+# In CI, a test may skip only if scripts/skips.txt lists it.
 case ${CI:-} in
-'' | 0 | [Ff]alse | FALSE | [Nn]o | NO) checkskips= ;;
-*)
-	checkskips=$temp/checkskips
-	go build -o "$checkskips" ./internal/checkskips || exit
-	;;
+'' | 0 | [Ff]alse | FALSE | [Nn]o | NO) skips= ;;
+*) skips=scripts/skips.txt ;;
 esac
+go build -o "$temp/testreport" ./internal/testreport || exit
 
-# The integration tests often wait, so the other modules run beside them. Unlike background jobs,
-# both sides of a pipeline stop on Ctrl-C.
+# The integration tests often wait, so the other modules run beside them.
 integration= others=
 for dir; do
 	if [ "$dir" = ./internal/integration ]; then integration=$dir; else others+=" $dir"; fi
 done
-{ modules $integration >&3 | modules $others; } 3>&1
-status=$?
-report_missing >&2 && exit $status
+"$temp/testreport" -skips "$skips" <(modules $integration) <(modules $others) || touch "$temp/failed"
+report_missing >&2 && [ ! -e "$temp/failed" ]

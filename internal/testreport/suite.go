@@ -51,9 +51,11 @@ func (s *suite) add(e event) {
 	}
 }
 
+func (s *suite) failed() bool { return s.result == "fail" || s.result == "" }
+
 // print writes one line for a package that passed, and the details for any other.
 func (s *suite) print(out io.Writer) {
-	failed, skipped := s.result == "fail" || s.result == "", false
+	failed, skipped := s.failed(), false
 	for _, t := range s.started {
 		if failed || t.result == unlistedSkip {
 			t.print(out)

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestReportsUnlistedSkipsAndFailures(t *testing.T) {
+	const dir = "internal/testreport/testdata"
+	const pkg = root + dir
+	const list = "# A reason.\ninternal/testreport/testdata listed\nother unlisted\n"
+	for _, c := range []struct {
+		name, flag string
+		want       string // "…" matches any text
+		passes     bool
+	}{
+		{"listed skip", "-run=Passes|Skips/^listed", "ok  \t" + pkg + "\t…s\n" +
+			"\nTested 1 packages in …s.\n2 passed, 0 failed, 1 skipped\n", true},
+		{"unlisted skip", "-run=Passes|Skips", "--- FAIL: TestSkips/unlisted (unlisted skip)\n" +
+			"    sample_test.go:…: no server\nFAIL\t" + pkg + "\t[unlisted skip]\n" +
+			"…Failed: " + dir + " TestSkips/unlisted skipped…1 failed, 1 skipped\n", false},
+		{"failure", "-run=Passes|Fails",
+			"--- FAIL: TestFails\n    sample_test.go:…: wrong\nFAIL\nFAIL\t" + pkg +
+				"…Failed: " + dir + " TestFails\n1 passed, 1 failed, 0 skipped\n", false},
+		{"panic", "-run=Passes|Panics",
+			"--- UNFINISHED: TestPanics\npanic: broken\n…sample_test.go…FAIL\t" + pkg +
+				"…Failed: " + dir + "\n…", false},
+		{"compiler error", "-tags=broken",
+			"…undefined: missing…[build failed]\n…\n0 passed, 1 failed, 0 skipped\n", false},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			cmd := exec.Command("go", "test", "-json", "-count=1", "-vet=off", c.flag, "./testdata")
+			cmd.Stderr = t.Output()
+			events, _ := cmd.Output() // some cases fail
+			var out strings.Builder
+			passes := follow(&out, parseSkipList(list), bytes.NewReader(events))
+			want := "(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(c.want), "…", ".*") + "$"
+			if !regexp.MustCompile(want).MatchString(out.String()) || passes != c.passes {
+				t.Errorf("passed: %v, with:\n%s\nwant:\n%s", passes, &out, c.want)
+			}
+		})
+	}
+}
+
+func TestAPanicAfterAPassedTestIsPrinted(t *testing.T) {
+	const events = `{"Action":"output","Package":"p","Test":"T","Output":"    a_test.go:1: log\n"}
+{"Action":"output","Package":"p","Test":"T","Output":"panic: late\n    detail\n"}
+{"Action":"pass","Package":"p","Test":"T"}
+{"Action":"fail","Package":"p"}`
+	var out strings.Builder
+	passes := follow(&out, nil, strings.NewReader(events))
+	if want := "panic: late\n    detail\n"; passes || !strings.HasPrefix(out.String(), want) {
+		t.Errorf("passed: %v, with %q; want a failure with %q", passes, &out, want)
+	}
+}
+
+func TestProgressNamesTheRunningPackagesOfAllInputs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		slow, w := io.Pipe()
+		go func() {
+			fmt.Fprintln(w, `{"Action":"start","Package":"`+root+`slow"}`)
+			time.Sleep(40 * time.Second)
+			fmt.Fprintln(w, `{"Action":"pass","Package":"`+root+`slow"}`)
+			w.Close()
+		}()
+		var out strings.Builder
+		passes := follow(&out, nil, slow, strings.NewReader(`{"Action":"pass","Package":"quick"}`))
+		const want = "...  \t30s: 1 packages done; running slow\n\n" +
+			"Tested 2 packages in 40s.\n0 passed, 0 failed, 0 skipped\n"
+		if !passes || out.String() != want {
+			t.Errorf("passed: %v, with %q; want %q", passes, &out, want)
+		}
+	})
+}
+
+func TestTheListNamesExistingPackages(t *testing.T) {
+	list, err := os.ReadFile("../../scripts/skips.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for e := range parseSkipList(string(list)) {
+		if _, err := os.Stat("../../" + e.dir); err != nil {
+			t.Error(err)
+		}
+	}
+}
