@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -138,9 +139,7 @@ func (s *sender) relay(delay *atomic.Int64) {
 		MinRetryDelay: time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 	})
 	must(s.t, err)
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = r.Run(s.t.Context()) })
-	s.t.Cleanup(wg.Wait)
+	servicetest.Go(s.t, r.Run)
 }
 
 type member struct {

@@ -77,11 +77,16 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 		return nil
 	}
 	err, delay := statusError(r.StatusCode), min(retryAfter(r.Header), p.maxRetryAfter)
-	exact := p.trustStatuses || r.Header.Get(headerMaxBytes) != "" // a Receiver sets the header
-	if !exact && isDoubtful(r.StatusCode) {
+	switch {
+	case p.trusts, !isDoubtful(r.StatusCode):
+	case r.Header.Get(headerMaxBytes) != "": // a Receiver, whose statuses are exact
+	case p.compares:
 		err = &relayed.Doubtful{
 			Err: fmt.Errorf("%w; if the event is invalid, give up on it with events park", err),
 		}
+	case !isOutage(r.StatusCode):
+		err = fmt.Errorf("%w; if the endpoint also answers this during an outage, "+
+			"set CompareStatuses to avoid dead letters", err)
 	}
 	switch reason := r.Header.Get(headerWait); {
 	case r.StatusCode == http.StatusRequestEntityTooLarge:

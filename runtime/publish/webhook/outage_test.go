@@ -13,9 +13,11 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	outboxtransport "github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 // simulatedHook is a relay with default settings and an endpoint in memory, on a fake clock.
@@ -24,9 +26,29 @@ type simulatedHook struct {
 	store  *outboxtest.MemStore
 	answer func(outboxtest.Event) int
 
+	publisher outbox.Publisher
+	relay     *outbox.Relay
+	log       *logBuffer
+
 	mu       sync.Mutex
 	accepted []outboxtest.Event
-	relay    *outbox.Relay
+}
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (b *logBuffer) Write(p []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(p)
+}
+
+func (b *logBuffer) String() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.String()
 }
 
 func (h *simulatedHook) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -57,25 +79,35 @@ func (h *simulatedHook) enqueue(key string, n int) {
 }
 
 func startHook(t *testing.T, answer func(outboxtest.Event) int) *simulatedHook {
-	return startHookWith(t, PublisherConfig{}, answer)
+	return startHookWith(t, viaTransport, PublisherConfig{}, answer)
+}
+
+func viaNewPublisher(config PublisherConfig) (outbox.Publisher, error) {
+	return NewPublisher(config)
+}
+
+func viaTransport(config PublisherConfig) (outbox.Publisher, error) {
+	return NewTransport(TransportConfig{Publisher: config}).
+		Publisher(context.Background(), outboxtransport.Topology{})
 }
 
 func startHookWith(
-	t *testing.T, config PublisherConfig, answer func(outboxtest.Event) int,
+	t *testing.T, open func(PublisherConfig) (outbox.Publisher, error), config PublisherConfig,
+	answer func(outboxtest.Event) int,
 ) *simulatedHook {
-	h := &simulatedHook{t: t, store: outboxtest.NewMemStore(16), answer: answer}
+	h := &simulatedHook{
+		t: t, store: outboxtest.NewMemStore(16), answer: answer, log: new(logBuffer),
+	}
 	config.Transport, config.Endpoints = h, map[string]Endpoint{
 		"things": {URL: "http://127.0.0.1/events", Secrets: []string{secret}},
 	}
-	p, err := NewPublisher(config)
+	var err error
+	h.publisher, err = open(config)
 	must(t, err)
-	relay, err := outbox.NewRelay(h.store, p, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+	h.relay, err = outbox.NewRelay(h.store, h.publisher,
+		outbox.Config{Logger: slog.New(slog.NewTextHandler(h.log, nil))})
 	must(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = relay.Run(ctx) })
-	t.Cleanup(func() { cancel(); wg.Wait() })
-	h.relay = relay
+	servicetest.Go(t, h.relay.Run)
 	return h
 }
 
@@ -186,14 +218,11 @@ func refuseFirst(status int) func(outboxtest.Event) int {
 	}
 }
 
-func (h *simulatedHook) operate(command string, want ...string) {
+func (h *simulatedHook) operate(command, want string) {
 	h.t.Helper()
-	var out strings.Builder
-	code := operate.Run(h.t.Context(), operate.Config{Store: h.store},
-		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "test"})
-	missing := func(text string) bool { return !strings.Contains(out.String(), text) }
-	if code != operate.ExitOK || slices.ContainsFunc(want, missing) {
-		h.t.Fatalf("%s exited with %d, want 0 and %q:\n%s", command, code, want, &out)
+	out := servicetest.Command(h.t, operate.Config{Store: h.store}, command)
+	if !strings.Contains(out, want) {
+		h.t.Fatalf("%s: want %q in:\n%s", command, want, out)
 	}
 }
 
@@ -218,10 +247,60 @@ func TestInvalidEventsOnAQuietTopicAreListedAndCanBeParked(t *testing.T) {
 
 func TestTrustStatusesMakesALoneInvalidEventADeadLetter(t *testing.T) {
 	forStatuses(t, func(t *testing.T, status int) {
-		h := startHookWith(t, PublisherConfig{TrustStatuses: true}, refuseFirst(status))
+		config := PublisherConfig{TrustStatuses: true}
+		h := startHookWith(t, viaTransport, config, refuseFirst(status))
 		h.enqueue("a", 0)
 		h.enqueue("a", 1)
 		time.Sleep(time.Hour)
 		h.expect(1, 1)
 	}, 422, 500)
+}
+
+func TestNewPublisherPassesARejectedEventOnAQuietTopic(t *testing.T) {
+	forStatuses(t, func(t *testing.T, status int) {
+		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
+		for n := range 3 {
+			h.enqueue("a", n)
+		}
+		time.Sleep(time.Hour)
+		h.expect(2, 1)
+		if !strings.Contains(h.log.String(), "set CompareStatuses") {
+			t.Errorf("the log does not offer the setting:\n%s", h.log)
+		}
+	}, 301, 400, 405, 408, 409, 422, 500, 501, 520)
+}
+
+func TestNewPublisherChargesNoAttemptForAMissingEndpoint(t *testing.T) {
+	forStatuses(t, func(t *testing.T, status int) {
+		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
+		h.enqueue("refused", 0)
+		for n := range 120 {
+			h.enqueue("accepted", n+1)
+			time.Sleep(time.Minute)
+		}
+		h.expect(120, 0)
+	}, 403, 404, 410)
+}
+
+func TestCompareStatusesMakesNoDeadLetterOfALoneEvent(t *testing.T) {
+	forStatuses(t, func(t *testing.T, status int) {
+		config := PublisherConfig{CompareStatuses: true}
+		h := startHookWith(t, viaNewPublisher, config, refuseFirst(status))
+		h.enqueue("a", 0)
+		time.Sleep(time.Hour)
+		h.expect(0, 0)
+	}, 422, 500)
+}
+
+func TestNewPublisherOnlyWarnsOfAnEndpointThatFailsOnOptions(t *testing.T) {
+	forStatuses(t, func(t *testing.T, status int) {
+		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
+		out := servicetest.Command(t, operate.Config{
+			Store: h.store, Types: []outbox.PayloadType{outbox.PayloadTypeOf[outboxtest.Event]()},
+			Publisher: func(context.Context) (outbox.Publisher, error) { return h.publisher, nil },
+		}, "verify")
+		if !strings.Contains(out, "OPTIONS failed") {
+			t.Errorf("got no warning:\n%s", out)
+		}
+	}, 500, 520)
 }

@@ -38,8 +38,13 @@ type PublisherConfig struct {
 	MaxRetryAfter time.Duration
 	// TrustStatuses makes a status such as 400, 422 or 500 cost an attempt even if the endpoint has
 	// accepted no other event. An invalid event on a quiet topic then becomes a dead letter without
-	// an operator, but so does every event while the endpoint refuses them all.
+	// an operator, but so does every event while the endpoint refuses them all. It is the default
+	// of NewPublisher, and takes precedence over CompareStatuses.
 	TrustStatuses bool
+	// CompareStatuses makes those statuses, and 403, 404 and 410, cost an attempt only while the
+	// endpoint accepts other events. An outage then makes no dead letters, but an invalid event on
+	// a quiet topic holds its key until an operator parks it. It is the default of a Transport.
+	CompareStatuses bool
 }
 
 // Publisher posts each event to its topic's endpoint. It never follows redirects, and reads at most
@@ -48,7 +53,8 @@ type Publisher struct {
 	endpoints     map[string]*endpoint
 	transport     http.RoundTripper
 	maxRetryAfter time.Duration
-	trustStatuses bool
+	trusts        bool // PublisherConfig.TrustStatuses
+	compares      bool // PublisherConfig.CompareStatuses
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -74,7 +80,8 @@ func NewPublisher(config PublisherConfig) (*Publisher, error) {
 	}
 	p := &Publisher{
 		endpoints: map[string]*endpoint{}, transport: config.Transport,
-		maxRetryAfter: cmp.Or(config.MaxRetryAfter, time.Hour), trustStatuses: config.TrustStatuses,
+		maxRetryAfter: cmp.Or(config.MaxRetryAfter, time.Hour), trusts: config.TrustStatuses,
+		compares: config.CompareStatuses,
 	}
 	if p.transport == nil {
 		p.transport = newRoundTripper(nil)
@@ -115,8 +122,7 @@ func (p *Publisher) Close() { (&http.Client{Transport: p.transport}).CloseIdleCo
 //   - ctx.Err() if ctx ended first; the endpoint may still apply the event;
 //   - none of these for other statuses.
 //
-// For those, and for 403, 404 and 410, the relay compares the results of events: one that fails
-// while others succeed loses an attempt, and an endpoint that refuses all of them is down.
+// Those other statuses cost the event an attempt; see also PublisherConfig.CompareStatuses.
 //
 // Retry-After pauses the topic if the endpoint is unreachable, and otherwise delays the event.
 // After several 429s without it, requests are paced to the rate that the endpoint accepted.

@@ -28,7 +28,7 @@ type TransportConfig struct {
 	// Listen is the address on which the consumers receive events. It serves plain HTTP, so put a
 	// proxy that terminates TLS in front of it. Defaults to 127.0.0.1:8090.
 	Listen string
-	// Publisher configures the publisher.
+	// Publisher configures the publisher, which always has CompareStatuses.
 	Publisher PublisherConfig
 }
 
@@ -51,6 +51,7 @@ var _ broker.Brokerless = (*Transport)(nil)
 // NewTransport returns a transport, which does not listen yet.
 func NewTransport(config TransportConfig) *Transport {
 	config.Listen = cmp.Or(config.Listen, "127.0.0.1:8090")
+	config.Publisher.CompareStatuses = true
 	return &Transport{config: config}
 }
 
