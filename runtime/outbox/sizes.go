@@ -20,7 +20,7 @@ const MaxEnvelopeBytes = 2 * MaxHeaderBytes
 
 // OversizedTypes returns a warning for each type whose max_bytes exceeds the limit that the
 // publisher reports. It skips types without max_bytes, and returns an error if it cannot query the
-// broker. For a sweeper that would refuse to start, it returns the reasons instead.
+// broker. For a sweeper, it first returns the topics that are too small for the connector.
 func OversizedTypes(
 	ctx context.Context, publisher Publisher, types []PayloadType,
 ) (problems []string, err error) {

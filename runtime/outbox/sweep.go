@@ -16,8 +16,9 @@ import (
 // Watcher takes the place of a publisher when Debezium publishes the outbox. A Relay that is given
 // one runs as a sweeper: it owns no shards, never calls Publish, and settles the events that the
 // Watcher finds at the broker. It still moves delayed events, maintains the tables and measures the
-// backlog. Its store must be a storage.CaptureStore. With Kafka's Watcher, Run returns an error
-// that wraps ErrUnusable if a topic of Config.Types can refuse the connector's records.
+// backlog. Its store must be a storage.CaptureStore. With Kafka's Watcher, Run warns if a
+// topic of Config.Types can refuse the connector's records. If that Watcher has RefuseSmallTopics,
+// Run returns an error that wraps ErrUnusable instead.
 type Watcher interface {
 	Publisher
 	// WatchBroker reads the broker's messages until ctx is done or it fails.

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -12,7 +13,8 @@ const limitsInterval = time.Minute
 
 // limitChecker is a Watcher that knows which size limits its connector needs to keep order.
 type limitChecker interface {
-	// CheckLimits returns an error only if it has read a limit that is too low.
+	// CheckLimits returns an error only if it has read a limit that is too low. If the error's
+	// method Warning returns true, the sweeper starts anyway.
 	CheckLimits(ctx context.Context, types []PayloadType) (warnings []string, err error)
 }
 
@@ -21,7 +23,8 @@ type finalError struct{ error }
 
 func (e finalError) Unwrap() []error { return []error{e.error, ErrUnusable} }
 
-// refuseSmallTopics returns an error if a topic can refuse the connector's records.
+// refuseSmallTopics reports the topics that can refuse the connector's records. It returns an error
+// if the sweeper must not start.
 func (r *Relay) refuseSmallTopics(ctx context.Context) error {
 	checker, ok := r.publisher.(limitChecker)
 	if !ok {
@@ -32,6 +35,10 @@ func (r *Relay) refuseSmallTopics(ctx context.Context) error {
 	warnings, err := checker.CheckLimits(limited, r.config.Types)
 	if ctx.Err() != nil {
 		return nil
+	}
+	if w, ok := err.(interface{ Warning() bool }); ok && w.Warning() {
+		warnings = append(warnings, strings.Split(err.Error(), "\n")...)
+		err = nil
 	}
 	for _, warning := range warnings {
 		r.config.Logger.WarnContext(ctx, "outbox: "+warning)

@@ -12,7 +12,9 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -21,7 +23,7 @@ import (
 // The stages share one deployment, because each JVM takes seconds to start.
 func TestServersDebeziumAppliesEveryEventOnceAcrossFaultsAndSwitches(t *testing.T) {
 	d := deploy(t)
-	stopLoad, stopRelay := d.start(d.load), d.startRelay()
+	stopLoad, stopRelay := servicetest.Go(d, d.load), d.startRelay()
 	d.awaitFlow("the relay")
 
 	stopRelay()
@@ -33,12 +35,12 @@ func TestServersDebeziumAppliesEveryEventOnceAcrossFaultsAndSwitches(t *testing.
 	d.checkMessages(d.enqueueSamples())
 	d.checkReplay(snapshot[0])
 	d.checkHoldingKeyOfOlderCode()
-	d.operate("verify", operate.ExitOK, "ok       debezium", "max_slot_wal_keep_size")
-	d.operate("status", operate.ExitOK, d.config["slot.name"]+" is active")
+	d.awaitCommand("verify", operate.ExitOK, "ok       debezium", "max_slot_wal_keep_size")
+	d.awaitCommand("status", operate.ExitOK, d.config["slot.name"]+" is active")
 
 	stopFirst()
 	d.must(d.connect.Restart(t.Context()))
-	d.operate("verify", operate.ExitProblems, "no connector is reading")
+	d.awaitCommand("verify", operate.ExitProblems, "no connector is reading")
 	d.call("PUT", "/config", d.config)
 	d.awaitFlow("a killed connector")
 
@@ -46,7 +48,7 @@ func TestServersDebeziumAppliesEveryEventOnceAcrossFaultsAndSwitches(t *testing.
 	d.awaitFlow("a new snapshot")
 	stopLoad()
 	d.checkIdleSlotAdvances()
-	stopLoad = d.start(d.load)
+	stopLoad = servicetest.Go(d, d.load)
 	d.awaitFlow("an idle period")
 
 	d.checkOversizedRowStopsTheTask()
@@ -73,9 +75,10 @@ func TestServersDebeziumAppliesEveryEventOnceAcrossFaultsAndSwitches(t *testing.
 func (d *deployment) loseSlot() {
 	d.stopAndDropSlot()
 	d.awaitLoad()
-	d.operate("verify", operate.ExitProblems, "no replication slot")
+	d.awaitCommand("verify", operate.ExitProblems, "no replication slot")
 	d.call("PUT", "/resume", nil)
-	d.await("the connector to fail", func() bool { return strings.Contains(d.status(), "FAILED") })
+	eventually.True(d, "the connector to fail",
+		func() bool { return strings.Contains(d.status(), "FAILED") })
 	d.stopAndDropSlot()
 	d.call("DELETE", "/offsets", nil)
 	d.call("PUT", "/resume", nil)
@@ -101,7 +104,7 @@ func (d *deployment) enqueueSamples() []outbox.ID {
 // checkMessages checks that the consumer receives the messages exactly as they are stored.
 func (d *deployment) checkMessages(ids []outbox.ID) {
 	for _, id := range ids {
-		d.await("a sample", func() bool {
+		eventually.True(d, "a sample", func() bool {
 			return d.count("effect WHERE id = $1", id) == 2 &&
 				d.count("shop.app_outbox WHERE id = $1", id) == 0
 		})
@@ -137,9 +140,9 @@ func (d *deployment) checkHoldingKeyOfOlderCode() {
 }
 
 func (d *deployment) checkIdleSlotAdvances() {
-	d.await("an empty outbox", func() bool { return d.count("shop.app_outbox") == 0 })
+	d.awaitCount(0, "shop.app_outbox")
 	d.exec("CREATE TABLE mark AS SELECT pg_current_wal_insert_lsn() AS lsn")
-	d.await("the idle slot to advance", func() bool {
+	eventually.True(d, "the idle slot to advance", func() bool {
 		return d.count("pg_replication_slots, mark WHERE confirmed_flush_lsn > lsn") > 0
 	})
 }
@@ -147,7 +150,7 @@ func (d *deployment) checkIdleSlotAdvances() {
 func (d *deployment) checkEffects() {
 	const effects = "effect WHERE key LIKE 'load%'"
 	total := int(d.enqueued.Load())
-	d.await("all effects", func() bool {
+	eventually.True(d, "all effects", func() bool {
 		return d.count(effects) >= 2*total && d.count("shop.app_outbox") == 0
 	})
 	d.expect(2*total, effects)

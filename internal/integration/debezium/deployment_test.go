@@ -15,8 +15,10 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -98,7 +100,7 @@ func (d *deployment) consume(name string) {
 			"thing.happened@1": route, "thing.happened@2": route, "stray.happened@1": route,
 		}), outboxkafka.SubscriberConfig{Logger: d.log})
 	d.must(err)
-	d.start(s.Run)
+	servicetest.Go(d, s.Run)
 }
 
 func (d *deployment) startRelay() (stop func()) {
@@ -140,7 +142,7 @@ func (d *deployment) load(ctx context.Context) error {
 // awaitLoad waits until more events are committed, and returns the total.
 func (d *deployment) awaitLoad() int {
 	target := d.enqueued.Load() + 50
-	d.await("more events", func() bool { return d.enqueued.Load() >= target })
+	eventually.True(d, "more events", func() bool { return d.enqueued.Load() >= target })
 	return int(target)
 }
 
@@ -148,7 +150,7 @@ func (d *deployment) awaitLoad() int {
 func (d *deployment) awaitFlow(stage string) {
 	d.Helper()
 	target := d.awaitLoad()
-	d.await(stage, func() bool {
+	eventually.True(d, stage, func() bool {
 		if status := d.status(); strings.Contains(status, "FAILED") {
 			d.Fatalf("%s: %s", stage, status)
 		}
@@ -166,7 +168,7 @@ func (d *deployment) status() string {
 func (d *deployment) call(method, path string, config map[string]string) {
 	d.Helper()
 	var err error
-	d.await("the end of a rebalance", func() bool {
+	eventually.True(d, "the end of a rebalance", func() bool {
 		_, err = d.connect.Call(d.Context(), method, "/connectors/"+d.config["name"]+path, config)
 		return err == nil || !strings.Contains(err.Error(), "409 Conflict")
 	})
@@ -175,7 +177,7 @@ func (d *deployment) call(method, path string, config map[string]string) {
 
 func (d *deployment) stop() {
 	d.call("PUT", "/stop", nil)
-	d.await("the connector to stop", func() bool {
+	eventually.True(d, "the connector to stop", func() bool {
 		return strings.Contains(d.status(), "STOPPED") &&
 			d.count("pg_replication_slots WHERE active AND database = current_database()") == 0
 	})

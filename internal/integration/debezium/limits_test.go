@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,8 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -67,7 +70,7 @@ func (c *cluster) Write(p []byte) (int, error) {
 
 func (c *cluster) awaitLog(text string) {
 	c.Helper()
-	c.await(text, func() bool {
+	eventually.True(c, text, func() bool {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		return strings.Contains(c.logged.String(), text)
@@ -84,9 +87,9 @@ func (c *cluster) limit(bytes int) {
 	c.must(answers[0].Err)
 }
 
-func (c *cluster) sweeper(allowSmall bool) func(context.Context) error {
-	s, err := outboxkafka.NewSweeper(c.brokers,
-		outboxkafka.SweeperConfig{Group: "sweeper", AllowSmallTopics: allowSmall})
+func (c *cluster) sweeper(config outboxkafka.SweeperConfig) func(context.Context) error {
+	config.Group = "sweeper"
+	s, err := outboxkafka.NewSweeper(c.brokers, config)
 	c.must(err)
 	c.Cleanup(s.Close)
 	c.publisher = func(context.Context) (outbox.Publisher, error) { return s, nil }
@@ -140,7 +143,7 @@ func TestSweeperRefusesATopicBelowTheConnectorsLimit(t *testing.T) {
 	c.must(over.Ensure(t.Context(), c.topology()))
 
 	c.limit(c.connector - 1)
-	err := c.sweeper(false)(t.Context())
+	err := c.sweeper(outboxkafka.SweeperConfig{RefuseSmallTopics: true})(t.Context())
 	if c.expectRefusal(err, c.connector-1); !errors.Is(err, outbox.ErrUnusable) {
 		t.Errorf("got %v, want ErrUnusable", err)
 	}
@@ -150,19 +153,40 @@ func TestSweeperRefusesATopicBelowTheConnectorsLimit(t *testing.T) {
 	c.must(c.transport(outboxkafka.TransportConfig{Poll: true}).Ensure(t.Context(), c.topology()))
 }
 
+func TestSweeperWiredByHandStartsOnASmallTopicButFailsVerify(t *testing.T) {
+	for name, start := range map[string]func(*cluster){
+		"NewRelay": func(c *cluster) { servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{})) },
+		"relay command": func(c *cluster) {
+			c.sweeper(outboxkafka.SweeperConfig{})
+			p, err := c.publisher(c.Context())
+			c.must(err)
+			c.relay(p)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			c.must(c.transport(outboxkafka.TransportConfig{}).Ensure(t.Context(), c.topology()))
+			c.limit(c.connector - 1)
+			// Only a running sweeper moves a delayed event.
+			c.enqueue(thing, outbox.After(time.Hour))
+			c.exec("UPDATE shop.app_outbox_delayed SET due_at = now()")
+			start(c)
+			c.awaitCount(1, "shop.app_outbox")
+			c.awaitLog(fmt.Sprint("raise max.message.bytes to ", c.connector))
+			c.operate("verify", operate.ExitProblems, "raise max.message.bytes")
+		})
+	}
+}
+
 func TestAllowedSmallTopicIsLoggedAndListed(t *testing.T) {
 	c := newCluster(t)
 	c.limit(100_000)
-	stop := c.start(c.sweeper(true))
+	stop := servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{AllowSmallTopics: true}))
 	c.awaitLog("its max.message.bytes is 100000")
 	stop()
-	c.start(c.service(c.transport(outboxkafka.TransportConfig{AllowSmallTopics: true}), "relay"))
-	c.await("status to list the topic", func() bool {
-		var out strings.Builder
-		operate.Run(t.Context(), operate.Config{Store: c.store},
-			operate.Process{Args: []string{"status"}, Stdout: &out, Stderr: &out})
-		return strings.Contains(out.String(), "topic things: its max.message.bytes is 100000")
-	})
+	over := c.transport(outboxkafka.TransportConfig{AllowSmallTopics: true})
+	servicetest.Go(c, c.service(over, "relay"))
+	c.awaitCommand("status", operate.ExitOK, "topic things: its max.message.bytes is 100000")
 }
 
 func TestUnreadableLimitOnlyWarns(t *testing.T) {
@@ -180,12 +204,12 @@ func TestUnreadableLimitOnlyWarns(t *testing.T) {
 		})
 	over := c.transport(outboxkafka.TransportConfig{})
 	c.must(over.Ensure(t.Context(), c.topology()))
-	stop := c.start(c.sweeper(false))
+	stop := servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{RefuseSmallTopics: true}))
 	c.awaitLog("grant DescribeConfigs")
 	stop()
 
 	c.Stop()
-	c.start(c.service(over, "serve"))
+	servicetest.Go(c, c.service(over, "serve"))
 	c.awaitLog("cannot check the max.message.bytes")
 	c.awaitLog("serving endpoints")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -24,21 +25,21 @@ func (d *deployment) checkOversizedRowStopsTheTask() {
 		SELECT 0, gen_random_uuid(), 'thing.happened', 2, 'things', 'older', 'application/json',
 			convert_to(json_build_object('n', n, 'note', repeat('x', n % 2 * 400000))::text, 'UTF8')
 		FROM generate_series(0, 2) AS n ORDER BY n`)
-	d.await("the producer's refusal", func() bool {
+	eventually.True(d, "the producer's refusal", func() bool {
 		return strings.Contains(d.connect.Log(), "the value of the max.request.size") ||
 			strings.Contains(d.status(), "FAILED")
 	})
 	d.limitTopic("1048588")
 	d.config[setting] = "1048588"
 	d.call("PUT", "/config", d.config)
-	d.await("a restart", func() bool { return !strings.Contains(d.status(), "FAILED") })
+	eventually.True(d, "a restart", func() bool { return !strings.Contains(d.status(), "FAILED") })
 	d.expectInOrder("older", 3)
 }
 
 func (d *deployment) expectInOrder(key string, events int) {
 	d.Helper()
 	effects := "effect WHERE consumer = 'witness' AND key = '" + key + "'"
-	d.await("the events of "+key, func() bool { return d.count(effects) == events })
+	d.awaitCount(events, effects)
 	d.expect(0, "(SELECT n, rank() OVER (ORDER BY at) FROM "+effects+") AS e WHERE n <> rank - 1")
 }
 
@@ -53,12 +54,12 @@ func (d *deployment) checkRefusedRecordKeepsOrder() {
 		return err
 	}))
 	failed := func() bool { return strings.Contains(d.status(), "FAILED") }
-	d.await("a refusal", func() bool { // the task's status can take a minute longer
+	eventually.True(d, "a refusal", func() bool { // the task's status can take a minute longer
 		return strings.Contains(d.connect.Log(), "RecordTooLargeException") || failed()
 	})
 	d.limitTopic("1048588")
 	d.call("POST", "/tasks/0/restart", nil)
-	d.await("a restart", func() bool { return !failed() })
+	eventually.True(d, "a restart", func() bool { return !failed() })
 	d.expectInOrder("large", 3)
 }
 
@@ -85,7 +86,7 @@ func (d *deployment) limitTopic(bytes string) {
 	response, err := r.RequestWith(d.Context(), client)
 	d.must(err)
 	d.must(kerr.ErrorForCode(response.Resources[0].ErrorCode))
-	d.await("the new limit", func() bool { return limit() != before })
+	eventually.True(d, "the new limit", func() bool { return limit() != before })
 	d.awaitLoad() // gives the partitions time to adopt it
 }
 
@@ -105,7 +106,7 @@ func (d *deployment) checkResend() {
 	const effects = "effect WHERE consumer = 'witness' AND key = 'gap'"
 	d.expect(0, effects)
 	d.operate("events resend --key gap --write --reason test", operate.ExitOK, "2 pending events")
-	d.await("the resent events", func() bool {
+	eventually.True(d, "the resent events", func() bool {
 		return d.count(effects) == 2 && d.count("shop.app_outbox WHERE key = 'gap'") == 0
 	})
 	d.expect(0, "(SELECT n, rank() OVER (ORDER BY at) FROM "+effects+") AS e WHERE n <> rank - 1")

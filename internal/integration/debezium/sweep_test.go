@@ -3,7 +3,6 @@ package debezium_test
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
@@ -56,8 +56,7 @@ func (w watcher) WatchBroker(ctx context.Context, p outbox.WatchParams) error {
 func (w *world) watch() outbox.WatchParams {
 	params := make(chan outbox.WatchParams, 1)
 	w.relay(watcher{params: params})
-	w.await("the sweeper", func() bool { return len(params) > 0 })
-	return <-params
+	return eventually.Receive(w, "the sweeper", params)
 }
 
 func TestSweeperWaitsForARowThatIsNotVisibleYet(t *testing.T) {
@@ -72,10 +71,10 @@ func TestSweeperWaitsForARowThatIsNotVisibleYet(t *testing.T) {
 		w.must(tx.QueryRow(t.Context(), "SELECT id, writer FROM shop.app_outbox WHERE seq = 2").
 			Scan(&late.ID, &late.Transaction))
 		go func() { settled <- p.Settle([]storage.Sighting{marker, late}) }()
-		w.await("the first sweep", func() bool { return w.count("shop.app_outbox_sent") == 1 })
+		w.awaitCount(1, "shop.app_outbox_sent")
 		return nil
 	}))
-	w.must(<-settled)
+	w.must(eventually.Receive(t, "the second sweep", settled))
 	w.expect(2, "shop.app_outbox_sent")
 }
 
@@ -87,8 +86,7 @@ func TestSweeperReportsAnOvertakenEvent(t *testing.T) {
 	w.enqueue(thing)
 	w.must(w.watch().Settle([]storage.Sighting{{Seq: 3, ID: later, Topic: "things", Key: "a"}}))
 	const marked = "shop.app_outbox WHERE last_error IS NOT NULL"
-	w.await("a report", func() bool { return w.count(marked) > 0 })
-	w.expect(1, marked)
+	w.awaitCount(1, marked)
 	w.operate("verify", operate.ExitProblems, skipped.String(), "Debezium skipped")
 	w.sweep(storage.Sighting{Seq: 2, ID: skipped})
 	w.expect(0, marked)
@@ -113,10 +111,7 @@ func TestSweeperReadsTheTopicsOfOtherReleases(t *testing.T) {
 	w := newWorld(t, postgresenv.Open(t))
 	w.enqueue(thing)
 	w.exec("UPDATE shop.app_outbox SET topic = 'former'")
-	p := w.watch()
-	w.await("all topics", func() bool {
-		return slices.Equal(p.Topics(), []string{"former", "stray-things.v1", "things"})
-	})
+	eventually.Equal(t, "topics", w.watch().Topics, []string{"former", "stray-things.v1", "things"})
 }
 
 func TestMigrationFillsPendingRows(t *testing.T) {

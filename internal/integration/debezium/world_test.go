@@ -3,17 +3,19 @@ package debezium_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/captured/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -60,13 +62,10 @@ func (w *world) expect(want int, from string) {
 	}
 }
 
-func (w *world) await(what string, done func() bool) {
+// awaitCount waits until a query finds the given number of rows.
+func (w *world) awaitCount(want int, from string) {
 	w.Helper()
-	for end := time.Now().Add(3 * time.Minute); !done(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.Fatalf("timed out waiting for %s", what)
-		}
-	}
+	eventually.Equal(w, "rows of "+from, func() int { return w.count(from) }, want)
 }
 
 func (w *world) enqueue(versions []events.Event, opts ...outbox.EnqueueOption) (id outbox.ID) {
@@ -78,23 +77,9 @@ func (w *world) enqueue(versions []events.Event, opts ...outbox.EnqueueOption) (
 	return id
 }
 
-// start calls run in the background, until stop is called or the test ends.
-func (w *world) start(run func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(w.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		if err := run(ctx); err != nil {
-			w.Error(err)
-		}
-	})
-	stop = func() { cancel(); wg.Wait() }
-	w.Cleanup(stop)
-	return stop
-}
-
 // relay runs the relay command, configured as in a scaffolded program.
 func (w *world) relay(p outbox.Publisher) (stop func()) {
-	return w.start(func(ctx context.Context) error {
+	return servicetest.Go(w, func(ctx context.Context) error {
 		if operate.Run(ctx, operate.Config{
 			Store: w.store, RelayStore: events.NewStore(w.pool), Types: events.PayloadTypes(),
 			Publisher: func(context.Context) (outbox.Publisher, error) { return p, nil },
@@ -109,15 +94,23 @@ func (w *world) relay(p outbox.Publisher) (stop func()) {
 // operate runs a command, and checks its exit code and output.
 func (w *world) operate(command string, code int, want ...string) {
 	w.Helper()
-	var out strings.Builder
-	got := operate.Run(w.Context(),
-		operate.Config{Store: w.store, Types: events.PayloadTypes(), Publisher: w.publisher},
-		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "test"})
-	ok := got == code
-	for _, text := range want {
-		ok = ok && strings.Contains(out.String(), text)
+	if err := w.try(command, code, want...); err != nil {
+		w.Error(err)
 	}
-	if !ok {
-		w.Errorf("%s exited with %d, want %d and %q:\n%s", command, got, code, want, &out)
+}
+
+// awaitCommand is like operate for a read-only command whose result depends on other processes.
+func (w *world) awaitCommand(command string, code int, want ...string) {
+	w.Helper()
+	eventually.Succeeds(w, func() error { return w.try(command, code, want...) })
+}
+
+func (w *world) try(command string, code int, want ...string) error {
+	config := operate.Config{Store: w.store, Types: events.PayloadTypes(), Publisher: w.publisher}
+	out, got := servicetest.Try(w, config, command)
+	isMissing := func(text string) bool { return !strings.Contains(out, text) }
+	if got != code || slices.ContainsFunc(want, isMissing) {
+		return fmt.Errorf("%s exited with %d, want %d and %q:\n%s", command, got, code, want, out)
 	}
+	return nil
 }

@@ -19,9 +19,13 @@ type SweeperConfig struct {
 	// Group is the consumer group of this outbox's sweepers, which nothing else may use. It is
 	// required. A new group starts at the oldest message.
 	Group string
-	// AllowSmallTopics lets the sweeper start, with a warning, although a topic's max.message.bytes
-	// is below the catalogue's largest max_bytes plus 64 KiB. Later events can overtake one that
-	// such a topic refuses, unless Kafka Connect runs in exactly-once mode.
+	// RefuseSmallTopics keeps the sweeper from starting if a topic's max.message.bytes is below the
+	// catalogue's largest max_bytes plus 64 KiB. Later events can overtake one that such a topic
+	// refuses. By default the sweeper starts with a warning, and the verify command fails.
+	RefuseSmallTopics bool
+	// AllowSmallTopics declares that such topics are safe, because Kafka Connect runs in
+	// exactly-once mode. They then fail verify only if they are too small for their own events.
+	// It takes precedence over RefuseSmallTopics.
 	AllowSmallTopics bool
 }
 
@@ -29,9 +33,9 @@ type SweeperConfig struct {
 // place of a Publisher. The relay then removes an event from the outbox only after reading it from
 // Kafka, so losing the replication slot loses no event. Several sweepers share the partitions.
 type Sweeper struct {
-	options    []kgo.Opt
-	topics     *Publisher // only describes topics
-	allowSmall bool
+	options []kgo.Opt
+	topics  *Publisher // only describes topics
+	config  SweeperConfig
 }
 
 var _ outbox.Watcher = (*Sweeper)(nil)
@@ -54,7 +58,7 @@ func NewSweeper(options []kgo.Opt, config SweeperConfig) (*Sweeper, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Sweeper{options: all, topics: topics, allowSmall: config.AllowSmallTopics}, nil
+	return &Sweeper{options: all, topics: topics, config: config}, nil
 }
 
 // Close closes the connections of CheckTopic, CheckLimits and MaxPayload.

@@ -27,7 +27,8 @@ type TransportConfig struct {
 	Replicas int
 	// Poll makes the relay publish events itself, even if the catalogue assigns that to Debezium.
 	Poll bool
-	// AllowSmallTopics is as in SweeperConfig, and applies to the whole service.
+	// AllowSmallTopics is as in SweeperConfig. Without it, such topics keep the whole service from
+	// starting.
 	AllowSmallTopics bool
 	// Publisher configures the publisher.
 	Publisher PublisherConfig
@@ -135,8 +136,9 @@ func (t *Transport) Publisher(
 		Close()
 	}
 	if group := t.sweeperGroup(topology); group != "" {
-		p, err = NewSweeper(t.options,
-			SweeperConfig{Group: group, AllowSmallTopics: t.config.AllowSmallTopics})
+		p, err = NewSweeper(t.options, SweeperConfig{
+			Group: group, RefuseSmallTopics: true, AllowSmallTopics: t.config.AllowSmallTopics,
+		})
 	} else {
 		config := t.config.Publisher
 		config.Codec = cmp.Or(config.Codec, topology.Codec)
@@ -157,6 +159,7 @@ func (t *Transport) Subscriber(
 	if err := t.env.Err(); err != nil {
 		return nil, err
 	}
+	config.MaxHeldBytes = cmp.Or(config.MaxHeldBytes, broker.DefaultMaxHeldBytes)
 	s, err := NewSubscriber(slices.Concat(
 		[]kgo.Opt{kgo.SessionTimeout(10 * time.Second)}, t.options,
 		[]kgo.Opt{kgo.ConsumerGroup(topology.Group(c)), kgo.ConsumeTopics(c.AllTopics()...)},
