@@ -86,6 +86,9 @@ func (s *Service) subscribe(
 	var subscriber transport.Subscriber
 	config := s.config.Subscriber
 	config.FormerTopics = c.FormerTopics
+	if c.Handler != nil { // programs that are wired by hand keep the subscriber's softer default
+		config.MaxHeldBytes = cmp.Or(config.MaxHeldBytes, broker.DefaultMaxHeldBytes)
+	}
 	if router, ok := c.Handler.(*storeset.Router); ok {
 		config.Concurrency = cmp.Or(config.Concurrency, router.Concurrency())
 	}

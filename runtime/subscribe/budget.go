@@ -25,10 +25,16 @@ const (
 // A part stops fetching when the budget is spent, unless it holds less than its share of a quarter,
 // so a stalled part cannot stop the others. A part that has stopped retries its failed messages
 // from memory, since a fetch could bring further successors instead.
+//
+// A soft budget does not count failed messages and their successors while they cannot move to the
+// database. Nothing would free their bytes, so they would stall every other key.
 type budget struct {
-	limit int
-	log   *slog.Logger
-	size  atomic.Int64 // of the largest recent message
+	limit  int
+	isSoft bool
+	log    *slog.Logger
+	size   atomic.Int64 // of the largest recent message
+
+	cannotStore atomic.Bool // the last attempt to store a failed message did not succeed
 
 	mu    sync.Mutex
 	parts []*lanes // replaced, never modified
@@ -47,8 +53,8 @@ type account struct {
 // HeldBytes returns the approximate size of the messages in memory. See Config.MaxHeldBytes.
 func (s *Subscriber) HeldBytes() int64 { return int64(s.budget.usage().bytes) }
 
-func newBudget(config Config) *budget {
-	b := &budget{limit: config.MaxHeldBytes, log: config.Logger}
+func newBudget(config Config, isSoft bool) *budget {
+	b := &budget{limit: config.MaxHeldBytes, isSoft: isSoft, log: config.Logger}
 	b.size.Store(assumedSize)
 	return b
 }
@@ -75,6 +81,7 @@ func (b *budget) usage() (sum usage) {
 	for _, l := range b.all() {
 		u := l.usage()
 		sum.bytes, sum.blocked = sum.bytes+u.bytes, sum.blocked+u.blocked
+		sum.failed += u.failed
 	}
 	return sum
 }
@@ -100,16 +107,19 @@ func (b *budget) await(ctx context.Context, l *lanes, n int) int {
 	}
 	for began := time.Now(); ctx.Err() == nil; {
 		u, share := l.usage(), max(1, b.limit/(4*len(b.all())))
-		isFull := u.bytes >= share && b.usage().bytes >= b.limit
+		isFull := b.counted(u) >= share && b.counted(b.usage()) >= b.limit
+		if b.counted(u) < u.bytes && b.usage().bytes >= b.limit && l.mayWarn() {
+			b.log.WarnContext(ctx, "failing events and their successors exceed the subscriber's "+
+				"memory limit; fix those events, or set MaxHeldBytes to stop fetching instead",
+				"limit", b.limit)
+		}
 		switch l.isFull.Store(isFull); {
 		case !isFull:
 			return max(1, min(n, share/int(b.size.Load())))
 		case u.owed > 0 && (u.owed != l.owed || time.Since(l.asked) > owedInterval):
 			l.owed, l.asked = u.owed, time.Now()
 			return 1
-		case !u.isBusy && time.Since(began) > 2*storeAfter &&
-			time.Since(l.logged) > fullLogInterval:
-			l.logged = time.Now()
+		case !u.isBusy && time.Since(began) > 2*storeAfter && l.mayWarn():
 			b.log.WarnContext(ctx, "failing events and their successors fill the subscriber's "+
 				"memory, so other keys wait too; fix or park those events, or raise MaxHeldBytes",
 				"limit", b.limit)
@@ -123,10 +133,28 @@ func (b *budget) await(ctx context.Context, l *lanes, n int) int {
 	return 0
 }
 
+// counted returns the bytes that count towards the limit.
+func (b *budget) counted(u usage) int {
+	if b.isSoft && b.cannotStore.Load() {
+		return u.bytes - u.failed - u.blocked
+	}
+	return u.bytes
+}
+
+// mayWarn limits how often a part's memory is reported.
+func (a *account) mayWarn() bool {
+	if time.Since(a.logged) <= fullLogInterval {
+		return false
+	}
+	a.logged = time.Now()
+	return true
+}
+
 // usage describes the unfinished messages of a part.
 type usage struct {
 	bytes   int  // includes failed messages that the source has taken back
 	owed    int  // how many of those are due
+	failed  int  // the bytes of the messages that wait for a retry
 	blocked int  // the bytes of failed messages' successors
 	isBusy  bool // a message is being handled
 }
@@ -138,7 +166,7 @@ func (l *lanes) usage() (u usage) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, p := range l.postponed {
-		u.bytes += p.size
+		u.bytes, u.failed = u.bytes+p.size, u.failed+p.size
 	}
 	for _, at := range l.byKey {
 		if at.current != nil {
@@ -153,7 +181,8 @@ func (l *lanes) usage() (u usage) {
 			if l.postponed[a.sequence] != nil || at.has(a.sequence) {
 				continue
 			}
-			if u.bytes += a.size; time.Until(a.until) <= l.ackWait {
+			u.bytes, u.failed = u.bytes+a.size, u.failed+a.size
+			if time.Until(a.until) <= l.ackWait {
 				u.owed++
 			}
 		}

@@ -38,6 +38,8 @@ type Config struct {
 	// MaxHeldBytes is the size of the messages in memory at which fetching pauses or, with
 	// RunHolding, payloads move to a temporary file. Fetches in progress and partitions that hold
 	// little can exceed it by half, plus one message per partition. Defaults to 16 MiB.
+	// If it is not set, failing messages that cannot move to the database do not count, so that
+	// they do not stall other keys. Transports always set it.
 	MaxHeldBytes int
 	// Adopt is called for a message from another system, as cloudevents.Binding.DecodeForeign
 	// returns it: the ID is stable, Attributes has the CloudEvents type, subject and extensions,

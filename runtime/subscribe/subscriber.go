@@ -66,6 +66,7 @@ func New(source Source, handler inbox.Handler, config Config) (*Subscriber, erro
 	if m, ok := handler.(inbox.Maintained); ok {
 		consumer = m.Config()
 	}
+	isSoft := config.MaxHeldBytes == 0
 	config = config.withDefaults(consumer)
 	if err := config.validate(consumer); err != nil {
 		return nil, err
@@ -73,7 +74,7 @@ func New(source Source, handler inbox.Handler, config Config) (*Subscriber, erro
 	s := &Subscriber{
 		source: source, handler: handler, config: config, reader: newReader(consumer, config),
 		slots: make(chan struct{}, config.Concurrency), sets: consumer.Set > 1,
-		budget: newBudget(config),
+		budget: newBudget(config, isSoft),
 	}
 	s.retrier = s.newRetrier()
 	s.router, _ = handler.(router)

@@ -48,7 +48,7 @@ func copyOf(d *Delivery) *Delivery {
 // shouldStore reports whether a failed delivery should move to the database. It will have been
 // failing for wait by its next attempt.
 func (s *Subscriber) shouldStore(l *lanes, d *Delivery, cause error, wait time.Duration) bool {
-	if s.retrier == nil || s.config.MaxWaiting < 0 || d.Err != nil {
+	if s.config.MaxWaiting < 0 || d.Err != nil {
 		return false
 	}
 	if m, ok := d.Receipt.(*held); ok && d.Attempt > 1 && m.holder.room() <= 0 {
@@ -63,9 +63,16 @@ func (s *Subscriber) shouldStore(l *lanes, d *Delivery, cause error, wait time.D
 func (s *Subscriber) store(
 	ctx context.Context, l *lanes, d *Delivery, cause error, delay time.Duration,
 ) bool {
+	if s.retrier == nil {
+		s.budget.cannotStore.Store(true)
+		return false
+	}
 	next := l.successors(d)
 	n, err := s.retrier.Store(ambient.WithAttempts(ctx, d.Attempt), d.Message, cause, delay,
 		messagesOf(next)...)
+	if err != nil || n > 0 {
+		s.budget.cannotStore.Store(err != nil)
+	}
 	if err != nil && s.failing.mayLog() {
 		s.config.Logger.WarnContext(ctx, "failing messages stay with the broker, "+
 			"where they can delay other keys", "reason", err)

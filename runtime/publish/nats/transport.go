@@ -110,6 +110,7 @@ func (t *Transport) Publisher(ctx context.Context, _ transport.Topology) (outbox
 func (t *Transport) Subscriber(
 	ctx context.Context, topology transport.Topology, c transport.Consumer, config subscribe.Config,
 ) (transport.Subscriber, error) {
+	config.MaxHeldBytes = cmp.Or(config.MaxHeldBytes, broker.DefaultMaxHeldBytes)
 	all := new(subscribers)
 	for _, topic := range c.AllTopics() {
 		if err := t.with(ctx, func(ctx context.Context) error {

@@ -1,0 +1,97 @@
+package subscribe_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
+)
+
+// transactionsOnly is a store in which no message can wait. Every claim succeeds.
+type transactionsOnly struct{ inbox.BaseStore[any] }
+
+func (transactionsOnly) Doorbell() *storage.Doorbell { return new(storage.Doorbell) }
+
+func (transactionsOnly) InTx(_ context.Context, p inbox.InTxParams[any]) (inbox.InTxResult, error) {
+	return inbox.InTxResult{}, p.Run(new(int))
+}
+
+func (transactionsOnly) Redispatch(
+	context.Context, any, inbox.RedispatchParams,
+) (inbox.RedispatchResult, error) {
+	return inbox.RedispatchResult{}, nil
+}
+
+func (transactionsOnly) Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error) {
+	return inbox.HandledResult{}, nil
+}
+
+func (transactionsOnly) Claim(context.Context, any, inbox.ClaimParams) (inbox.ClaimResult, error) {
+	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
+}
+
+func TestFailingMessagesThatCannotBeStoredStallOtherKeysOnlyWithALimit(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		hasInbox bool
+		limit    int
+		warning  string
+	}{
+		"custom handler":      {false, 0, "set MaxHeldBytes"},
+		"store without holds": {true, 0, "set MaxHeldBytes"},
+		"explicit limit":      {true, 16 << 20, "raise MaxHeldBytes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, payload := newBroker(time.Minute), make([]byte, 1<<20)
+				for range 40 {
+					m := event("x", "failing")
+					m.Payload = payload
+					publish(t, b, m)
+				}
+				publish(t, b, event("x", "other"))
+				var passed atomic.Bool
+				handle := func(_ context.Context, m *outbox.Message) (inbox.Outcome, error) {
+					if m.Key == "other" {
+						passed.Store(true)
+						return inbox.OutcomeApplied, nil
+					}
+					return inbox.OutcomeFailed, errors.New("not yet")
+				}
+				var h inbox.Handler = handlerFunc(handle)
+				if c.hasInbox {
+					h = inbox.New[any]("books", transactionsOnly{}, map[string]inbox.Route[any]{
+						"x@1": func(ctx context.Context, _ any, m *outbox.Message) error {
+							_, err := handle(ctx, m)
+							return err
+						},
+					})
+				}
+				var log strings.Builder
+				s, err := subscribe.New(&source{broker: b}, h, subscribe.Config{
+					MaxHeldBytes: c.limit, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+				})
+				if err != nil {
+					t.Fatal(err)
+				}
+				stop := servicetest.Go(t, s.Run)
+				time.Sleep(40 * time.Second)
+				stop()
+				if passed.Load() != (c.limit == 0) || !strings.Contains(log.String(), c.warning) {
+					t.Errorf("the other key passed: %v; want the warning %q in:\n%s",
+						passed.Load(), c.warning, &log)
+				}
+			})
+		})
+	}
+}
