@@ -239,7 +239,7 @@ var errUnhandled = errors.New("no running release handles the event; " +
 
 // isWanted reports whether a release that handles m is running, or may be about to start. It
 // returns errUnhandled if none has started within newEventGrace, or if m is waiting for one that
-// has been rolled back.
+// has been rolled back. Older generated code waits without that limit.
 func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, error) {
 	switch running, age, err := i.isRunning(ctx, i.handlersNotice(m.Type, m.Topic)); {
 	case err != nil || running:
@@ -248,9 +248,12 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 		return false, errUnhandled
 	}
 	known, imported := i.config.Imported[m.Source]
+	isNewImport := imported && !slices.Contains(known, m.Type)
 	switch {
 	case i.config.Unknown == PolicyPark: // which delays no key
-		return i.isNew(m) || imported && !slices.Contains(known, m.Type), nil
+		return i.isNew(m) || isNewImport, nil
+	case i.isOlder && isNewImport:
+		return i.awaitsImport(ctx, m)
 	case !i.isNew(m):
 		i.announceIgnored(ctx, m)
 		return false, nil
@@ -259,7 +262,7 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 	switch age, err := i.age(ctx, notice); {
 	case err != nil || age < 2*ignoreInterval:
 		return false, err
-	case i.fleet.unchanged(i.notice("", m.Type), 0) < newEventGrace:
+	case i.isOlder, i.fleet.unchanged(i.notice("", m.Type), 0) < newEventGrace:
 		return true, nil
 	default:
 		return false, errUnhandled

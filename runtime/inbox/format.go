@@ -30,6 +30,9 @@ type Format struct {
 
 	External  bool // neither this service nor an imported one enqueues the event
 	AnySource bool // Config.Sources does not apply
+	// AnyTopic makes this the event of a message whose topic is unknown and whose type matches no
+	// format, provided that this is the only format without a Type.
+	AnyTopic bool
 }
 
 // wireNames returns the names under which other releases see the handled events that they have no

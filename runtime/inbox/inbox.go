@@ -65,6 +65,7 @@ func (o Outcome) String() string {
 type Inbox[Tx any] struct {
 	consumer   string
 	store      Store[Tx]
+	isOlder    bool // see isOlderStore
 	routes     map[string]Route[Tx]
 	names      map[string]bool // of the events that it handles in some version
 	catalogue  map[string]bool // of the events that Config.Catalogue has, or had
@@ -99,7 +100,10 @@ func New[Tx any](consumer string, store Store[Tx], routes map[string]Route[Tx]) 
 		name, _, _ := strings.Cut(typeName, "@")
 		names[name] = true
 	}
-	return &Inbox[Tx]{consumer: consumer, store: store, routes: routes, names: names}
+	return &Inbox[Tx]{
+		consumer: consumer, store: store, isOlder: isOlderStore(store),
+		routes: routes, names: names,
+	}
 }
 
 // Configure replaces the configuration and returns the inbox. Call it before the inbox handles
@@ -109,6 +113,9 @@ func (i *Inbox[Tx]) Configure(config Config) *Inbox[Tx] {
 		panic(err)
 	}
 	config.MaxAttempts = min(config.MaxAttempts, math.MaxInt32) // as databases count them
+	if i.isOlder {
+		config.Formats = withAnyTopic(config.Formats)
+	}
 	i.config, i.batches, i.sets, i.catalogue = config, nil, nil, map[string]bool{}
 	i.typePlaces, i.wireTypes = typePlaces(config.Formats), map[string]bool{}
 	for _, f := range config.Formats {
@@ -312,7 +319,7 @@ func (i *Inbox[Tx]) transact(
 		case ClaimHeld:
 			return cmp.Or(i.checkHorizon(ctx, tx), ErrHeld)
 		case ClaimDuplicate:
-			r, err := i.store.Redispatch(ctx, tx, RedispatchParams{Causation: m.ID})
+			r, err := i.store.Redispatch(ctx, tx, RedispatchParams{Causation: i.forHandler(m).ID})
 			due = r.Due
 			return err
 		default:
@@ -362,9 +369,9 @@ func (i *Inbox[Tx]) callIn(ctx context.Context, tx Tx, m *outbox.Message, s *sea
 	if deadline, ok := ctx.Deadline(); ok {
 		defer health.Watch(ctx, "consumer "+i.consumer, max(0, time.Until(deadline))).Done()
 	}
-	route := i.routes[m.TypeName()]
-	err = i.around(m, func(ctx context.Context) error {
-		err := route(ctx, tx, m)
+	route, seen := i.routes[m.TypeName()], i.forHandler(m)
+	err = i.around(seen, func(ctx context.Context) error {
+		err := route(ctx, tx, seen)
 		if err == nil && s != nil && !s.taken { // an ordinary handler, which needs isolation
 			return errSetChanged
 		}

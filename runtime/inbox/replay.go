@@ -15,7 +15,8 @@ import (
 
 // A replay starts only if no earlier dead message of its key has Replays above 0. That covers
 // replays that are pending, running, interrupted or failed, in any release. Replays do not use
-// holds, because a parked message must not delay its key's new events.
+// holds, because a parked message must not delay its key's new events. Older generated code has a
+// weaker rule; see mayPass.
 
 const (
 	replayChunk   = 10              // messages read at a time, since they may be large
@@ -124,7 +125,7 @@ func (i *Inbox[Tx]) isHeldBack(ctx context.Context, pass replayPass, d DeadMessa
 			switch p.After = earlier.Number; {
 			case earlier.Number >= d.Number:
 				return false, nil
-			case !earlier.isReplay():
+			case !earlier.isReplay(), i.mayPass(earlier):
 				pass.checked[d.Key] = earlier.Number
 			case earlier.RecordID() != d.RecordID():
 				return true, nil
@@ -164,7 +165,7 @@ func (i *Inbox[Tx]) replayOne(
 	d.Attempts++
 	d.Error = d.errorAfterReplay(storedError(ctx, m, failed.Err))
 	_, err = i.record(ctx, 0, d)
-	return false, err
+	return i.isOlder && !d.Blocking, err // see mayPass
 }
 
 // markReplay begins the replay of a dead message, or leaves it to another process. It reports false

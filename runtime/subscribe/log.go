@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"slices"
-	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
@@ -33,10 +32,12 @@ func (s *Subscriber) withOrigin(log *slog.Logger, m *outbox.Message) *slog.Logge
 
 // logIgnored logs why a message was ignored, once per type and reason.
 func (s *Subscriber) logIgnored(ctx context.Context, log *slog.Logger, m *outbox.Message) {
-	var since time.Time
+	var consumer inbox.Config
 	if h, ok := s.handler.(inbox.Maintained); ok {
-		since = h.Config().Since
+		consumer = h.Config()
 	}
+	since, level := consumer.Since, slog.LevelInfo
+	known, imported := consumer.Imported[m.Source]
 	h, named := s.handler.(interface{ Consumer() string })
 	var attrs []any
 	reason := "an event type that the consumer does not handle"
@@ -46,10 +47,13 @@ func (s *Subscriber) logIgnored(ctx context.Context, log *slog.Logger, m *outbox
 	case m.OnlyFor == "" && !m.CreatedAt.IsZero() && m.CreatedAt.Before(since):
 		reason = "events that were enqueued before the consumer's starting point"
 		attrs = []any{"since", since, "enqueued_at", m.CreatedAt}
+	case imported && !slices.Contains(known, m.Type) && consumer.Unknown != inbox.PolicyIgnore:
+		reason += "; it is new in an imported service, and unknown: park would keep it"
+		level = slog.LevelWarn
 	case s.router != nil:
 		reason += ", or an event of a retired store"
 	}
 	if s.ignoredTypes.first(reason + m.TypeName()) {
-		log.InfoContext(ctx, "skipping "+reason+" (logged once per type)", attrs...)
+		log.Log(ctx, level, "skipping "+reason+" (logged once per type)", attrs...)
 	}
 }

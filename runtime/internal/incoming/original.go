@@ -150,7 +150,7 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	// An event of a topic that the consumer has dropped must not become that of its last topic.
 	isEvent := func(f Format) bool { return f.name() == dead.Type }
 	if dead.Type != external.Untyped && !slices.ContainsFunc(r.all, isEvent) {
-		r.oneTopic = false
+		r.oneTopic, r.isDropped = false, true
 	}
 	o := OriginalOf(dead)
 	switch {

@@ -34,6 +34,7 @@ type formatFields = struct {
 
 	External  bool
 	AnySource bool
+	AnyTopic  bool
 }
 
 // Decoder is subscribe.Decoder.
@@ -53,6 +54,8 @@ type Reader struct {
 	types   []outbox.PayloadType
 	// oneTopic reports that any name, such as a mirror's, stands for the consumer's only topic.
 	oneTopic bool
+	// isDropped reports that the consumer has dropped the event that Reread is reading.
+	isDropped bool
 }
 
 // New returns a reader for a consumer's topics and formats, and its catalogue's types.

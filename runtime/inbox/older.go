@@ -1,0 +1,71 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// This file holds the rules for code that 29beab3b or an earlier release generated. Such programs
+// rely on that release's behaviour, and they lack the commands that the current rules may need,
+// such as inbox park.
+
+// importGrace is how long a new event of an imported service waits for a release that handles it.
+const importGrace = 5 * time.Minute
+
+// isOlderStore reports whether 29beab3b or an earlier release generated a store. Every generated
+// store is an outbox store too, and only those of later releases keep process reports.
+func isOlderStore(store any) bool {
+	_, isGenerated := store.(storage.Store)
+	_, keepsReports := store.(storage.ProcessStore)
+	return isGenerated && !keepsReports
+}
+
+// withAnyTopic returns a copy of the formats in which each accepts messages of unknown topics.
+func withAnyTopic(formats []Format) []Format {
+	formats = slices.Clone(formats)
+	for n := range formats {
+		formats[n].AnyTopic = true
+	}
+	return formats
+}
+
+// forHandler returns m as its handler sees it. Older handlers get the id that the producer sent,
+// although the inbox deduplicates by an id that other events cannot share.
+func (i *Inbox[Tx]) forHandler(m *outbox.Message) *outbox.Message {
+	if !i.isOlder || !hasFormerID(m) || !incoming.SharesFormerID(m) {
+		return m
+	}
+	sent := *m
+	sent.ID, sent.FormerID = m.FormerID, outbox.ID{}
+	return &sent
+}
+
+// awaitsImport reports whether m, a new event of an imported service, is within its importGrace.
+// The notice ignores records the end of that time, so that it does not recur after a restart.
+func (i *Inbox[Tx]) awaitsImport(ctx context.Context, m *outbox.Message) (bool, error) {
+	notice := i.notice(ignores, m.Type)
+	switch age, err := i.age(ctx, notice); {
+	case err != nil || age < ignoreInterval:
+		return false, err
+	case age == absent && i.fleet.unchanged(notice, 0) < importGrace:
+		return true, nil
+	default:
+		return false, i.renew(ctx, ignores, m.Type)
+	}
+}
+
+// mayPass reports whether later replays of a key may start before d, whose replay was requested.
+// With older code they pass a replay that has failed, or that began more than replayTimeout ago.
+func (i *Inbox[Tx]) mayPass(d DeadMessage) bool {
+	if !i.isOlder || d.Blocking || d.Replaying {
+		return false
+	}
+	return !strings.Contains(d.Error, replayInterrupted) ||
+		i.fleet.unchanged(ReadAttemptsParams{Event: d.ID}, d.Replays) > replayTimeout
+}
