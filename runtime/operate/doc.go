@@ -147,6 +147,6 @@
 // slice of such subscribers.
 //
 // The verify command checks its consumers only with --consumers, which calls the functions in
-// Config.Consumers and so may create or update subscriptions. A webhook receiver's consumers are
-// checked at start-up instead.
+// Config.Consumers and so may create or update subscriptions. Their findings are warnings, unless
+// --strict is given. A webhook receiver's consumers are checked at start-up instead.
 package operate

@@ -15,9 +15,9 @@ import (
 )
 
 // Subscriber delivers messages to a consumer of Config.Consumers. It may also have the methods Lag
-// and Joined of transport.Subscriber, and CheckOrder(context.Context) error. For verify
-// --consumers, an error from CheckOrder is a warning unless its method Warning() bool returns
-// false.
+// and Joined of transport.Subscriber, and CheckOrder(context.Context) error. The verify
+// command reports an error from CheckOrder as a warning. With --strict, the error is a problem if
+// its method Warning() bool returns false.
 type Subscriber interface {
 	// Run blocks until it fails, or until ctx is done and the running handlers have returned.
 	Run(ctx context.Context) error
@@ -183,11 +183,14 @@ func (v *verification) checkWiredConsumers(ctx context.Context) (found []transpo
 			err, usual = checker.CheckOrder(ctx), transport.Warning
 		}
 		cancel()
-		if err != nil {
-			found = append(found, transport.Finding{
-				Severity: severity(err, usual), Consumer: name, Message: err.Error(),
-			})
+		if err == nil {
+			continue
 		}
+		f := transport.Finding{Severity: severity(err, usual), Consumer: name, Message: err.Error()}
+		if f.Severity == transport.Problem && !v.strict {
+			f.Severity, f.Message = transport.Warning, f.Message+" (verify --strict fails on this)"
+		}
+		found = append(found, f)
 	}
 	return found
 }

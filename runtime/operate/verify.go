@@ -27,6 +27,7 @@ type verification struct {
 	*call
 	problems int
 	connect  bool // whether to call Config.Consumers
+	strict   bool // whether their findings can be problems
 
 	extraTopics []string // checked beside those of the events
 }
@@ -90,10 +91,12 @@ func runVerify(ctx context.Context, c *call) error {
 		"maximum number of `payloads` to check per type and state; 0 for all")
 	connect := c.flags.Bool("consumers", false,
 		"also connect and check consumers that are wired by hand; this may create them")
+	strict := c.flags.Bool("strict", false,
+		"like --consumers, but fail if such a consumer cannot connect or can lose events")
 	if err := c.parseAlone(); err != nil {
 		return err
 	}
-	v := &verification{call: c, connect: *connect}
+	v := &verification{call: c, connect: *connect || *strict, strict: *strict}
 	first, service := v.program, []func(context.Context) error{v.broker, v.schemas}
 	if c.member != nil { // the service as a whole has been checked
 		first, service = v.migrations, nil

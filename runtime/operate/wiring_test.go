@@ -66,9 +66,9 @@ type lossyQueue struct{ error }
 
 func (lossyQueue) Warning() bool { return false }
 
-func TestVerifyFailsOnASubscriberThatCanLoseEvents(t *testing.T) {
+func TestStrictVerifyFailsOnASubscriberThatCanLoseEvents(t *testing.T) {
 	finding := fmt.Errorf("queue: %w", lossyQueue{errors.New("it has a length limit")})
-	code, out := runWired(t, errors.Join(errors.New("unordered"), finding), "verify", "--consumers")
+	code, out := runWired(t, errors.Join(errors.New("unordered"), finding), "verify", "--strict")
 	if code != operate.ExitProblems {
 		t.Errorf("got exit code %d and:\n%s", code, out)
 	}
