@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -60,22 +62,24 @@ func newPublisher(handlers ...handler) *outboxlocal.Publisher {
 // relay runs a relay in simulated time until it has published or given up on all events.
 func relay(t *testing.T, store *outboxtest.MemStore, p outbox.Publisher) outbox.Stats {
 	t.Helper()
+	return relayFor(t, 0, store, p)
+}
+
+// relayFor is like relay for events that take about the given time.
+func relayFor(
+	t *testing.T, d time.Duration, store *outboxtest.MemStore, p outbox.Publisher,
+) outbox.Stats {
+	t.Helper()
 	r, err := outbox.NewRelay(store, p, outbox.Config{
 		MaxAttempts: 4, Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- r.Run(ctx) }()
-	for len(store.Pending()) > 0 {
-		time.Sleep(time.Second) // of the bubble
-	}
-	cancel()
-	if err := <-ended; err != nil {
-		t.Fatal(err)
-	}
+	stop := servicetest.Go(t, r.Run)
+	time.Sleep(d)
+	eventually.Equal(t, "pending events", func() int { return len(store.Pending()) }, 0)
+	stop()
 	return r.Stats()
 }
 
@@ -132,7 +136,7 @@ func TestAnEventThatBlocksHoldsItsKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var applied []string
 		repaired := time.Now().Add(24 * time.Hour)
-		stats := relay(t, enqueue(t, 2), newPublisher(
+		stats := relayFor(t, 25*time.Hour, enqueue(t, 2), newPublisher(
 			func(_ context.Context, m *outbox.Message) error {
 				if time.Now().Before(repaired) {
 					return &inbox.HandlerError{Err: inbox.ErrBlocked, Called: true}
