@@ -13,8 +13,10 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	plain "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -141,12 +143,9 @@ func TestReconcileRepairsMissingEvents(t *testing.T) {
 			func(_ context.Context, _ *sql.Tx, key string) (events.ChargeCreatedV1, error) {
 				return events.ChargeCreatedV1{ID: uuid.MustParse(key)}, nil
 			})
-		operate.Run(t.Context(), operate.Config{
+		servicetest.Command(t, operate.Config{
 			Store: w.store, Types: events.PayloadTypes(), Repairs: []reconcile.Repair{repair},
-		}, operate.Process{
-			Args:   strings.Fields("reconcile --repair --write --reason test"),
-			Stdout: t.Output(), Stderr: t.Output(), User: "operator",
-		})
+		}, "reconcile --repair --write --reason test")
 		outboxtest.RequirePublished(t, w.store, events.ChargeCreatedV1{ID: id})
 	}, direct)
 }
@@ -154,7 +153,7 @@ func TestReconcileRepairsMissingEvents(t *testing.T) {
 func TestListenerHearsOtherProcesses(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		w := r.create(t)
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 		defer cancel()
 		p := storage.ListenParams{Ring: cancel, Ready: sync.OnceFunc(func() {
 			_, err := w.connect(1).store.Notify(ctx, storage.NotifyParams{})

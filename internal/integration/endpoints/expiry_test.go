@@ -70,6 +70,25 @@ func TestFinishKeyLastsForItsTTLAfterTheJob(t *testing.T) {
 	})
 }
 
+func TestRelayWithoutRightsOnJobsStillSweepsKeys(t *testing.T) {
+	t.Parallel()
+	url, db := createPostgreSQL(t)
+	server := httptest.NewServer(connect(t, "postgresql", url, nil))
+	defer server.Close()
+	equal(t, "finished", post(server.URL+"/charges", uuid.NewString(), tenEuros).status, 201)
+	equal(t, "waiting", post(server.URL+"/payments", uuid.NewString(), tenEuros).status, 409)
+	passHours(t, "postgresql", db, 100)
+
+	role := "relay_" + uuid.NewString()[:8]
+	execute(t, db, "CREATE ROLE "+role)
+	defer execute(t, db, "DROP OWNED BY "+role+"; DROP ROLE "+role)
+	execute(t, db, "GRANT SELECT, UPDATE, DELETE ON idempotency_key TO "+role)
+	relay := connect(t, "postgresql", url+"&role="+role, nil)
+	n, err := idempotency.Sweep(t.Context(), relay.store.(idempotency.Sweeper))
+	must(t, err)
+	equal(t, "swept keys", n, 1)
+}
+
 // oneBill gives every request the same unique job.
 type oneBill struct{}
 

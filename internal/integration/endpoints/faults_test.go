@@ -21,6 +21,7 @@ import (
 
 	"github.com/go-sql-driver/mysql"
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 )
@@ -150,9 +151,8 @@ func TestServersEachRequestPaysOnceUnderFaults(t *testing.T) {
 		}
 		kinds := len(replicas[0].faults(t))
 		for _, n := range random.Perm(*rounds * kinds) {
-			for goal := l.confirmed.Load() + 8; l.confirmed.Load() < goal; must(t, ctx.Err()) {
-				time.Sleep(time.Duration(1+rand.IntN(50)) * time.Millisecond)
-			}
+			goal := l.confirmed.Load() + 8
+			eventually.True(t, "further payments", func() bool { return l.confirmed.Load() >= goal })
 			replicas[random.IntN(2)].faults(t)[n%kinds]()
 		}
 		stop()

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -34,16 +36,14 @@ func TestFinishReportsPendingDeadAndDeclinedJob(t *testing.T) {
 
 		runner, err := jobs.NewRunner(s.store, quickJobs, s.queue)
 		must(t, err)
-		done := make(chan error)
-		go func() { done <- runner.Run(t.Context()) }()
-		t.Cleanup(func() { <-done })
-		equal(t, "dead job", settle(target, key).status, 500)
+		servicetest.Go(t, runner.Run)
+		equal(t, "dead job", settle(t, target, key).status, 500)
 		expectRows(t, db, 1, 1, 1)
 
 		repaired.Store(true)
 		_, err = jobs.Replay(t.Context(), s.store, *job.Load())
 		must(t, err)
-		got := settle(target, key)
+		got := settle(t, target, key)
 		equal(t, "declined", got, response{402, true, got.body})
 		equal(t, "detail in "+got.body, strings.Contains(got.body, "card expired"), true)
 		expectRows(t, db, 1, 2, 1)
@@ -73,14 +73,17 @@ func TestFinishNeedsOnlyOnePooledConnection(t *testing.T) {
 	defer server.Close()
 	runner, err := jobs.NewRunner(s.store, jobs.Config{}, s.queue)
 	must(t, err)
-	done, statuses := make(chan error), make(chan int, 5)
-	go func() { done <- runner.Run(t.Context()) }()
-	t.Cleanup(func() { <-done })
+	servicetest.Go(t, runner.Run)
+	var keys []string
+	var clients sync.WaitGroup
 	for range 5 {
-		go func() { statuses <- settle(server.URL+"/payments", uuid.NewString()).status }()
+		key := uuid.NewString()
+		keys = append(keys, key)
+		clients.Go(func() { post(server.URL+"/payments", key, tenEuros) })
 	}
-	for range 5 {
-		equal(t, "status", <-statuses, 201)
+	clients.Wait()
+	for _, key := range keys {
+		equal(t, "status", settle(t, server.URL+"/payments", key).status, 201)
 	}
 	expectRows(t, db, 5, 10, 5)
 }

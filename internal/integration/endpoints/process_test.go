@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -80,18 +81,32 @@ func launch(t *testing.T, engine, url, provider, killAt string) (_ *exec.Cmd, ad
 func start(t *testing.T, engine, url, provider, killAt string) (address string, killed func()) {
 	cmd, address := launch(t, engine, url, provider, killAt)
 	return address, func() {
-		defer time.AfterFunc(time.Minute, func() { _ = cmd.Process.Signal(os.Interrupt) }).Stop()
+		interrupt := func() { _ = cmd.Process.Signal(os.Interrupt) }
+		defer time.AfterFunc(eventually.Patience, interrupt).Stop()
 		equal(t, "exit", fmt.Sprint(cmd.Wait()), "signal: killed")
 	}
 }
 
 // settle repeats a request while it is in flight.
-func settle(url, key string) response {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		if got := post(url, key, tenEuros); got.status != 409 || time.Now().After(end) {
-			return got
-		}
-	}
+func settle(t *testing.T, url, key string) (got response) {
+	t.Helper()
+	eventually.True(t, "the request is no longer in flight", func() bool {
+		got = post(url, key, tenEuros)
+		return got.status != http.StatusConflict
+	})
+	return got
+}
+
+func TestNilUUIDIsAKeyByDefault(t *testing.T) {
+	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
+		server := httptest.NewServer(connect(t, name, url, nil))
+		defer server.Close()
+		first := post(server.URL+"/charges", uuid.Nil.String(), tenEuros)
+		equal(t, "status", first.status, 201)
+		equal(t, "retry", post(server.URL+"/charges", uuid.Nil.String(), tenEuros),
+			response{201, true, first.body})
+		expectRows(t, db, 1, 1, 1)
+	})
 }
 
 func TestTwoProcessesApplyHundredRequestsOnce(t *testing.T) {
@@ -130,7 +145,7 @@ func TestKilledRequestIsAppliedOnce(t *testing.T) {
 			key := uuid.NewString()
 			equal(t, "status", post(address+"/charges", key, tenEuros).status, 0)
 			killed()
-			got := settle(survivor+"/charges", key)
+			got := settle(t, survivor+"/charges", key)
 			equal(t, point, got, response{201, point == "committed", got.body})
 			expectRows(t, db, i+1, i+1, i+1)
 		}
@@ -154,7 +169,7 @@ func TestFinishPaysOnceWhereverKilled(t *testing.T) {
 				post(address+"/payments", key, tenEuros)
 				killed()
 				address, _ = start(t, name, url, provider.URL, "")
-				got, all := settle(address+"/payments", key), ""
+				got, all := settle(t, address+"/payments", key), ""
 				for _, ref := range payments.Range {
 					all += fmt.Sprintf(`{"reference":"%s"}`, ref)
 				}

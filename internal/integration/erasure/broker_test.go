@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -21,17 +22,16 @@ import (
 // testAgeLimit runs verify and erase before and after limit gives the topic orders an age limit.
 func testAgeLimit(w *world, open func() transport.Transport, limit func(limited bool)) {
 	store := sqlite.NewStore(w.open(2))
-	run := func(args ...string) string {
-		var out strings.Builder
-		operate.Run(w.Context(), operate.Config{Service: service.Config{
+	run := func(command string) string {
+		output, _ := servicetest.Try(w, operate.Config{Service: service.Config{
 			Store: store, Transport: open(), Handlers: sqlite.Handlers{}.Bind(store),
-		}}, operate.Process{Args: args, Stdout: &out, Stderr: &out})
-		return out.String()
+		}}, command)
+		return output
 	}
 	w.equal("setup", run("setup"), "The broker is set up. Run verify to check it.\n")
 	for _, limited := range []bool{false, true} {
 		limit(limited)
-		output := run("verify") + run("erase", "--subject", ann.id.String())
+		output := run("verify") + run("erase --subject "+ann.id.String())
 		for text, want := range map[string]bool{
 			"topic orders: it carries personal data":    !limited,
 			"topic customers: it carries personal data": false,

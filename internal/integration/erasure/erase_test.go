@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/erase"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -82,7 +83,9 @@ func TestRunningJobIsCancelledAndErasedLater(t *testing.T) {
 	w.enqueue("ReceiptSendV1", cy.json("running"))
 	w.startRunner(3 * time.Second)
 	w.awaitRows("job WHERE cursor <> ''", 1)
-	w.await("the erasure", func() bool { return w.erase(erase.Options{Discard: true}).Complete() })
+	eventually.True(w, "the erasure is complete", func() bool {
+		return w.erase(erase.Options{Discard: true}).Complete()
+	})
 	w.equal("Ann's rows", w.search(ann.email), map[string]int{})
 	w.awaitRows("job WHERE result <> ''", 1)
 }

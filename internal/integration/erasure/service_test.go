@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -49,7 +50,7 @@ func (w *world) startRelay() {
 		Logger: w.log, Observer: w.reported,
 	})
 	w.must(err)
-	w.background(relay.Run)
+	servicetest.Go(w, relay.Run)
 }
 
 var errDeclined = &idempotency.Error{Code: "declined", Status: 402, Store: true}
@@ -83,7 +84,7 @@ func (w *world) startRunner(lease time.Duration) (calls *atomic.Int64) {
 		Lease: lease, Logger: w.log, Observer: w.reported,
 	}, jobs.Queue{Name: "default", Routes: []jobs.Route{{Type: w.JobTypes()[0], Run: run}}})
 	w.must(err)
-	w.background(runner.Run)
+	servicetest.Go(w, runner.Run)
 	return calls
 }
 

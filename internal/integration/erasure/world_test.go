@@ -13,12 +13,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
@@ -167,27 +167,9 @@ func (w *world) count(from string) (n int) {
 	return n
 }
 
-// await waits for a condition. Its limit is below the minute after which a relay rereads a held
-// key by itself.
-func (w *world) await(name string, done func() bool) {
-	w.Helper()
-	for deadline := time.Now().Add(50 * time.Second); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			w.Fatalf("timed out waiting for %s\n%s", name, w.reported)
-		}
-	}
-}
-
 func (w *world) awaitRows(from string, n int) {
 	w.Helper()
-	w.await(fmt.Sprint(n, " rows of ", from), func() bool { return w.count(from) == n })
-}
-
-// background runs f until the test ends.
-func (w *world) background(f func(context.Context) error) {
-	done := make(chan error)
-	go func() { done <- f(w.Context()) }()
-	w.Cleanup(func() { <-done })
+	eventually.Equal(w, "rows of "+from, func() int { return w.count(from) }, n)
 }
 
 var listTables = map[string]string{

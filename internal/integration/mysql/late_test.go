@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -29,7 +30,7 @@ func (w *world) watch(p *outboxtest.RecordingPublisher) (await func(seq int64)) 
 	w.relay(s, p)
 	return func(seq int64) {
 		w.Helper()
-		w.eventually("the relay advances", func() bool { return s.position.Load() >= seq })
+		eventually.True(w, "the relay advances", func() bool { return s.position.Load() >= seq })
 	}
 }
 
@@ -49,7 +50,7 @@ func TestLateCommitKeepsItsOrderAndDelaysNoOtherEvent(t *testing.T) {
 		rolledBack, late := w.begin(thing("never", 0)), w.begin(things("late", size)...)
 		w.enqueue(things("other", 5)...)
 		await(int64(size) + 7)
-		w.eventually("other events are settled", func() bool { return w.count("outbox") == 0 })
+		w.awaitSettled()
 		w.must(rolledBack.Rollback())
 		w.must(late.Commit())
 		w.enqueue(thing("late", size))
@@ -73,7 +74,7 @@ func TestInsertThatStallsBeforeItsRowExistsIsNotSkipped(t *testing.T) {
 		_, err := w.store.Enqueue(t.Context(), late, thing("first", 0), thing("late", 1))
 		inserted <- err
 	}()
-	w.eventually("the INSERT stalls", func() bool {
+	eventually.True(w, "the INSERT stalls", func() bool {
 		return w.count("DUAL WHERE IS_USED_LOCK(CONCAT(DATABASE(), 'arrived'))") == 1
 	})
 	await := w.watch(p)
@@ -87,7 +88,7 @@ func TestInsertThatStallsBeforeItsRowExistsIsNotSkipped(t *testing.T) {
 	w.must(late.Commit())
 	w.enqueue(thing("late", 2))
 	w.equal("order", w.published(p, 3)["late"], []int{1, 2})
-	w.eventually("the report is deleted", func() bool {
+	eventually.True(w, "the report is deleted", func() bool {
 		_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
 		return err == nil && w.count("outbox_slow") == 0
 	})
@@ -117,7 +118,7 @@ func TestRestartChangesTheIncarnation(t *testing.T) {
 		return r.Incarnation
 	}
 	before := incarnation()
-	w.eventually("the server is older than its clock's resolution", func() bool {
+	eventually.True(w, "the server is older than its clock's resolution", func() bool {
 		return w.count("DUAL WHERE (UUID_SHORT() >> 24 & 0xffffffff) < UNIX_TIMESTAMP()") == 1
 	})
 	w.equal("without a restart", incarnation(), before)

@@ -39,7 +39,7 @@ func TestLongListsDoNotWaitForOpenTransactions(t *testing.T) {
 	w.equal("enqueued", r.Enqueued, n)
 	w.relay(w.store, p)
 	w.equal("in order", slices.IsSorted(w.published(p, 2*n)["a"][n:]), true)
-	w.eventually("settled", func() bool { return w.count("outbox") == 0 })
+	w.awaitSettled()
 }
 
 func TestPayloadsMayExceedTheSortBuffer(t *testing.T) {

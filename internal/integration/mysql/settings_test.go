@@ -55,7 +55,7 @@ func TestSettingsDoNotChangeEvents(t *testing.T) {
 			for i, key := range keys {
 				w.equal(key, got[key], []int{i})
 			}
-			w.eventually("settled", func() bool { return w.count("outbox") == 0 })
+			w.awaitSettled()
 			w.must(open.Rollback())
 		})
 	}
@@ -115,7 +115,7 @@ func TestStoreNeedsOnlyRowPrivileges(t *testing.T) {
 	await(2)
 	w.must(late.Commit())
 	w.published(p, 2)
-	w.eventually("settled", func() bool { return w.count("outbox") == 0 })
+	w.awaitSettled()
 }
 
 func TestConnectionThatBecameReadOnlyIsReplaced(t *testing.T) {

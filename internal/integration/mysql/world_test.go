@@ -9,19 +9,21 @@ import (
 	"log/slog"
 	"os"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
-// patience ends a test that hangs. It is shorter than the relay's sweep, which would hide a skip.
+// patience limits the wait for published events. It is shorter than the interval of the relay's
+// sweep, which would hide a skipped event.
 const patience = 50 * time.Second
 
 // world is a database with the tables of a fixture.
@@ -70,15 +72,10 @@ func (w *world) fails(err error, text string) {
 	}
 }
 
-func (w *world) eventually(what string, condition func() bool) {
+// awaitSettled waits until the outbox is empty.
+func (w *world) awaitSettled() {
 	w.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !condition(); <-tick.C {
-		if time.Now().After(deadline) {
-			w.Fatalf("not within %v: %s", patience, what)
-		}
-	}
+	eventually.Equal(w, "pending events", func() int { return w.count("outbox") }, 0)
 }
 
 func (w *world) exec(statement string, args ...any) {
@@ -120,9 +117,7 @@ func (w *world) relay(store storage.Store, p *outboxtest.RecordingPublisher) {
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	w.must(err)
-	var running sync.WaitGroup
-	running.Go(func() { _ = relay.Run(w.Context()) })
-	w.Cleanup(running.Wait)
+	servicetest.Go(w, relay.Run)
 }
 
 // published waits for n messages, and returns the field n of each key's events.

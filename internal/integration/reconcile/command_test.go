@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -71,7 +72,7 @@ func TestRelayCommandReportsMissingEventsAndFailedChecks(t *testing.T) {
 	onEachEngine(t, func(w *world) {
 		w.charge(time.Hour)
 		w.exec(`DROP TABLE "order"`)
-		ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
+		ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 		defer cancel()
 		var got []any
 		w.config.Publisher = func(context.Context) (outbox.Publisher, error) {

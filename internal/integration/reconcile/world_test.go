@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/reconciled/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/reconciled/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -168,11 +169,8 @@ func (w *world) wantMissing(s reconcile.Store, want ...string) {
 // run runs an operator command, and checks its exit code and part of its output.
 func (w *world) run(command string, code int, want string) {
 	w.Helper()
-	var out strings.Builder
-	got := operate.Run(w.Context(), w.config, operate.Process{
-		Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "operator",
-	})
-	if got != code || !strings.Contains(out.String(), want) {
-		w.Errorf("%s: got %d and\n%s\nwant %d and %q", command, got, &out, code, want)
+	out, got := servicetest.Try(w, w.config, command)
+	if got != code || !strings.Contains(out, want) {
+		w.Errorf("%s: got %d and\n%s\nwant %d and %q", command, got, out, code, want)
 	}
 }
