@@ -40,20 +40,28 @@ func TestPrefixedStore(t *testing.T) {
 }
 
 func prefixedStore(t *testing.T) conformance.Harness {
-	pool := open(t)
-	migrations := os.DirFS(fixtures + "prefixed/migrations")
-	if err := migrate.Goose(t.Context(), pool, migrations); err != nil {
-		t.Fatal(err)
-	}
+	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)
 	return harness(pool, s, func(tx pgx.Tx) conformance.Tx { return prefixedTx{tx, s} })
 }
 
+var plainTables = postgresenv.Template{
+	Prepare: func(ctx context.Context, pool *pgxpool.Pool) error {
+		return migrate.Plain(ctx, pool, os.DirFS(fixtures+"plain/migrations"))
+	},
+}
+
+var prefixedTables = postgresenv.Template{
+	Prepare: func(ctx context.Context, pool *pgxpool.Pool) error {
+		return migrate.Goose(ctx, pool, os.DirFS(fixtures+"prefixed/migrations"))
+	},
+}
+
 // open returns a pool on a database of the test's own, for tests that have many transactions open
 // at once.
-func open(t *testing.T) *pgxpool.Pool {
+func open(t *testing.T, tables *postgresenv.Template) *pgxpool.Pool {
 	t.Helper()
-	config, err := pgxpool.ParseConfig(postgresenv.New(t).URL)
+	config, err := pgxpool.ParseConfig(tables.New(t).URL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,11 +77,7 @@ func open(t *testing.T) *pgxpool.Pool {
 // openPlain returns a database with the tables of the plain catalogue.
 func openPlain(t *testing.T) *pgxpool.Pool {
 	t.Helper()
-	pool := open(t)
-	if err := migrate.Plain(t.Context(), pool, os.DirFS(fixtures+"plain/migrations")); err != nil {
-		t.Fatal(err)
-	}
-	return pool
+	return open(t, &plainTables)
 }
 
 func harness(

@@ -2,11 +2,9 @@ package conformance_test
 
 import (
 	"context"
-	"os"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -22,6 +20,7 @@ type store interface {
 }
 
 func TestPlainInbox(t *testing.T) {
+	t.Parallel()
 	conformance.TestInbox(t, plainInbox)
 	conformance.TestDeadInbox(t, plainInbox)
 	conformance.TestWaitingInbox(t, plainInbox)
@@ -31,6 +30,7 @@ func TestPlainInbox(t *testing.T) {
 
 // TestWhatIsEnqueuedIsListed is for users' tests.
 func TestWhatIsEnqueuedIsListed(t *testing.T) {
+	t.Parallel()
 	for name, open := range map[string]func(t *testing.T) conformance.InboxHarness[pgx.Tx]{
 		"plain": plainInbox, "prefixed": prefixedInbox,
 	} {
@@ -69,6 +69,7 @@ func plainInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
 }
 
 func TestPrefixedInbox(t *testing.T) {
+	t.Parallel()
 	conformance.TestInbox(t, prefixedInbox)
 	conformance.TestDeadInbox(t, prefixedInbox)
 	conformance.TestInboxOverlap(t, prefixedInbox)
@@ -76,11 +77,7 @@ func TestPrefixedInbox(t *testing.T) {
 }
 
 func prefixedInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
-	pool := open(t)
-	migrations := os.DirFS(fixtures + "prefixed/migrations")
-	if err := migrate.Goose(t.Context(), pool, migrations); err != nil {
-		t.Fatal(err)
-	}
+	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)
 	return inboxHarness(s, func(tx pgx.Tx) conformance.Tx { return prefixedTx{tx, s} })
 }

@@ -15,6 +15,7 @@ import (
 // TestTheDocumentedRightsOfConsumersSuffice runs the suites as a role that has the rights which
 // docs/operating.md names, and no others.
 func TestTheDocumentedRightsOfConsumersSuffice(t *testing.T) {
+	t.Parallel()
 	conformance.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
 	conformance.TestWaitingInbox(t,
 		openWithRights("inbox_attempt, inbox_dead, inbox_hold, inbox_horizon"))

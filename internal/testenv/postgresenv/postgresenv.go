@@ -59,8 +59,14 @@ func closePool(t testing.TB, pool *pgxpool.Pool) {
 // connections are still open.
 func New(t testing.TB) Database {
 	t.Helper()
+	return newCopy(t, "template0")
+}
+
+// newCopy returns a copy of a database, which is dropped when the test ends.
+func newCopy(t testing.TB, template string) Database {
+	t.Helper()
 	server := Shared(t)
-	db, err := server.CreateDatabase(t.Context())
+	db, err := server.copyDatabase(t.Context(), template)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -63,10 +63,15 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 
 // CreateDatabase creates an empty database with a random name, in UTF-8.
 func (s *Server) CreateDatabase(ctx context.Context) (Database, error) {
-	name := databasePrefix + rand.Text()[:12]
 	// template0 never has a connection, so that other users of a shared server cannot block this.
+	return s.copyDatabase(ctx, "template0")
+}
+
+// copyDatabase creates a copy of a database that has no connections, with a random name.
+func (s *Server) copyDatabase(ctx context.Context, template string) (Database, error) {
+	name := databasePrefix + rand.Text()[:12]
 	create := "CREATE DATABASE " + pgx.Identifier{name}.Sanitize() +
-		" TEMPLATE template0 ENCODING 'UTF8'"
+		" TEMPLATE " + pgx.Identifier{template}.Sanitize() + " ENCODING 'UTF8'"
 	if err := s.exec(ctx, create); err != nil {
 		return Database{}, fmt.Errorf("postgresenv: create database %s on %s: %w", name, s.Source,
 			err)
