@@ -37,6 +37,48 @@ func Go(t testing.TB, run func(context.Context) error) (stop func()) {
 	return stop
 }
 
+// A Task is background work that may fail, or whose result the test examines.
+type Task struct {
+	// Cancel cancels the task's context, and does not wait.
+	Cancel context.CancelFunc
+
+	t     testing.TB
+	ended chan struct{}
+	err   error // is valid once ended is closed
+}
+
+// Launch is like [Go], but leaves run's result to the test. The end of the test cancels the task
+// and waits for it.
+func Launch(t testing.TB, run func(context.Context) error) *Task {
+	ctx, cancel := context.WithCancel(context.Background())
+	task := &Task{Cancel: cancel, t: t, ended: make(chan struct{})}
+	go func() {
+		defer close(task.ended)
+		task.err = run(ctx)
+	}()
+	t.Cleanup(func() {
+		cancel()
+		_ = task.Wait()
+	})
+	return task
+}
+
+// Wait waits for the task to end, and returns the task's result.
+func (task *Task) Wait() error {
+	task.t.Helper()
+	eventually.Receive(task.t, "the background work to end", task.ended)
+	return task.err
+}
+
+// Stop cancels the task and waits for it. Any error ends the test.
+func (task *Task) Stop() {
+	task.t.Helper()
+	task.Cancel()
+	if err := task.Wait(); err != nil {
+		task.t.Fatalf("running in the background: %v", err)
+	}
+}
+
 // Replica is a running service.
 type Replica struct {
 	*service.Service

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -162,17 +163,16 @@ func (f handlerFunc) Handle(ctx context.Context, m *outbox.Message) (inbox.Outco
 // running is a subscriber at work.
 type running struct {
 	*outboxkafka.Subscriber
-	log    *lockedBuffer
-	cancel context.CancelFunc
-	done   chan error
+	*servicetest.Task
+	log *lockedBuffer
 }
 
-// start runs a subscriber to topic until the test ends, or stop is called.
+// start runs a subscriber to topic until the test ends, or Stop is called.
 func (w *world) start(
 	t *testing.T, cfg outboxkafka.SubscriberConfig, h inbox.Handler, options ...kgo.Opt,
 ) *running {
 	t.Helper()
-	r := &running{log: &lockedBuffer{}, done: make(chan error, 1)}
+	r := &running{log: &lockedBuffer{}}
 	cfg.Logger = slog.New(slog.NewTextHandler(r.log, nil))
 	if cfg.MaxRetryDelay == 0 {
 		cfg.MinRetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 100*time.Millisecond
@@ -183,19 +183,8 @@ func (w *world) start(
 		kgo.HeartbeatInterval(200 * time.Millisecond),
 	}, options...), h, cfg)
 	check(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	r.cancel = cancel
-	go func() { r.done <- r.Run(ctx) }()
-	t.Cleanup(func() { cancel(); <-r.done })
+	r.Task = servicetest.Launch(t, r.Run)
 	return r
-}
-
-func (r *running) stop(t *testing.T) {
-	t.Helper()
-	r.cancel()
-	err := eventually.Receive(t, "Run to return", r.done)
-	r.done <- err
-	check(t, err)
 }
 
 // logs waits until the subscriber has logged a text.

@@ -54,7 +54,7 @@ func (s *site) commitBeyondEmptyLog() {
 	s.commit(kadm.Offset{At: 2, LeaderEpoch: -1})
 	first := s.subscribe()
 	eventually.True(s.T, "the commit is corrected", func() bool { return s.committed().At == 0 })
-	first.stop(s.T)
+	first.Stop()
 	s.publish("k", "1 2 3")
 	s.subscribe()
 	s.expect(3, "1 2 3")
@@ -66,7 +66,7 @@ func (s *site) commitBehindFailure() kadm.Offset {
 	s.publish("k", "4 5 6")
 	r := s.subscribe("bad")
 	s.expect(2, "1 2 4 5 6")
-	r.stop(s.T)
+	r.Stop()
 	return s.committed()
 }
 
@@ -114,7 +114,7 @@ func (s *site) adoptedIDs() {
 	adopt := func(payload string) outbox.ID {
 		check(s, s.w.connect(s).ProduceSync(s.Context(),
 			&kgo.Record{Topic: s.name, Value: []byte(payload)}).FirstErr())
-		defer s.subscribe().stop(s.T)
+		defer s.subscribe().Stop()
 		return s.expect(1, payload)[0].ID
 	}
 	first := adopt("first")
@@ -195,7 +195,7 @@ func (s *site) refusedMetadata() {
 	r := s.subscribe("bad")
 	s.expect(1, "good")
 	r.logs(s.T, "offset.metadata.max.bytes")
-	r.stop(s.T)
+	r.Stop()
 	s.subscribe()
 	s.expect(61, strings.Repeat("bad ", 60))
 }

@@ -101,9 +101,9 @@ func TestMembersComeAndGoAtRandom(t *testing.T) {
 		})
 		if rand.IntN(2) == 0 {
 			line.cut()
-			r.cancel()
+			r.Cancel()
 		} else {
-			r.stop(t)
+			r.Stop()
 		}
 		r, line = next, nextLine
 	}

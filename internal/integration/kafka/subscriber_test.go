@@ -118,7 +118,7 @@ func TestAPoisonMessageStopsNobodyElse(t *testing.T) {
 	first := w.start(t, outboxkafka.SubscriberConfig{}, handler)
 	w.untilSettled(t, n)
 	eventually.Equal(t, "the lag", func() int64 { return first.Stats().Lag }, 2*n)
-	first.stop(t)
+	first.Stop()
 	check(t, w.Cluster().MoveTopicPartition(topic, 0, (w.Cluster().LeaderFor(topic, 0)+1)%3))
 	second := w.start(t, outboxkafka.SubscriberConfig{}, handler)
 	cured.Store(true)
@@ -198,8 +198,7 @@ func TestRunEndsIfTheDatabaseCannotBeUsed(t *testing.T) {
 		func(context.Context, *outbox.Message) error {
 			return fmt.Errorf("claim: %w", outbox.ErrUnusable)
 		}))
-	err := eventually.Receive(t, "Run to return", r.done)
-	r.done <- err
+	err := r.Wait()
 	if !errors.Is(err, outbox.ErrUnusable) {
 		t.Errorf("Run returned %v, want ErrUnusable", err)
 	}
@@ -214,7 +213,7 @@ func TestRemovedMessagesAreReported(t *testing.T) {
 	w.publish(t, event("k", "1"))
 	first := w.start(t, outboxkafka.SubscriberConfig{}, handler)
 	w.untilSettled(t, 0)
-	first.stop(t)
+	first.Stop()
 	w.publish(t, event("k", "2"), event("k", "3"))
 	check(t, w.Cluster().DeleteRecords(topic, 0, 2))
 	second := w.start(t, outboxkafka.SubscriberConfig{}, handler)
@@ -326,7 +325,7 @@ func TestBrokersThatNeverAnsweredAreReported(t *testing.T) {
 		r := newWorld(t, kfake.EnableSASL()).start(t, outboxkafka.SubscriberConfig{},
 			handing(nil), options...)
 		r.logs(t, want)
-		r.stop(t)
+		r.Stop()
 	}
 }
 

@@ -153,7 +153,7 @@ func TestImpairedMemberRejoinsAnEmptyGroup(t *testing.T) {
 		left, other = other, left
 		return strings.Contains(left.log.String(), "leaving the group for a while")
 	})
-	other.stop(t)
+	other.Stop()
 	recovered.Store(true)
 	eventually.Receive(t, "a delivery", got)
 }

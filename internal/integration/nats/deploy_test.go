@@ -38,7 +38,7 @@ func TestOrderedSubscriberTakesOverPlainDurable(t *testing.T) {
 		k.publish(w, 3)
 		w.untilSettled(t, 3)
 		startOrdered(t, w.js, config, k.handler())
-		old.stop(t)
+		old.Stop()
 		k.publish(w, 3)
 		k.await()
 	}
@@ -61,7 +61,7 @@ func TestChangingPartitionsDoesNotRepeatHistory(t *testing.T) {
 			}
 			return settled
 		}, partitions)
-		r.stop(t)
+		r.Stop()
 		if got := r.Stats().Acknowledged; got != 2*orderKeys {
 			t.Errorf("%d partitions: handled %d events, want %d", partitions, got, 2*orderKeys)
 		}
@@ -104,7 +104,7 @@ func TestForbiddenHeartbeatsAreReported(t *testing.T) {
 			t.Parallel()
 			quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
 			r := startOrdered(t, connectAs(t, may, quiet), orderedConfig(1), failWith(nil))
-			for _, err := range []error{r.wait(), r.CheckOrder(t.Context())} {
+			for _, err := range []error{r.Wait(), r.CheckOrder(t.Context())} {
 				if err == nil || !strings.Contains(err.Error(), "_OUTBOXGEN.>") {
 					t.Errorf("got error %v, want one that names the permission", err)
 				}

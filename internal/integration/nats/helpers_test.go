@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -155,11 +156,10 @@ func (f handlerFunc) Handle(ctx context.Context, m *outbox.Message) (inbox.Outco
 // running is a subscriber at work.
 type running struct {
 	*outboxnats.Subscriber
-	cancel context.CancelFunc
-	done   chan error
+	*servicetest.Task
 }
 
-// start runs a subscriber until the test ends, or stop is called.
+// start runs a subscriber until the test ends, or Stop is called.
 func start(
 	t *testing.T, c jetstream.Consumer, cfg outboxnats.SubscriberConfig, h handlerFunc,
 ) *running {
@@ -172,19 +172,7 @@ func start(
 	}
 	s, err := outboxnats.NewSubscriber(c, h, cfg)
 	check(t, err)
-	ctx, cancel := context.WithCancel(context.Background())
-	r := &running{Subscriber: s, cancel: cancel, done: make(chan error, 1)}
-	go func() { r.done <- s.Run(ctx) }()
-	t.Cleanup(func() { cancel(); <-r.done })
-	return r
-}
-
-func (r *running) stop(t *testing.T) {
-	t.Helper()
-	r.cancel()
-	err := eventually.Receive(t, "Run to return", r.done)
-	r.done <- err
-	check(t, err)
+	return &running{s, servicetest.Launch(t, s.Run)}
 }
 
 // record is a list that handlers add to.

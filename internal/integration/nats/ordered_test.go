@@ -64,10 +64,10 @@ func TestOrderedReplicasSharePartitionsAndHandThemOver(t *testing.T) {
 		})
 	}
 	for _, r := range replicas[:2] {
-		r.cancel()
+		r.Cancel()
 		k.publish(w, 10)
 		k.await()
-		check(t, r.wait())
+		check(t, r.Wait())
 	}
 }
 
@@ -120,7 +120,7 @@ func TestOrderedReplicasKeepOrderUnderFaults(t *testing.T) {
 				switch oldest := fleet[0]; fault {
 				case 0:
 					fleet = append(fleet[1:], launch())
-					oldest.cancel()
+					oldest.Cancel()
 				case 1:
 					oldest.proxy.Silence()
 					oldest.js.Conn().Close()
@@ -173,7 +173,7 @@ func TestOrderedHandoverDoesNotWaitForRetryDelays(t *testing.T) {
 	config.Subscriber.MinRetryDelay, config.Subscriber.MaxRetryDelay = 99*time.Hour, 99*time.Hour
 	first := startOrdered(t, w.js, config, failWith(errors.New("the database is down")))
 	eventually.True(t, "all failed", func() bool { return first.Stats().Retried >= n })
-	first.stop(t)
+	first.Stop()
 	startOrdered(t, w.js, config, failWith(nil))
 	w.untilSettled(t, 0)
 }
@@ -187,7 +187,7 @@ func TestOrderedRunEndsOnFatalErrors(t *testing.T) {
 	w := newWorld(t)
 	expect := func(r *orderedReplica, want error) {
 		t.Helper()
-		if err := r.wait(); !errors.Is(err, want) {
+		if err := r.Wait(); !errors.Is(err, want) {
 			t.Errorf("got %v, want %v", err, want)
 		}
 	}

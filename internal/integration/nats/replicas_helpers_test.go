@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -37,8 +38,7 @@ func orderedConfig(partitions int) outboxnats.OrderedConfig {
 // orderedReplica is a running ordered subscriber.
 type orderedReplica struct {
 	*outboxnats.OrderedSubscriber
-	cancel context.CancelFunc
-	wait   func() error
+	*servicetest.Task
 }
 
 func startOrdered(
@@ -47,19 +47,7 @@ func startOrdered(
 	t.Helper()
 	s, err := outboxnats.NewOrderedSubscriber(t.Context(), js, h, config)
 	check(t, err)
-	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error, 1)
-	go func() { done <- s.Run(ctx) }()
-	wait := func() error { return eventually.Receive(t, "the result", done) }
-	r := &orderedReplica{s, cancel, sync.OnceValue(wait)}
-	t.Cleanup(func() { _ = r.wait() })
-	return r
-}
-
-func (r *orderedReplica) stop(t *testing.T) {
-	t.Helper()
-	r.cancel()
-	check(t, r.wait())
+	return &orderedReplica{s, servicetest.Launch(t, s.Run)}
 }
 
 // connectByProxy returns a connection that the test can disturb.

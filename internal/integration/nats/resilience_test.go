@@ -47,8 +47,7 @@ func TestRunEndsThoughNoPullWasToldOfTheEnd(t *testing.T) {
 			})
 			end(t, w)
 			close(release)
-			err := eventually.Receive(t, "Run to return", r.done)
-			r.done <- err
+			err := r.Wait()
 			if !errors.Is(err, subscribe.ErrConsumerGone) {
 				t.Errorf("Run returned %v, want ErrConsumerGone", err)
 			}
@@ -76,13 +75,13 @@ func TestWhatIsReleasedDoesNotComeBackAtOnce(t *testing.T) {
 	})
 	answers, err := w.nc.SubscribeSync("$JS.ACK.ORDERS.>")
 	check(t, err)
-	r.cancel()
+	r.Cancel()
 	eventually.True(t, "the last pull has ended", func() bool {
 		info := w.look(t)
 		return info.NumWaiting == 0
 	})
 	close(release)
-	r.stop(t)
+	r.Stop()
 	check(t, w.nc.Flush()) // the answers that the broker has got are here
 	released := 0
 	for n, _, _ := answers.Pending(); n > 0; n-- {
@@ -211,10 +210,9 @@ func TestAnAnswerToALostStreamReachesNoOther(t *testing.T) {
 	check(t, err)
 	eventually.Receive(t, "the new message", batch.Messages())
 	releaseOnce()
-	if err := eventually.Receive(t, "Run to return", r.done); err == nil {
+	if err := r.Wait(); err == nil {
 		t.Error("Run returned nil")
 	}
-	r.done <- nil
 	check(t, w.nc.Flush())
 	if unsettled(t, w) != 1 {
 		t.Error("the new message was acknowledged, and nobody has handled it")

@@ -73,7 +73,7 @@ func TestMessagesThatExpiredUnreadAreLogged(t *testing.T) {
 	first := startOrdered(t, w.js, config, k.handler())
 	k.publish(w, 1)
 	k.await()
-	first.stop(t)
+	first.Stop()
 	k.publish(w, 1)
 	stream := w.stream.CachedInfo().Config
 	stream.MaxAge, stream.Duplicates = 100*time.Millisecond, 100*time.Millisecond

@@ -124,8 +124,7 @@ func TestRunEndsWithTheConsumerOrTheConnection(t *testing.T) {
 				func(context.Context, *outbox.Message) error { got <- struct{}{}; return nil })
 			eventually.Receive(t, "a delivery", got)
 			end(t, w)
-			err := eventually.Receive(t, "Run to return", r.done)
-			r.done <- err
+			err := r.Wait()
 			if !errors.Is(err, subscribe.ErrConsumerGone) {
 				t.Errorf("Run returned %v, want ErrConsumerGone", err)
 			}
