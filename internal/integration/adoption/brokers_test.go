@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -99,10 +100,10 @@ func openKafka(t *testing.T) broker {
 }
 
 func openNATS(t *testing.T) broker {
-	nc, err := nats.Connect(natsenv.New(t).URL(), nats.Timeout(time.Minute))
+	nc, err := nats.Connect(natsenv.New(t).URL(), nats.Timeout(eventually.Patience))
 	check(t, err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(time.Minute))
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	_, err = outboxnats.EnsureStream(t.Context(), js,
 		jetstream.StreamConfig{Name: "ACME", Subjects: []string{"acme.>"}})

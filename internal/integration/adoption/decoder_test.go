@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -36,7 +37,7 @@ func TestDecoderOutageParksNothingAndReplayDecodesAgain(t *testing.T) {
 		}
 		w.subscribe(events.NewBilling(w.store, new(billing)))
 		w.wantEffects("c1 ", "2", "3", "5")
-		await(t, "a dead message", func() bool { return w.count("inbox_dead") == 1 })
+		eventually.Equal(t, "a dead message", func() int { return w.count("inbox_dead") }, 1)
 		// A decoder may quote the body in any form, so its error must be revealed.
 		_, row, _ := strings.Cut(w.operate("inbox list"), "\n")
 		shown := w.operate("inbox show --reveal --reason test " + strings.Fields(row)[0])

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -79,7 +80,7 @@ func TestEnvelopesSurviveDelaysAndReplays(t *testing.T) {
 	onEachBroker(t, func(t *testing.T, w *world) {
 		sent, delay := w.enqueueEach(1), outbox.After(time.Millisecond)
 		stop := w.startRelay(refusing{})
-		await(t, "dead letters", func() bool { return w.count("outbox_dead") == 3 })
+		eventually.Equal(t, "dead letters", func() int { return w.count("outbox_dead") }, 3)
 		stop()
 		w.operate("dead replay --all --write --reason test")
 		sent = append(sent, w.enqueueEach(2)...)
@@ -87,7 +88,7 @@ func TestEnvelopesSurviveDelaysAndReplays(t *testing.T) {
 		sent = append(sent, w.enqueueEach(4, delay)...)
 		w.subscribe(events.NewAudit(w.store, audit{}))
 		w.startRelay(w.publisher)
-		await(t, "publication", func() bool { return w.count("outbox_sent") == len(sent) })
+		eventually.Equal(t, "publication", func() int { return w.count("outbox_sent") }, len(sent))
 		w.operate("events replay --consumer audit --all --again --write --reason test")
 		for _, topic := range []string{"acme.orders", "acme.invoices", "acme.baskets"} {
 			w.wantEffects(topic+" Zoë 1 eu ", "1", "2", "3", "4", "1", "2", "3", "4")
@@ -95,7 +96,7 @@ func TestEnvelopesSurviveDelaysAndReplays(t *testing.T) {
 
 		records, seen := make(chan record, 1000), map[string]int{}
 		w.consume(func(r record) { records <- r })
-		await(t, "the raw consumer", func() bool { return len(records) >= 2*len(sent) })
+		eventually.True(t, "the raw consumer", func() bool { return len(records) >= 2*len(sent) })
 		for range len(records) {
 			r := <-records
 			seen[w.describe(r)]++

@@ -14,6 +14,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events/warehouse"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -126,7 +127,7 @@ func TestExternalEventsAreAppliedOnceInKeyOrder(t *testing.T) {
 		w.subscribe(events.NewBilling(w.store, new(billing)))
 		w.wantEffects("c1 ", "1", "2", "3", "4", "-3", "5")
 		w.wantEffects("parcel ", "1", "2", "3")
-		await(t, "the stranger's event", func() bool { return w.count("inbox_dead") == 1 })
+		eventually.Equal(t, "the stranger's event", func() int { return w.count("inbox_dead") }, 1)
 		w.wantEffects("mug ", "1", "2", "3")
 		w.wantEffects("scan ", "7")
 	})
@@ -154,7 +155,8 @@ func TestUnreadableMessagesAreParkedWithTheirReason(t *testing.T) {
 			raw(start+`"id":7,"data":{"customer":"c2","amount":7}}`))
 		w.config.MaxWaiting = -1 // or the blocked key's messages would soon move to the database
 		w.subscribe(events.NewBilling(w.store, new(billing)))
-		await(t, "dead messages", func() bool { return w.count("inbox_dead") == len(reasons)+1 })
+		eventually.Equal(t, "dead messages",
+			func() int { return w.count("inbox_dead") }, len(reasons)+1)
 		w.wantEffects("parcel ", "1")
 		w.wantEffects("c2 ", "7")
 		w.wantEffects("c1 ", "4")
@@ -212,13 +214,14 @@ func TestRollingDeployKeepsNewExternalEvents(t *testing.T) {
 			onEachBroker(t, func(t *testing.T, w *world) {
 				old, stop := w.subscribe(w.earlierBilling(c.earlier...))
 				w.send(record{topic: "acme.stock", body: "no release reads this"})
-				await(t, "a rejection", func() bool { return old.Stats().Foreign == 1 })
+				eventually.Equal(t, "a rejection", func() int64 { return old.Stats().Foreign }, 1)
 
 				// The next release is running, but has no partition yet.
 				next := events.NewBilling(w.store, new(billing))
 				check(t, next.Upkeep(t.Context()))
 				w.send(c.message, charge("2", 3))
-				await(t, "retries", func() bool { return old.Stats().UnknownVersion >= 2 })
+				eventually.True(t, "retries",
+					func() bool { return old.Stats().UnknownVersion >= 2 })
 				stop()
 				w.subscribe(next)
 				w.wantEffects("c1 ", c.effect, "3")
@@ -234,10 +237,10 @@ func TestPendingExternalEventSurvivesAnEarlierReplica(t *testing.T) {
 		failing.failures.Store(math.MinInt32)
 		w.send(charge("1", 1), charge("2", 2))
 		s, stop := w.subscribe(events.NewBilling(w.store, failing))
-		await(t, "a failure", func() bool { return s.Stats().Retried > 0 })
+		eventually.True(t, "a failure", func() bool { return s.Stats().Retried > 0 })
 		stop()
 		s, stop = w.subscribe(w.earlierBilling())
-		await(t, "a redelivery", func() bool { return s.Stats().UnknownVersion > 0 })
+		eventually.True(t, "a redelivery", func() bool { return s.Stats().UnknownVersion > 0 })
 		stop()
 		w.subscribe(events.NewBilling(w.store, new(billing)))
 		w.wantEffects("c1 ", "1", "2")

@@ -9,7 +9,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -51,7 +53,7 @@ func TestEventsThatShareAUUIDAreDistinctUnlessAnOlderReleaseHandledIt(t *testing
 			inbox.Format{Event: "scanned@1", Topic: "acme.scans", ID: header},
 			inbox.Format{Event: "shipped@1", Topic: "acme.parcels"},
 		))
-		await(t, "every message", func() bool { return s.Stats().Acknowledged >= 11 })
+		eventually.True(t, "every message", func() bool { return s.Stats().Acknowledged >= 11 })
 		w.wantEffects("counted ", "1")
 		w.wantEffects("scanned ", "1")
 		w.wantEffects("shipped ", "2", "3")
@@ -77,7 +79,7 @@ func TestReplayReadsTheOriginalMessageAgain(t *testing.T) {
 		send("3", "type", "kind")
 		wrong := w.reader(f)
 		_, stop := w.subscribe(wrong)
-		await(t, "dead messages", func() bool { return w.count("inbox_dead") == 3 })
+		eventually.Equal(t, "dead messages", func() int { return w.count("inbox_dead") }, 3)
 		stop()
 		// An older release parked the last message, without its original.
 		_, err := w.pool.Exec(t.Context(), "UPDATE inbox_dead SET headers = headers - "+
@@ -97,7 +99,7 @@ func TestReplayReadsTheOriginalMessageAgain(t *testing.T) {
 		replay(w.reader(f))
 		send("2", "kind")
 		s, _ := w.subscribe(w.reader(f))
-		await(t, "the duplicate", func() bool { return s.Stats().Duplicates > 0 })
+		eventually.True(t, "the duplicate", func() bool { return s.Stats().Duplicates > 0 })
 		if w.count("effect WHERE name ~ '^charged [123]$'") != 3 || w.count("effect") != 3 ||
 			w.count("inbox_dead") != 0 {
 			t.Errorf("want three effects and no dead message:\n%s", w.operate("inbox list"))
@@ -113,7 +115,7 @@ func TestTypeThatIsHandledOnAnotherTopicIsIgnored(t *testing.T) {
 			inbox.Format{Event: "created@1", Topic: "acme.stock", WireType: "c", Type: place},
 			inbox.Format{Event: "updated@1", Topic: "acme.scans", WireType: "u", Type: place},
 		))
-		await(t, "the message", func() bool { return s.Stats().Ignored == 1 })
+		eventually.Equal(t, "the message", func() int64 { return s.Stats().Ignored }, 1)
 	})
 }
 
@@ -130,7 +132,7 @@ func TestKafkaTombstoneIsAnEventOrIsIgnored(t *testing.T) {
 		},
 	))
 	w.wantEffects("deleted ", `{"id":1}`)
-	await(t, "the other tombstone", func() bool { return s.Stats().Ignored == 1 })
+	eventually.Equal(t, "the other tombstone", func() int64 { return s.Stats().Ignored }, 1)
 }
 
 func TestInboxTryExplainsASample(t *testing.T) {
@@ -157,14 +159,9 @@ func TestInboxTryExplainsASample(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "sample.json")
 		check(t, os.WriteFile(file, []byte(c.body), 0o600))
-		var out strings.Builder
-		code := operate.Run(t.Context(),
-			operate.Config{Store: store, Types: events.PayloadTypes()},
-			operate.Process{
-				Args:   append(strings.Fields("inbox try "+c.flags), file),
-				Stdout: &out, Stderr: &out,
-			})
-		got := strings.Join(strings.Fields(out.String()), " ")
+		config := operate.Config{Store: store, Types: events.PayloadTypes()}
+		out, code := servicetest.Try(t, config, "inbox try "+c.flags+" "+file)
+		got := strings.Join(strings.Fields(out), " ")
 		if code != c.code || !strings.Contains(got, c.want) ||
 			c.want != email && strings.Contains(got, email) {
 			t.Errorf("%s %s: got %d, %s; want %d, %s", c.flags, c.body, code, got, c.code, c.want)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
 )
 
@@ -122,12 +123,12 @@ func (s *shop) deploy(write release) {
 
 func (s *shop) awaitTraffic() {
 	want := s.committed.Load() + 40
-	await(s.t, "traffic", func() bool { return s.committed.Load() >= want })
+	eventually.True(s.t, "traffic", func() bool { return s.committed.Load() >= want })
 }
 
 func (s *shop) awaitConsumer() {
 	want := s.committed.Load()
-	await(s.t, "the consumer", func() bool { return s.applied.Load() >= want })
+	eventually.True(s.t, "the consumer", func() bool { return s.applied.Load() >= want })
 }
 
 func TestMigrationAndItsReversalKeepEventsAndOrder(t *testing.T) {
@@ -151,7 +152,8 @@ func TestMigrationAndItsReversalKeepEventsAndOrder(t *testing.T) {
 		// Step 3.
 		s.deploy(enqueue)
 		// Step 4.
-		await(t, "the old table to drain", func() bool { return w.count("legacy_outbox") == 0 })
+		eventually.Equal(t, "the old table to drain",
+			func() int { return w.count("legacy_outbox") }, 0)
 		stopForwarder()
 		stopSecond()
 		s.deploy(enqueueOnly)
@@ -162,9 +164,8 @@ func TestMigrationAndItsReversalKeepEventsAndOrder(t *testing.T) {
 		stopForwarder = repeat(t, forwarder)
 		s.deploy(legacyInsert)
 		stopForwarder()
-		await(t, "the outbox to drain", func() bool {
-			return w.count("outbox_status WHERE status <> 'sent'") == 0
-		})
+		eventually.Equal(t, "the outbox to drain",
+			func() int { return w.count("outbox_status WHERE status <> 'sent'") }, 0)
 		stopRelay()
 		repeat(t, s.poll)
 		s.awaitTraffic()

@@ -1,16 +1,16 @@
 package adoption_test
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 	outboxwebhook "github.com/outboxgen/outboxgen/runtime/publish/webhook"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -25,18 +25,15 @@ func TestServiceReadsASenderFromVariablesAndStatusCountsIgnoredTypes(t *testing.
 	t.Setenv("WEBHOOK_SENDERS", "acme.payments=github")
 	t.Setenv("WEBHOOK_ACME_PAYMENTS_SECRETS", "old,new")
 	handlers := events.Handlers{Billing: new(billing), Audit: audit{}}.Bind(w.store)
-	start(t, func(ctx context.Context) error {
-		return service.Run(ctx, service.Config{
-			Store: w.store, Handlers: handlers, Roles: []string{"consume"}, Listen: "off",
-			Transport: outboxwebhook.TransportFromEnv(outboxwebhook.TransportConfig{}),
-			Logger:    slog.New(slog.NewTextHandler(t.Output(), nil)),
-		})
+	servicetest.Start(t, service.Config{
+		Store: w.store, Handlers: handlers, Roles: []string{"consume"}, Listen: "off",
+		Transport: outboxwebhook.TransportFromEnv(outboxwebhook.TransportConfig{}),
 	})
 	payout := payment(`"type":"payout.paid"`, 9)
 	for _, r := range []record{charge("1", 2), payout, payout} {
 		mac := hmac.New(sha256.New, []byte("new"))
 		mac.Write([]byte(r.body))
-		await(t, "the receiver", func() bool {
+		eventually.True(t, "the receiver", func() bool {
 			request, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
 				"http://"+address, strings.NewReader(r.body))
 			check(t, err)
@@ -46,7 +43,7 @@ func TestServiceReadsASenderFromVariablesAndStatusCountsIgnoredTypes(t *testing.
 		})
 	}
 	w.wantEffects("c1 ", "2")
-	await(t, "the ignored payouts in status", func() bool {
+	eventually.True(t, "the ignored payouts in status", func() bool {
 		status := strings.Join(strings.Fields(w.operate("status")), " ")
 		return strings.Contains(status, "billing acme.payments payout.paid 2")
 	})

@@ -3,16 +3,15 @@ package adoption_test
 import (
 	"context"
 	"os"
-	"slices"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/adoption/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -53,13 +52,13 @@ func newWorld(t *testing.T, b broker) *world {
 func (w *world) startRelay(p outbox.Publisher) (stop func()) {
 	relay, err := outbox.NewRelay(w.store, p, outbox.Config{PollInterval: 50 * time.Millisecond})
 	check(w.t, err)
-	return start(w.t, relay.Run)
+	return servicetest.Go(w.t, relay.Run)
 }
 
 func (w *world) subscribe(h inbox.Handler) (s subscriber, stop func()) {
 	s, err := w.subscriber(h)
 	check(w.t, err)
-	return s, start(w.t, s.Run)
+	return s, servicetest.Go(w.t, s.Run)
 }
 
 func (w *world) send(records ...record) {
@@ -71,13 +70,8 @@ func (w *world) send(records ...record) {
 // operate runs an operator command and returns its output.
 func (w *world) operate(command string) string {
 	w.t.Helper()
-	var out strings.Builder
-	if operate.Run(w.t.Context(), operate.Config{Store: w.store, Types: events.PayloadTypes()},
-		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "test"},
-	) != 0 {
-		w.t.Fatalf("%s: %s", command, &out)
-	}
-	return out.String()
+	config := operate.Config{Store: w.store, Types: events.PayloadTypes()}
+	return servicetest.Command(w.t, config, command)
 }
 
 func (w *world) count(rows string) (n int) {
@@ -94,50 +88,25 @@ func recordEffect(ctx context.Context, tx pgx.Tx, name string) error {
 // wantEffects waits for the effects that have a prefix, and checks their order.
 func (w *world) wantEffects(prefix string, want ...string) {
 	w.t.Helper()
-	var got []string
-	await(w.t, "the effects of "+prefix, func() bool {
+	eventually.Equal(w.t, "the effects of "+prefix, func() (got []string) {
 		check(w.t, w.pool.QueryRow(w.t.Context(), `
 			SELECT array_agg(substr(name, length($1) + 1) ORDER BY seq)
 			FROM effect WHERE starts_with(name, $1)`, prefix).Scan(&got))
-		return len(got) >= len(want)
-	})
-	if !slices.Equal(got, want) {
-		w.t.Errorf("%s: got %q, want %q", prefix, got, want)
-	}
-}
-
-// start runs a function until stop is called or the test ends.
-func start(t *testing.T, run func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	running.Go(func() {
-		if err := run(ctx); err != nil && ctx.Err() == nil {
-			t.Error(err)
-		}
-	})
-	stop = func() { cancel(); running.Wait() }
-	t.Cleanup(stop)
-	return stop
+		return got
+	}, want)
 }
 
 // repeat calls step until stop is called, which lets the current call finish.
 func repeat(t *testing.T, step func(context.Context) error) (stop func()) {
-	return start(t, func(ctx context.Context) (err error) {
+	return servicetest.Go(t, func(ctx context.Context) (err error) {
 		for tick := time.Tick(5 * time.Millisecond); err == nil && ctx.Err() == nil; <-tick {
 			err = step(t.Context())
 		}
+		if t.Context().Err() != nil { // the end of the test has interrupted the step
+			return nil
+		}
 		return err
 	})
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for tick := time.Tick(20 * time.Millisecond); !done(); <-tick {
-		if t.Failed() || time.Now().After(deadline) {
-			t.Fatal("gave up waiting for " + what)
-		}
-	}
 }
 
 func check(t *testing.T, err error) {

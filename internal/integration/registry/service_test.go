@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/registry/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -48,7 +50,7 @@ func TestRegistryOutageDelaysOnlyItsTopicsAndCostsNothing(t *testing.T) {
 	w.start(w.config(&r))
 	w.produce(gifts...)
 	w.enqueue(own...)
-	await(t, "retries", func() bool { return reads.Load() >= 4 && writes.Load() >= 4 })
+	eventually.True(t, "retries", func() bool { return reads.Load() >= 4 && writes.Load() >= 4 })
 	note := events.OrderNotedV1{Note: "still flowing"}
 	w.enqueue(note)
 	w.wantHandled(note)
@@ -76,10 +78,12 @@ func TestBadInputIsParkedAndCanBeReplayed(t *testing.T) {
 	w.produce(&kgo.Record{Topic: good.Topic, Value: good.Value[:len(good.Value)-1]},
 		&kgo.Record{Topic: good.Topic, Value: []byte("s3cret")}, gift(later, given[1]), good)
 	w.wantHandled(given[0])
-	await(t, "dead events",
+	eventually.True(t, "dead events",
 		func() bool { return w.count("inbox_dead") == 3 && w.count("outbox_dead") == 1 })
-	parked, _ := w.operate(w.config(&r), "inbox list --json")
-	dead, _ := w.operate(w.config(&r), "dead list --json")
+	operator := func(command string) string {
+		return servicetest.Command(t, operate.Config{Service: w.config(&r)}, command)
+	}
+	parked, dead := operator("inbox list --json"), operator("dead list --json")
 	wantText(t, parked+dead, "region: truncated", "has no schema id", "not registered",
 		"order.price: must have at most 22 digits before the point and 2 after it")
 	if strings.Contains(parked+dead, "s3cret") {
@@ -87,8 +91,10 @@ func TestBadInputIsParkedAndCanBeReplayed(t *testing.T) {
 	}
 
 	r.register("avro.gifts", edit...)
-	await(t, "the replay", func() bool { // a missing id is remembered for a second
-		w.operate(w.config(&r), "inbox replay --all --write --reason registered")
+	eventually.True(t, "the replay", func() bool { // a missing id is remembered for a second
+
+		servicetest.Try(t, operate.Config{Service: w.config(&r)},
+			"inbox replay --all --write --reason registered")
 		return len(w.ledger.sorted()) == 2
 	})
 	w.wantHandled(given[0], given[1])
@@ -103,9 +109,10 @@ func TestReplayDecodesWhatAReleaseWithoutTheCodecParked(t *testing.T) {
 	}
 	stop := w.start(old)
 	w.enqueue(own[0])
-	await(t, "a parked message", func() bool { return w.count("inbox_dead") == 1 })
+	eventually.Equal(t, "a parked message", func() int { return w.count("inbox_dead") }, 1)
 	stop()
-	w.operate(w.config(&r), "inbox replay --all --write --reason upgraded")
+	servicetest.Command(t, operate.Config{Service: w.config(&r)},
+		"inbox replay --all --write --reason upgraded")
 	w.start(w.config(&r))
 	w.wantHandled(all[0])
 }
@@ -122,14 +129,14 @@ func TestServiceRefusesToStartWithoutItsCodecOrSchemas(t *testing.T) {
 
 	c = w.config(&r)
 	check(t, c.Transport.Ensure(t.Context(), c.Topology()))
-	out, _ := w.operate(c, "verify")
+	out, _ := servicetest.Try(t, operate.Config{Service: c}, "verify")
 	wantText(t, out, "ok       schemas", "order.placed_at is rounded down to microseconds")
 
 	r = emptyRegistry(t)
 	r.register("avro.orders", `"weight"`, `"mass"`)
 	want := []string{"order.weight would be dropped", "json.orders-value: not registered"}
 	wantText(t, fmt.Sprint(service.Run(t.Context(), w.config(&r))), want...)
-	out, code := w.operate(w.config(&r), "verify")
+	out, code := servicetest.Try(t, operate.Config{Service: w.config(&r)}, "verify")
 	if wantText(t, out, want...); code != operate.ExitProblems {
 		t.Errorf("verify exited with %d", code)
 	}

@@ -19,9 +19,10 @@ import (
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 	_ "modernc.org/sqlite"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/registry/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -122,16 +123,7 @@ func (w *world) config(r *registry) service.Config {
 // start runs a service until stop is called or the test ends.
 func (w *world) start(c service.Config) (stop func()) {
 	check(w.t, c.Transport.Ensure(w.t.Context(), c.Topology()))
-	ctx, cancel := context.WithCancel(w.t.Context())
-	var running sync.WaitGroup
-	running.Go(func() {
-		if err := service.Run(ctx, c); err != nil {
-			w.t.Error(err)
-		}
-	})
-	stop = func() { cancel(); running.Wait() }
-	w.t.Cleanup(stop)
-	return stop
+	return servicetest.Start(w.t, c).Stop
 }
 
 func (w *world) enqueue(all ...events.Event) {
@@ -148,13 +140,6 @@ func (w *world) produce(records ...*kgo.Record) {
 	check(w.t, client.ProduceSync(w.t.Context(), records...).FirstErr())
 }
 
-func (w *world) operate(c service.Config, command string) (output string, code int) {
-	var out strings.Builder
-	code = operate.Run(w.t.Context(), operate.Config{Service: c},
-		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "test"})
-	return out.String(), code
-}
-
 func (w *world) count(rows string) (n int) {
 	check(w.t, w.db.QueryRow("SELECT count(*) FROM "+rows).Scan(&n))
 	return n
@@ -167,10 +152,7 @@ func (w *world) wantHandled(all ...outbox.Event) {
 	for _, e := range all {
 		check(w.t, want.add(e))
 	}
-	await(w.t, "the handlers", func() bool { return len(w.ledger.sorted()) >= len(all) })
-	if got, want := w.ledger.sorted(), want.sorted(); !slices.Equal(got, want) {
-		w.t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
+	eventually.Equal(w.t, "handled events", w.ledger.sorted, want.sorted())
 }
 
 // ledger records the events that it handles.
@@ -264,16 +246,6 @@ func message(t *testing.T, e outbox.Event) *outbox.Message {
 	return &outbox.Message{
 		ID: uuid.New(), Source: events.Service, Type: kind.Name, Version: int32(kind.Version),
 		Topic: kind.Topic, Schema: kind.Schema, Payload: text,
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(3 * time.Minute)
-	for tick := time.Tick(20 * time.Millisecond); !done(); <-tick {
-		if t.Failed() || time.Now().After(deadline) {
-			t.Fatal("gave up waiting for " + what)
-		}
 	}
 }
 
