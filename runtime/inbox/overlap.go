@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 )
 
 // A crash during several counted attempts does not show which message caused it. Each of them
@@ -20,7 +22,7 @@ type attempts struct {
 
 type attempt struct {
 	mark     BeginAttemptParams
-	once     sync.Once // writes the mark, or rules that out
+	once     longlock.Once // writes the mark, or rules that out
 	isMarked bool
 }
 

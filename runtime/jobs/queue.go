@@ -5,10 +5,10 @@ import (
 	"context"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -32,7 +32,7 @@ type queue struct {
 	ordered bool // it has keys, a limit or a rate, so claims take turns
 	unique  bool // it has unique jobs
 
-	admitting  sync.Mutex
+	admitting  longlock.Mutex
 	admitFrom  int // the standby priority at which admission continues
 	nextStrays time.Time
 

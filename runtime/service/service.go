@@ -24,6 +24,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -157,7 +158,7 @@ func (s *Service) runRoles(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	s.startMonitor(ctx)
-	s.waitForBroker = sync.OnceValue(func() error { return s.ensureTopology(ctx) })
+	s.waitForBroker = longlock.OnceValue(func() error { return s.ensureTopology(ctx) })
 	// A job runner forwards wake-ups itself.
 	if s.stores == nil && (s.runs("consume") || s.runs("serve")) && !s.runs("work") {
 		go outbox.ForwardWakeups(ctx, s.config.Store)

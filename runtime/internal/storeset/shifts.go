@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -40,7 +41,7 @@ type duty struct {
 	Duty
 	ctx context.Context
 
-	mu      sync.Mutex
+	mu      longlock.Mutex
 	running sync.WaitGroup
 }
 
