@@ -35,13 +35,18 @@ func (c caller) wrote(queues ...string) {
 	(*wake.Bell)(c.doorbell).Wrote(c.tx, wake.Wakeup{Queues: queues})
 }
 
+// asideTimeout limits the use of a second connection. The caller's transaction holds its locks
+// meanwhile, and the connection may never come: other callers can take the last ones and wait
+// likewise, or a pooler can be full. Giving up early is safe, since every use has a fallback.
+const asideTimeout = time.Second
+
 // aside calls f, which uses c.db, if the pool has a connection to spare, and reports whether it
 // succeeded. Only another connection can see past the caller's snapshot without taking locks.
 func (c caller) aside(ctx context.Context, f func(context.Context) error) bool {
 	if c.db == nil || c.db.SingleWriter() || !c.db.Spare() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
 	defer cancel()
 	return f(ctx) == nil
 }

@@ -9,8 +9,12 @@ import (
 )
 
 const (
-	monitorInterval   = 10 * time.Second
-	lastReportTimeout = 3 * time.Second
+	monitorInterval = 10 * time.Second
+	// lastReportTimeout limits the report that a process has stopped. Without that report, status
+	// lists the process as silent. The report is sent while the roles drain, so it may have to wait
+	// for their connections or SQLite's write lock. It delays no lease, and delays the exit only if
+	// the database does not answer, for less time than a relay then spends on leaving.
+	lastReportTimeout = monitorInterval / 3
 )
 
 // startMonitor reports on this process to the database, and on the whole service to the observer.
