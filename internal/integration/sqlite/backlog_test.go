@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -62,7 +63,8 @@ func TestABacklogIsReadOnce(t *testing.T) {
 		relay := w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {
 			return nil
 		}), quick())
-		w.eventually("all is published", func() bool { return relay.Stats().Published == pending })
+		eventually.Equal(w, "all is published",
+			func() int64 { return relay.Stats().Published }, pending)
 		if n := store.rows.Load(); n > pending*5/4 {
 			t.Errorf("%d events were read to publish %d", n, pending)
 		}
@@ -87,7 +89,8 @@ func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
 			recording.Add(int64(len(m.Payload)))
 			return nil
 		}), config)
-		w.eventually("all is published", func() bool { return relay.Stats().Published == pending })
+		eventually.Equal(w, "all is published",
+			func() int64 { return relay.Stats().Published }, pending)
 		if n := recording.Load(); n < pending/10*large {
 			t.Errorf("%d bytes were published, want %d at least", n, pending/10*large)
 		}
@@ -119,7 +122,7 @@ func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
 			}
 			return recording.Publish(ctx, m)
 		}), config)
-		w.eventually("every key is held", func() bool { return relay.Stats().Held == keys })
+		eventually.Equal(w, "every key is held", func() int { return relay.Stats().Held }, keys)
 		rows, byKey := store.rows.Load(), store.keys.Load()
 		up.Store(true)
 		w.inOrder(w.published(recording, keys*each), keys*each)

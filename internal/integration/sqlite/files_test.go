@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/ncruces/go-sqlite3/driver"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -22,7 +24,7 @@ import (
 func TestAFullDiskLosesNothing(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver).again(settings + "&_pragma=max_page_count(50)")
+		w := newWorld(t, driver).again(unsynced + "&_pragma=max_page_count(50)")
 		recording := &outboxtest.RecordingPublisher{}
 		g := &gate{next: recording}
 		g.pass.Lock()
@@ -38,7 +40,7 @@ func TestAFullDiskLosesNothing(t *testing.T) {
 		}
 		g.pass.Unlock()
 		w.inOrder(w.published(recording, committed), committed)
-		w.eventually("there is room again", func() bool { return w.pending() == 0 })
+		eventually.Equal(w, "there is room again", func() int { return w.pending() }, 0)
 		w.enqueue(thing("key", committed))
 		w.published(recording, committed+1)
 	})
@@ -54,7 +56,7 @@ func TestAFileThatMayNotBeWrittenIsNamedAsTheReason(t *testing.T) {
 		}
 		config, log := logging()
 		w.run(w.store, &outboxtest.RecordingPublisher{}, config)
-		w.eventually("the relay says so, too", func() bool { return log.has(why) })
+		eventually.True(w, "the relay says so, too", func() bool { return log.has(why) })
 	})
 }
 
@@ -69,14 +71,16 @@ func TestAFileThatIsReplacedEndsItsUse(t *testing.T) {
 		} {
 			w := newWorld(t, driver)
 			w.enqueue(thing("key", 1))
-			relay := w.run(w.store, &outboxtest.RecordingPublisher{}, quick())
-			w.eventually("it is published", func() bool { return w.pending() == 0 })
+			relay, err := outbox.NewRelay(w.store, &outboxtest.RecordingPublisher{}, quick())
+			w.must(err)
+			task := servicetest.Launch(t, relay.Run)
+			eventually.Equal(w, "it is published", func() int { return w.pending() }, 0)
 			w.must(replace(w, w.backup()))
 			if err := w.tryEnqueue(thing("key", 2)); !errors.Is(err, outbox.ErrUnusable) ||
 				!strings.Contains(err.Error(), "replaced or removed") {
 				t.Errorf("enqueue: got error %v, want one that says what happened", err)
 			}
-			if err := <-relay.ended; !errors.Is(err, outbox.ErrUnusable) {
+			if err := task.Wait(); !errors.Is(err, outbox.ErrUnusable) {
 				t.Errorf("the relay: got error %v, want %v", err, outbox.ErrUnusable)
 			}
 		}
@@ -107,8 +111,8 @@ func TestABackupIsRestoredUnderARelay(t *testing.T) {
 					store := &checked{Store: w.store}
 					relay := w.run(store, g, quick())
 					w.enqueue(things(10)...)
-					w.eventually("the relay has settled",
-						func() bool { return relay.Stats().Published == 10 })
+					eventually.Equal(w, "the relay has settled",
+						func() int64 { return relay.Stats().Published }, 10)
 					g.pass.Lock()
 					w.enqueue(things(30)...)
 					backup := w.backup()
@@ -116,15 +120,16 @@ func TestABackupIsRestoredUnderARelay(t *testing.T) {
 					if lowered > 0 {
 						w.enqueue(things(lowered)...)
 					}
-					w.eventually("all is settled", func() bool { return w.pending() == 0 })
+					eventually.Equal(w, "all is settled", func() int { return w.pending() }, 0)
 					settled := store.checks.Load()
-					w.eventually("the relay has looked at the database",
+					eventually.True(w, "the relay has looked at the database",
 						func() bool { return store.checks.Load() > settled+1 })
 					restore(w, backup)
-					w.eventually("the relay begins again",
-						func() bool { return relay.Stats().LeasesLost == 1 })
+					eventually.Equal(w, "the relay begins again",
+						func() int64 { return relay.Stats().LeasesLost }, 1)
 					w.enqueue(things(20)...)
-					w.eventually("all is settled again", func() bool { return w.pending() == 0 })
+					eventually.Equal(w, "all is settled again",
+						func() int { return w.pending() }, 0)
 					w.published(recording, 10+30+lowered+30+20)
 				})
 			})
@@ -169,7 +174,7 @@ func restorePages(w *world, backup string) {
 	conn, err := pool.Conn(w.Context())
 	w.must(err)
 	defer func() { _ = conn.Close() }()
-	w.eventually("the backup is restored", func() bool {
+	eventually.True(w, "the backup is restored", func() bool {
 		err := conn.Raw(func(c any) error { return copyInto(c, "file:"+w.path) })
 		if err != nil && !strings.Contains(err.Error(), "locked") {
 			w.Fatal(err)

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -125,16 +126,15 @@ func TestALongHandlerDelaysOthersAndFailsNobody(t *testing.T) {
 			_, err := witness.Handle(t.Context(), m)
 			handled <- err
 		}()
-		<-begun
+		eventually.Receive(t, "the handler to begin", begun)
 		enqueued := make(chan error)
 		go func() { enqueued <- w.tryEnqueue(thing("after", 1)) }()
 		recording := &outboxtest.RecordingPublisher{}
 		relay := w.run(w.store, recording, quick())
 		close(finish)
-		w.must(<-handled)
-		w.must(<-enqueued)
+		w.must(eventually.Receive(t, "the handler to end", handled))
+		w.must(eventually.Receive(t, "the enqueue to end", enqueued))
 		w.published(recording, 2)
 		relay.stop()
-		w.must(<-relay.ended)
 	})
 }

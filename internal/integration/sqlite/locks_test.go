@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -173,8 +174,10 @@ func TestARelayWarnsOfDeferredTransactions(t *testing.T) {
 			w := newWorld(t, driver).again(strings.Replace(settings, "immediate", lock, 1))
 			config, log := logging()
 			relay := w.run(w.store, &outboxtest.RecordingPublisher{}, config)
-			w.eventually("the relay has joined", func() bool { return relay.Stats().Shards == 16 })
-			w.equal("warns if "+lock, log.has("_txlock=immediate"), warns)
+			eventually.Equal(w, "the relay has joined",
+				func() int { return relay.Stats().Shards }, 16)
+			eventually.Equal(t, "warns if "+lock,
+				func() bool { return log.has("_txlock=immediate") }, warns)
 			w.equal("warns at all if "+lock, log.has("level=WARN"), warns)
 		}
 	})
@@ -200,7 +203,7 @@ func TestARelayJoinsWhileOthersWrite(t *testing.T) {
 		}
 		impatient := w.again(strings.Replace(settings, "10000", "0", 1)).store
 		for i := range 40 {
-			relay := storage.JoinParams{Relay: outbox.ID{byte(i)}, Lease: patience}
+			relay := storage.JoinParams{Relay: outbox.ID{byte(i)}, Lease: eventually.Patience}
 			if _, err := impatient.Join(t.Context(), relay); err != nil {
 				t.Errorf("relay %d: %v", i, err)
 			}
@@ -267,7 +270,6 @@ func (w *world) shareOnePool() {
 		}
 	}
 	relay.stop()
-	w.must(<-relay.ended)
 }
 
 // TestTransactWaitsForItsTurn has two stores, as of two processes, write at the same time on

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -68,7 +69,7 @@ func TestTheWriteAheadLogIsEmptied(t *testing.T) {
 				}
 			}
 		})
-		w.eventually("all is published", func() bool {
+		eventually.True(w, "all is published", func() bool {
 			maintain()
 			return relay.Stats().Published == events
 		})
@@ -94,6 +95,7 @@ func TestAClockThatIsSetBack(t *testing.T) {
 		w.must(err)
 		w.exec(`UPDATE outbox_relay SET expires_at = expires_at + 3600000000`)
 		relay := w.run(w.store, &outboxtest.RecordingPublisher{}, quick())
-		w.eventually("the relay has all shards", func() bool { return relay.Stats().Shards == 16 })
+		eventually.Equal(w, "the relay has all shards",
+			func() int { return relay.Stats().Shards }, 16)
 	})
 }

@@ -6,7 +6,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ncruces/go-sqlite3/driver"
@@ -39,9 +42,34 @@ func eachDriver(t *testing.T, test func(t *testing.T, driver string)) {
 // or prefixed.
 func open(t *testing.T, driver, catalogue string) *sql.DB {
 	t.Helper()
-	w := &world{T: t, pool: openFile(t, driver, filepath.Join(t.TempDir(), "test.db"), settings)}
+	path := filepath.Join(t.TempDir(), "test.db")
+	if err := os.WriteFile(path, migrated(t, driver, catalogue), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return openFile(t, driver, path, unsynced)
+}
+
+// unsynced are the settings without waiting for the disk, which matters only if the power fails.
+var unsynced = strings.Replace(settings, "synchronous(full)", "synchronous(off)", 1)
+
+// templates has the contents of a migrated file for each driver and catalogue.
+var templates sync.Map
+
+// migrated returns the contents of a migrated file. Copying those is quicker than migrating again.
+func migrated(t *testing.T, driver, catalogue string) []byte {
+	t.Helper()
+	key := driver + "/" + catalogue
+	if contents, ok := templates.Load(key); ok {
+		return contents.([]byte)
+	}
+	path := filepath.Join(t.TempDir(), "template.db")
+	w := &world{T: t, pool: openFile(t, driver, path, unsynced)}
 	w.migrate(catalogue)
-	return w.pool
+	w.must(w.pool.Close()) // moves the write-ahead log into the file
+	contents, err := os.ReadFile(path)
+	w.must(err)
+	templates.Store(key, contents)
+	return contents
 }
 
 func openFile(t *testing.T, driver, path, settings string) *sql.DB {

@@ -12,17 +12,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	"github.com/pressly/goose/v3"
 )
-
-// patience is the time limit of tests that hang. It measures nothing: on a busy machine, what has
-// to happen may take long.
-const patience = 3 * time.Minute
 
 // world is a database file of the test's own with the tables of the catalogue plain.
 type world struct {
@@ -71,18 +69,6 @@ func (w *world) equal(what string, got, want any) {
 	w.Helper()
 	if g, x := fmt.Sprint(got), fmt.Sprint(want); g != x {
 		w.Fatalf("%s: got %s, want %s", what, g, x)
-	}
-}
-
-// eventually waits until condition holds.
-func (w *world) eventually(what string, condition func() bool) {
-	w.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !condition(); <-tick.C {
-		if time.Now().After(deadline) {
-			w.Fatalf("not within %v: %s", patience, what)
-		}
 	}
 }
 
@@ -157,7 +143,8 @@ func (w *world) insert(n, keys int) {
 // the machine is busy with something else.
 func quick() outbox.Config {
 	return outbox.Config{
-		Lease: 2 * patience, PublishTimeout: patience, PollInterval: 50 * time.Millisecond,
+		Lease: 2 * eventually.Patience, PublishTimeout: eventually.Patience,
+		PollInterval:  50 * time.Millisecond,
 		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 		Logger: slog.New(slog.DiscardHandler),
 	}
@@ -166,8 +153,8 @@ func quick() outbox.Config {
 // running is a relay at work.
 type running struct {
 	*outbox.Relay
-	ended chan error // receives what Run returned
-	stop  func()
+
+	stop func()
 }
 
 // run runs a relay until it is stopped or the test ends.
@@ -175,19 +162,13 @@ func (w *world) run(store storage.Store, p outbox.Publisher, c outbox.Config) *r
 	w.Helper()
 	relay, err := outbox.NewRelay(store, p, c)
 	w.must(err)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(w.Context()))
-	r := &running{Relay: relay, ended: make(chan error, 1)}
-	var running sync.WaitGroup
-	running.Go(func() { r.ended <- relay.Run(ctx) })
-	r.stop = func() { cancel(); running.Wait() }
-	w.Cleanup(r.stop)
-	return r
+	return &running{Relay: relay, stop: servicetest.Go(w, relay.Run)}
 }
 
 // published waits until n messages were published.
 func (w *world) published(p *outboxtest.RecordingPublisher, n int) []outbox.Message {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	messages, err := p.Wait(ctx, n)
 	if err != nil {
