@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	next "github.com/outboxgen/outboxgen/internal/integration/versions/new/events"
 	old "github.com/outboxgen/outboxgen/internal/integration/versions/old/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -43,7 +44,7 @@ func TestADeployStrandsNoMessage(t *testing.T) {
 
 	first := oldReader()
 	s.place(orders, s.writeOld)
-	s.eventually("some were given up on", func() bool { return first.Stats().Parked > 0 })
+	eventually.True(s, "some were given up on", func() bool { return first.Stats().Parked > 0 })
 	forward := newReader() // beside the old one
 	s.place(orders, s.writeOld, s.writeNew)
 	first.stop()
@@ -51,7 +52,8 @@ func TestADeployStrandsNoMessage(t *testing.T) {
 	forward.stop()
 	back := oldReader()
 	s.place(orders, s.writeNew, s.writeOld)
-	s.eventually("the new version waits", func() bool { return back.Stats().UnknownVersion > 0 })
+	eventually.True(s, "the new version waits",
+		func() bool { return back.Stats().UnknownVersion > 0 })
 	again := newReader()
 	back.stop()
 
@@ -70,12 +72,11 @@ func TestADeployStrandsNoMessage(t *testing.T) {
 	booked := func(consumer string) int {
 		return query[int](s, `SELECT count(*) FROM booking WHERE consumer = $1`, consumer)
 	}
-	s.eventually("every order is booked, and reported", func() bool {
+	eventually.True(s, "every order is booked, and reported", func() bool {
 		return booked("ledger") == s.placed && booked("reports") == s.placed
 	})
-	s.eventually("nothing is dead", func() bool {
-		return query[int](s, `SELECT count(*) FROM inbox_dead`) == 0
-	})
+	eventually.Equal(s, "nothing is dead",
+		func() int { return query[int](s, `SELECT count(*) FROM inbox_dead`) }, 0)
 	for name, r := range map[string]*reader{
 		"first": first, "forward": forward, "back": back, "again": again, "newcomer": newcomer,
 	} {
@@ -83,10 +84,11 @@ func TestADeployStrandsNoMessage(t *testing.T) {
 			t.Errorf("%s: got %+v, want no message that is malformed or ignored", name, got)
 		}
 	}
-	if n := query[int](s, `SELECT count(*) FROM inbox_attempt
-		WHERE version > 1 AND attempts > begun::int`); n != 0 { // a refund follows the commit
-		t.Errorf("%d messages of the new version have used up attempts", n)
-	}
+	// An attempt is refunded after the commit.
+	eventually.Equal(t, "messages of the new version that have used up attempts", func() int {
+		return query[int](s, `SELECT count(*) FROM inbox_attempt
+			WHERE version > 1 AND attempts > begun::int`)
+	}, 0)
 }
 
 // TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt rolls a consumer forward, back and forward
@@ -114,7 +116,7 @@ func TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt(t *testing.T) {
 	}
 	first := oldReader()
 	s.place(orders, write)
-	s.eventually("all were handed back",
+	eventually.True(s, "all were handed back",
 		func() bool { return first.Stats().UnknownVersion >= orders })
 	forward := newReader() // beside the old one
 	s.place(orders, write)
@@ -122,9 +124,9 @@ func TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt(t *testing.T) {
 	back := oldReader()
 	forward.stop()
 	s.place(orders, write)
-	s.eventually("the event waits", func() bool { return back.Stats().UnknownVersion > 0 })
+	eventually.True(s, "the event waits", func() bool { return back.Stats().UnknownVersion > 0 })
 	newReader()
-	s.eventually("each had its effect", func() bool { return s.invoices() == s.placed })
+	eventually.Equal(s, "each had its effect", func() int { return s.invoices() }, s.placed)
 	for _, r := range []*reader{first, back} {
 		if got := r.Stats(); got.Ignored+got.Acknowledged != 0 {
 			t.Errorf("got %+v, want nothing that was acknowledged by the old release", got)

@@ -3,11 +3,11 @@ package versions_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
-	"sync"
 	"testing"
 	"time"
 
@@ -17,9 +17,11 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	next "github.com/outboxgen/outboxgen/internal/integration/versions/new/events"
 	old "github.com/outboxgen/outboxgen/internal/integration/versions/old/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -28,10 +30,7 @@ import (
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 
-const (
-	orders   = 100 // for each step of a test
-	patience = 60 * time.Second
-)
+const orders = 100 // for each step of a test
 
 // TestReadersOfBothFirstThenTheWriter is the first of the right ways: nobody writes a version
 // before every reader knows it, and the old reader is gone before the new writer starts.
@@ -70,9 +69,14 @@ func TestAReaderThatNeverMovesTakesTheOtherVersionForADuplicate(t *testing.T) {
 	reader := s.subscribe(s.oldReader())
 	s.place(orders, s.writeBoth)
 	s.expectOneInvoiceEach()
-	if got := reader.Stats(); got.Acknowledged != 2*orders || got.Duplicates != orders {
-		t.Errorf("got %+v, want %d acknowledged, half of them duplicates", got, 2*orders)
-	}
+	eventually.Succeeds(t, func() error {
+		// The broker may deliver a message again, which makes one more duplicate.
+		got := reader.Stats()
+		if got.Acknowledged-got.Duplicates != orders || got.Duplicates < orders {
+			return fmt.Errorf("got %+v, want %d applied, and as many duplicates", got, orders)
+		}
+		return nil
+	})
 }
 
 // TestAWriterThatMovesTooSoonWaitsForAReader is a mistake that costs time and loses no event: at
@@ -82,7 +86,7 @@ func TestAWriterThatMovesTooSoonWaitsForAReader(t *testing.T) {
 	s := open(t)
 	oldReader := s.subscribe(s.oldReader())
 	s.place(orders, s.writeNew)
-	s.eventually("all were handed back",
+	eventually.True(s, "all were handed back",
 		func() bool { return oldReader.Stats().UnknownVersion >= orders })
 	if got := oldReader.Stats(); got.Acknowledged+got.Ignored != 0 || s.invoices() != 0 {
 		t.Fatalf("got %+v and %d invoices of a version that nobody reads", got, s.invoices())
@@ -181,10 +185,10 @@ func open(t *testing.T) *shop {
 func (s *shop) connect() {
 	s.Helper()
 	t := s.T
-	nc, err := nats.Connect(natsenv.New(t).URL())
+	nc, err := nats.Connect(natsenv.New(t).URL(), nats.Timeout(eventually.Patience))
 	s.must(err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	s.must(err)
 	s.stream, err = js.CreateStream(t.Context(),
 		jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}})
@@ -198,22 +202,7 @@ func (s *shop) connect() {
 	s.must(err)
 	relay, err := outbox.NewRelay(s.newStore, publisher, outbox.Config{Logger: silent()})
 	s.must(err)
-	s.background(relay.Run)
-}
-
-// background runs a function until the test ends or the returned function is called.
-func (s *shop) background(run func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))
-	done := make(chan error, 1)
-	go func() { done <- run(ctx) }()
-	stop = sync.OnceFunc(func() {
-		cancel()
-		if err := <-done; err != nil {
-			s.Errorf("Run: %v", err)
-		}
-	})
-	s.Cleanup(stop)
-	return stop
+	servicetest.Go(s, relay.Run)
 }
 
 type reader struct {
@@ -237,7 +226,7 @@ func (s *shop) subscribeTo(consumer jetstream.Consumer, h inbox.Handler) *reader
 		Logger: silent(),
 	})
 	s.must(err)
-	return &reader{subscriber, s.background(subscriber.Run)}
+	return &reader{subscriber, servicetest.Go(s, subscriber.Run)}
 }
 
 func (s *shop) oldReader() inbox.Handler { return old.NewInvoices(s.oldStore, oldInvoices{}) }
@@ -342,24 +331,29 @@ func (s *shop) invoices() int { return query[int](s, `SELECT count(*) FROM invoi
 func (s *shop) expectOneInvoiceEach() {
 	s.Helper()
 	const stored = `SELECT (SELECT count(*) FROM outbox) + (SELECT count(*) FROM inbox_dead)`
-	s.eventually("everything is handled", func() bool {
+	eventually.Succeeds(s, func() error {
 		before := query[int](s, stored) // messages move to the broker, and back while they wait
+		stream, err := s.stream.Info(s.Context(), jetstream.WithSubjectFilter("orders.invoiced"))
+		s.must(err)
 		info, err := s.consumer.Info(s.Context())
 		s.must(err)
-		return before+int(info.NumPending)+info.NumAckPending+query[int](s, stored) == 0
+		if n := before + int(info.NumPending) + info.NumAckPending + query[int](s, stored); n != 0 {
+			return fmt.Errorf("%d events are under way", n)
+		}
+		twice := query[int](s, `SELECT count(*)
+			FROM (SELECT FROM invoice GROUP BY order_id HAVING count(*) > 1) AS d`)
+		if twice != 0 {
+			s.Fatalf("%d orders had several effects", twice)
+		}
+		if got := s.invoices(); got != s.placed {
+			return fmt.Errorf("%d orders had an effect, want %d", got, s.placed)
+		}
+		want := uint64(2 * query[int](s, `SELECT count(*) FROM invoice WHERE release = 'new'`))
+		if got := stream.State.Subjects["orders.invoiced"]; got != want {
+			return fmt.Errorf("the stream keeps %d emitted messages, want %d", got, want)
+		}
+		return nil
 	})
-	twice := query[int](s, `SELECT count(*)
-		FROM (SELECT FROM invoice GROUP BY order_id HAVING count(*) > 1) AS d`)
-	if distinct := query[int](s, `SELECT count(DISTINCT order_id)
-		FROM invoice`); distinct != s.placed || twice != 0 {
-		s.Errorf("of %d orders %d had an effect, and %d several", s.placed, distinct, twice)
-	}
-	info, err := s.stream.Info(s.Context(), jetstream.WithSubjectFilter("orders.invoiced"))
-	s.must(err)
-	if got, want := info.State.Subjects["orders.invoiced"],
-		uint64(2*query[int](s, `SELECT count(*) FROM invoice WHERE release = 'new'`)); got != want {
-		s.Errorf("the stream keeps %d messages of what was emitted, want %d", got, want)
-	}
 }
 
 func query[T any](s *shop, sql string, args ...any) (value T) {
@@ -372,17 +366,6 @@ func (s *shop) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
-	}
-}
-
-func (s *shop) eventually(what string, ok func() bool) {
-	s.Helper()
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !ok(); <-tick.C {
-		if time.Now().After(deadline) {
-			s.Fatalf("not within %v: %s", patience, what)
-		}
 	}
 }
 
