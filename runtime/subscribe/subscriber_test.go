@@ -101,13 +101,11 @@ func TestRunEndsOnceTheConsumerIsGone(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	done := make(chan error, 1)
-	go func() { done <- subscriber.Run(context.Background()) }()
+	task := servicetest.Launch(t, subscriber.Run)
 	eventually.Receive(t, "the handler to start", started)
 	member.crash()
 	close(release)
-	err = eventually.Receive(t, "Run to return", done)
-	if !errors.Is(err, subscribe.ErrConsumerGone) {
+	if err := task.Wait(); !errors.Is(err, subscribe.ErrConsumerGone) {
 		t.Errorf("got %v, want ErrConsumerGone", err)
 	}
 	if n := b.count(func() int { return len(b.kept) }); n != 1 {
