@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
@@ -18,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	_ "modernc.org/sqlite"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	pgevents "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	liteevents "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
@@ -89,7 +89,7 @@ func TestOtherProducersEventsAreAppliedOnceOrParked(t *testing.T) {
 }
 
 func consume[Tx any](t *testing.T, b broker, store inbox.Store[Tx]) {
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithTimeout(t.Context(), eventually.Patience)
 	defer stop()
 	var applied []string // one key, so handlers never overlap
 	in := inbox.New("claims", store, map[string]inbox.Route[Tx]{
@@ -143,10 +143,10 @@ func openKafka(t *testing.T, h inbox.Handler) func(context.Context) error {
 }
 
 func openNATS(t *testing.T, h inbox.Handler) func(context.Context) error {
-	nc, err := nats.Connect(natsenv.New(t).URL())
+	nc, err := nats.Connect(natsenv.New(t).URL(), nats.Timeout(eventually.Patience))
 	check(t, err)
 	t.Cleanup(nc.Close)
-	js, err := jetstream.New(nc)
+	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	check(t, err)
 	_, err = js.CreateStream(t.Context(),
 		jetstream.StreamConfig{Name: "S", Subjects: []string{topic}})
