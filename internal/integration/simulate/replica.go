@@ -1,0 +1,169 @@
+package simulate
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/console"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/runtime/stores"
+)
+
+// Change makes one replica or command differ from the others, as another release or role would.
+type Change func(*service.Config)
+
+// Roles runs only the named roles.
+func Roles(names ...string) Change { return func(c *service.Config) { c.Roles = names } }
+
+// config returns the configuration of one process. Call closeStore when the process has ended.
+func (w *World) config(changes []Change) (c service.Config, closeStore func()) {
+	w.Helper()
+	c = service.Config{
+		Transport: w.transport(), Logger: slog.New(slog.NewTextHandler(w.Output(), nil)),
+	}
+	closeStore = func() {}
+	if w.single != nil {
+		s := w.connect(w.single.Location)
+		c.Store, c.Handlers, closeStore = polled{s.Store}, w.bind(s.Store, ""), s.close
+	} else {
+		c.Handlers = w.bind(new(events.Store), "")
+		c.Stores = &stores.Config{
+			List: w.listed, Open: w.open,
+			ForRequest: func(r *http.Request) (string, error) { return r.Header.Get("Store"), nil },
+		}
+	}
+	for _, change := range changes {
+		change(&c)
+	}
+	return c, closeStore
+}
+
+func (w *World) open(_ context.Context, d *stores.Database) (stores.Opened, error) {
+	db, err := d.OpenDB("sqlite")
+	if err != nil {
+		return stores.Opened{}, err
+	}
+	store := events.NewStore(db)
+	return stores.Opened{
+		Store: store, Handlers: w.bind(store, d.Name),
+		Migrate: func(ctx context.Context) error { return migrate(ctx, db) },
+	}, nil
+}
+
+// polled is a store that does not watch its file for commits. Watching takes a query every 2 ms,
+// which would be most of a simulation's CPU time. A service with several stores never watches.
+type polled struct{ *events.Store }
+
+func (polled) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
+	return storage.ListenResult{}, storage.ErrUnsupported
+}
+
+// Replica is a running process of the service, with its own connections.
+type Replica struct {
+	*servicetest.Replica
+
+	w      *World
+	api    http.Handler
+	values *lastValues
+}
+
+// Start runs a replica until its Stop is called or the test ends.
+func (w *World) Start(changes ...Change) *Replica {
+	w.Helper()
+	config, closeStore := w.config(changes)
+	w.Cleanup(closeStore)
+	r := &Replica{w: w, values: new(lastValues)}
+	config.Metrics = r.values
+	s, err := service.New(config)
+	w.Must(err)
+	// The service would listen on a real socket if its endpoints were not mounted before Run.
+	r.api = s.Endpoints()
+	r.Replica = &servicetest.Replica{Service: s, Stop: servicetest.Go(w, s.Run)}
+	return r
+}
+
+// Event is like [Store.Event] for one of several stores, but enqueues in this replica, and so wakes
+// this replica's relay.
+func (r *Replica) Event(s *Store) (label string) {
+	r.w.Helper()
+	eventually.Succeeds(r.w, func() error { // until the replica has opened the store
+		return r.UseStore(r.w.Context(), s.Location.Name,
+			func(_ context.Context, own service.Store) error {
+				label = (&Store{Store: own.(*events.Store), w: r.w}).Event()
+				return nil
+			})
+	})
+	return label
+}
+
+// Request sends a request, always with the same idempotency key, and returns the status code. A
+// service with a single store ignores the store's name.
+func (r *Replica) Request(store string) int {
+	request := httptest.NewRequest("PUT", "/ledgers/main/lines/1",
+		strings.NewReader(`{"label": "x"}`))
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("Idempotency-Key", `"the only key"`)
+	request.Header.Set("Store", store)
+	response := httptest.NewRecorder()
+	r.api.ServeHTTP(response, request)
+	return response.Code
+}
+
+// lastValues keeps the last measurement of each metric and set of labels.
+type lastValues struct{ sync.Map }
+
+func (v *lastValues) Observe(m metrics.Measurement) {
+	v.Store(fmt.Sprint(m.Name, m.LabelValues), m.Value)
+}
+
+// AwaitGauge waits until the replica's last measurement of a metric is want.
+func (r *Replica) AwaitGauge(m *metrics.Metric, want float64, labels ...string) {
+	r.w.Helper()
+	key := fmt.Sprint(m.Name, labels)
+	eventually.Equal(r.w, key, func() any {
+		got, _ := r.values.Load(key)
+		return got
+	}, any(want))
+}
+
+// Console returns a function that sends a request to a web console, as an operator who may write.
+// The request is a POST if it has a form. The output's first line is the status code.
+func (w *World) Console(c console.Config) func(path, form string) Output {
+	w.Helper()
+	config, closeStore := w.config(nil)
+	w.Cleanup(closeStore)
+	c.Logger = config.Logger
+	c.Authorise = func(*http.Request) (console.Access, error) {
+		return console.Access{Actor: "test", Write: true}, nil
+	}
+	var handler *console.Handler
+	var err error
+	if config.Stores != nil {
+		handler, err = console.NewForStores(*config.Stores, config.Handlers.Types, c)
+	} else {
+		handler, err = console.New(config.Store, config.Handlers.Types, c)
+	}
+	w.Must(err)
+	w.Cleanup(handler.Close)
+	return func(path, form string) Output {
+		request := httptest.NewRequest("GET", "http://localhost"+path, strings.NewReader(form))
+		if form != "" {
+			request.Method = "POST"
+			request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+			request.Header.Set("Origin", "http://localhost")
+		}
+		response := httptest.NewRecorder()
+		handler.ServeHTTP(response, request)
+		return w.output(fmt.Sprint(response.Code, "\n", response.Body))
+	}
+}
