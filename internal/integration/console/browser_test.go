@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/console/sample"
 	"github.com/outboxgen/outboxgen/runtime/console"
@@ -53,7 +54,7 @@ func TestServersBrowserInvestigatesAndReplays(t *testing.T) {
 	b.inspect("key")
 	job := b.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
 	b.failReceipts()
-	b.eventually("an attempt",
+	eventually.True(b, "an attempt",
 		func() bool { return b.get("event?id="+job).all(`(retried)`) != nil })
 	b.open("event?id="+job, "Recent failed attempts")
 	b.inspect("attempts")

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 var screenshots = flag.String("screenshots", "", "`directory` in which to save screenshots")
@@ -106,7 +108,7 @@ func (b *browser) eval(script string) any {
 
 func (b *browser) until(condition string) {
 	b.Helper()
-	b.eventually(condition, func() bool {
+	eventually.True(b, condition, func() bool {
 		return b.eval(`document.readyState === "complete" && !!(`+condition+`)`) == true
 	})
 }

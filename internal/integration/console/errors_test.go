@@ -16,6 +16,7 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/console/sample"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -29,10 +30,8 @@ const email = "zq7@shop.example"
 
 // cli runs a command of a program that knows the sample's types.
 func (w *world) cli(line string) page {
-	var out strings.Builder
-	code := operate.Run(w.Context(), operate.Config{Store: w.Store, Types: sample.Types()},
-		operate.Process{Args: strings.Fields(line), Stdout: &out, Stderr: &out, User: "on-call"})
-	return page{w, code, line, out.String()}.is(operate.ExitOK)
+	out := servicetest.Command(w, operate.Config{Store: w.Store, Types: sample.Types()}, line)
+	return page{w, operate.ExitOK, line, out}
 }
 
 // telemetry records logs, spans and metrics as text.
@@ -240,10 +239,8 @@ func TestJobWithAPersonalResultShowsOnlyCleanedErrors(t *testing.T) {
 	db, _ := w.database()
 	store, id := withLookup{events.NewStore(db)}, w.enqueueJob(lookup{})
 	show := func() page {
-		var out strings.Builder
-		code := operate.Run(t.Context(), operate.Config{Store: store},
-			operate.Process{Args: []string{"jobs", "show", id}, Stdout: &out, Stderr: &out})
-		return page{w, code, "jobs show", out.String()}.is(operate.ExitOK)
+		out := servicetest.Command(t, operate.Config{Store: store}, "jobs show "+id)
+		return page{w, operate.ExitOK, "jobs show", out}
 	}
 	jobstest.Drain(t, store, queueOf(lookup{}, outbox.Permanent(errors.New("not found"))))
 	show().has("not found").lacks("[cleaned]")

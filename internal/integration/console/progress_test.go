@@ -4,17 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/console/sample"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -31,10 +31,8 @@ func (w *world) printStatus(args ...string) page {
 }
 
 func (w *world) command(line string) page {
-	var out strings.Builder
-	code := operate.Run(w.Context(), operate.Config{Store: w.Store},
-		operate.Process{Args: strings.Fields(line), Stdout: &out, Stderr: &out, User: "on-call"})
-	return page{w, code, line, out.String()}
+	out, code := servicetest.Try(w, operate.Config{Store: w.Store}, line)
+	return page{w, code, line, out}
 }
 
 // failReceipts runs a worker whose jobs fail, and then wait for a long time.
@@ -46,17 +44,10 @@ func (w *world) failReceipts() (stop func()) {
 			return nil, fmt.Errorf("request %s bounced: %s", uuid.New(), markup)
 		},
 	}}})
-	ctx, cancel := context.WithCancel(w.Context())
-	done := make(chan error, 1)
-	go func() {
-		done <- service.Run(ctx, service.Config{
-			Store: w.Store, Handlers: handlers, Logger: slog.New(slog.DiscardHandler),
-			Jobs: jobs.Config{MinRetryDelay: 1e5 * time.Hour, MaxRetryDelay: 1e5 * time.Hour},
-		})
-	}()
-	stop = sync.OnceFunc(func() { cancel(); w.must(<-done) })
-	w.Cleanup(stop)
-	return stop
+	return servicetest.Start(w, service.Config{
+		Store: w.Store, Handlers: handlers,
+		Jobs: jobs.Config{MinRetryDelay: 1e5 * time.Hour, MaxRetryDelay: 1e5 * time.Hour},
+	}).Stop
 }
 
 func (w *world) enqueueJob(args jobs.Args) string {
@@ -80,7 +71,7 @@ func TestStalledWorkIsListedWithItsReason(t *testing.T) {
 		declared := w.Store.(interface{ DeclaredHandlers() binding.Set }).DeclaredHandlers()
 		w.must(declared.Consumer("capturer").Inbox.Upkeep(w.Context()))
 		stop := w.failReceipts()
-		w.eventually("a report", func() bool {
+		eventually.True(w, "a report", func() bool {
 			p := w.printStatus()
 			return p.all(`(?s)(work +running.*retrying jobs: 2)`) != nil &&
 				p.all(`(no worker runs)`) == nil
@@ -91,7 +82,8 @@ func TestStalledWorkIsListedWithItsReason(t *testing.T) {
 		stop()
 
 		w.kill(sample.Placed, 1) // a relay neither waits for reports nor deletes them
-		w.get("?all=1").section("processes").has("stopped")
+		// The last report has a time limit, so only package simulate expects the state "stopped".
+		w.get("?all=1").section("processes").has("work")
 		w.get("event?id="+ids[0]).lacks(secret).section("attempts").has("queue mail", "retried")
 		w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
 		w.want("retrying", w.get("jobs?state=retrying").ids(), ids)

@@ -18,9 +18,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/console/sample"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/console"
@@ -110,15 +111,6 @@ func (w *world) must(err error) {
 	}
 }
 
-func (w *world) eventually(name string, done func() bool) {
-	w.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); {
-		if now := <-time.After(20 * time.Millisecond); now.After(deadline) {
-			w.Fatal("timed out: ", name)
-		}
-	}
-}
-
 func (w *world) enqueue(t outbox.EventType, key string, opts ...outbox.EnqueueOption) outbox.ID {
 	w.Helper()
 	o := sample.Order{Type: t, Key: secret + key, SKU: "TEA" + markup, Email: secret + "@mail"}
@@ -145,13 +137,8 @@ func (w *world) relay(broker sample.Broker, until func() bool) {
 	relay, err := outbox.NewRelay(w.Store, broker,
 		outbox.Config{Logger: slog.New(slog.DiscardHandler)})
 	w.must(err)
-	ctx, stop := context.WithCancel(w.Context())
-	defer stop()
-	done := make(chan error, 1)
-	go func() { done <- relay.Run(ctx) }()
-	w.eventually("relay", until)
-	stop()
-	w.must(<-done)
+	defer servicetest.Go(w, relay.Run)()
+	eventually.True(w, "the relay's work", until)
 }
 
 var errRefused = outbox.Permanent(errors.New("refused " + secret + "@mail " + markup))
@@ -214,7 +201,7 @@ func (w *world) post(address, form string) page {
 
 // pollWhile follows the page's polls, as its script would.
 func (p page) pollWhile(pattern string) page {
-	p.w.eventually(p.address, func() bool {
+	eventually.True(p.w, p.address, func() bool {
 		if p.all(pattern) != nil {
 			p = p.w.request(p.all(`data-poll="(.*?)"`)[0], nil)
 		}

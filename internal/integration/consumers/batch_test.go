@@ -8,10 +8,10 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -41,11 +41,11 @@ func deliverBatch[Tx any](t *testing.T, i *inbox.Inbox[Tx]) {
 		queued := make(chan struct{})
 		ctx := watched{t.Context(), sync.OnceFunc(func() { close(queued) })}
 		running.Go(func() {
-			_, err := i.Handle(ctx, message(n))
-			deadline, tick := time.Now().Add(time.Minute), time.Tick(5*time.Millisecond)
-			for n != 3 && errors.Is(err, inbox.ErrInFlight) && (<-tick).Before(deadline) {
-				_, err = i.Handle(ctx, message(n)) // a terminated session's locks linger
-			}
+			var err error
+			eventually.True(t, "a terminated session's locks to be released", func() bool {
+				_, err = i.Handle(ctx, message(n))
+				return n == 3 || !errors.Is(err, inbox.ErrInFlight)
+			})
 			if err != nil && n != 3 {
 				t.Errorf("message %d: %v", n, err)
 			}

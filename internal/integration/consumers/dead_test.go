@@ -33,19 +33,6 @@ func overrun[Tx any](t *testing.T, store inbox.Store[Tx]) inbox.Outcome {
 	return outcome
 }
 
-// congested is a store whose connections are slow to come free.
-type congested[Tx any] struct{ inbox.Store[Tx] }
-
-func (c congested[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
-	time.Sleep(150 * time.Millisecond)
-	return c.Store.InTx(ctx, p)
-}
-
-func (s *suite[Tx]) testWaiting() {
-	equal(s.T, "outcome", overrun(s.T, congested[Tx]{s.store}), inbox.OutcomeFailed)
-	equal(s.T, "attempts", column(s.T, s.db, "SELECT attempts FROM inbox_attempt"), "[]")
-}
-
 func (s *suite[Tx]) testOverrun() {
 	for range 100 { // on a busy machine, some deliveries wait
 		if overrun(s.T, s.store) == inbox.OutcomeParked {

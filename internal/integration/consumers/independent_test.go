@@ -12,6 +12,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -86,32 +88,23 @@ func (m *modules[Tx]) relay(store storage.Store, independent bool) (stop func())
 			MinRetryDelay: 20 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 		})
 	must(m.T, err)
-	ctx, cancel := context.WithCancel(m.Context())
-	var wg sync.WaitGroup
-	wg.Go(func() { _ = r.Run(ctx) })
-	stop = func() { cancel(); wg.Wait() }
-	m.Cleanup(stop)
-	return stop
+	return servicetest.Go(m, func(ctx context.Context) error {
+		_ = r.Run(ctx) // a forgetful relay may end with an error
+		return nil
+	})
 }
 
 func (m *modules[Tx]) applied(consumer string) []int {
 	return column(m.T, m.db, "SELECT n FROM effect WHERE tenant = '"+consumer+"' ORDER BY seq")
 }
 
-func (m *modules[Tx]) until(what string, done func() bool) {
-	m.Helper()
-	for end := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			m.Fatalf("timed out waiting for %s; status: %s", what, m.operate("status"))
-		}
-	}
-}
-
 func (m *modules[Tx]) untilRows(n int, from string) {
 	m.Helper()
-	m.until(from, func() bool { return column(m.T, m.db, "SELECT count(*) FROM "+from)[0] == n })
+	eventually.Equal(m, from,
+		func() int { return column(m.T, m.db, "SELECT count(*) FROM "+from)[0] }, n)
 }
 
+// operate runs a command. Unlike servicetest.Command, it allows a space within an argument.
 func (m *modules[Tx]) operate(args ...string) string {
 	var out strings.Builder
 	if operate.Run(m.Context(), operate.Config{Store: m.outbox},
@@ -134,9 +127,12 @@ func (s *suite[Tx]) testIndependentFailure() {
 	}
 	m.untilRows(3, "effect")
 	m.untilRows(3, "outbox")
-	if got := m.operate("status"); !strings.Contains(got, "things → mail thing.happened@1 3 ") {
-		s.Errorf("got status %q, want 3 pending events for mail", got)
-	}
+	eventually.Succeeds(m, func() error {
+		if got := m.operate("status"); !strings.Contains(got, "things → mail thing.happened@1 3 ") {
+			return fmt.Errorf("got status %q, want 3 pending events for mail", got)
+		}
+		return nil
+	})
 	m.broken.Clear()
 	m.untilRows(0, "outbox")
 	equal(s.T, "effects", append(m.applied("mail"), m.applied("stock")...), "[0 1 2 0 1 2]")
@@ -188,7 +184,7 @@ func (s *suite[Tx]) testIndependenceSwitched() {
 			store, goal = forgetful{store}, m.calls.Load()+1
 		}
 		stop := m.relay(store, round%2 == 0)
-		m.until("deliveries", func() bool { return m.calls.Load() >= goal })
+		eventually.True(m, "deliveries", func() bool { return m.calls.Load() >= goal })
 		stop()
 	}
 	m.broken.Clear()

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -294,15 +295,8 @@ func (m *model[Tx]) operate(dead []inbox.DeadMessage) {
 				}
 			}
 		}
-		var out strings.Builder
-		code := operate.Run(m.Context(), operate.Config{Store: m.store.(operate.Store)},
-			operate.Process{
-				Args:   []string{"inbox", verb, d.ID.String(), "--write", "--reason", "model"},
-				Stdout: &out, Stderr: &out, User: "operator",
-			})
-		if code != operate.ExitOK {
-			m.Fatalf("inbox %s: %s", verb, &out)
-		}
+		servicetest.Command(m, operate.Config{Store: m.store.(operate.Store)},
+			fmt.Sprintf("inbox %s %s --write --reason model", verb, d.ID))
 		if verb == "discard" || verb == "park" {
 			return // the list is out of date
 		}

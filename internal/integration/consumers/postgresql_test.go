@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -16,12 +17,8 @@ import (
 // awaitSessions waits until n sessions of the test's database match a condition.
 func awaitSessions(t *testing.T, db *sql.DB, n int, condition string) {
 	query := "SELECT pid FROM pg_stat_activity WHERE datname = current_database() AND " + condition
-	deadline := time.Now().Add(3 * time.Minute)
-	for tick := time.Tick(5 * time.Millisecond); len(column(t, db, query)) != n; <-tick {
-		if time.Now().After(deadline) {
-			t.Fatalf("want %d sessions with %s", n, condition)
-		}
-	}
+	eventually.Equal(t, "sessions with "+condition,
+		func() int { return len(column(t, db, query)) }, n)
 }
 
 func TestServerSideFailuresAreChargedToTheirCause(t *testing.T) {

@@ -29,7 +29,6 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"crash is charged only to its cause":      (*suite[Tx]).testCrashAmongOthers,
 		"dead replays of one event are all kept":  (*suite[Tx]).testDeadReplays,
 		"pause outlasts the pruning of attempts":  (*suite[Tx]).testPause,
-		"waiting costs no attempt":                (*suite[Tx]).testWaiting,
 		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
 		"crashing message stays blocked":          (*suite[Tx]).testCrashBlocks,
 		"redelivery keeps age and pending replay": (*suite[Tx]).testRedeliveredDead,

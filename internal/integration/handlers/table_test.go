@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -209,12 +210,12 @@ func (w *world) recovers(fault handler) {
 		return t.write()
 	}
 	w.want("the first try used an attempt", try(h) == failed, false)
-	got := try(h)
+	var got outcome
 	// The server releases a lost connection's locks after it reports the loss.
-	deadline, tick := time.Now().Add(time.Minute), time.Tick(10*time.Millisecond)
-	for got != done && calls == 1 && (<-tick).Before(deadline) {
+	eventually.True(w, "a second call", func() bool {
 		got = try(h)
-	}
+		return got == done || calls != 1
+	})
 	w.want("second try", got, done)
 	w.want("calls", calls, 2)
 	w.effects(1)
@@ -239,12 +240,12 @@ func unencodableBatch(w *world) {
 		b.Queue("SELECT $1::integer", int64(1)<<40)
 		return native.SendBatch(t, &b).Close()
 	}
-	got := try(h)
+	var got outcome
 	// A job's first try is free, and the server releases the connection's locks later.
-	deadline, tick := time.Now().Add(time.Minute), time.Tick(10*time.Millisecond)
-	for got == retried && (<-tick).Before(deadline) {
+	eventually.True(w, "a try that counts", func() bool {
 		got = try(h)
-	}
+		return got != retried
+	})
 	w.want("outcome", got, failed)
 }
 
@@ -258,7 +259,8 @@ func sessionState(w *world) {
 	w.connect(1)
 	query := w.either(`SELECT concat(current_user, current_setting('search_path'),
 		current_setting('app.tenant', true), current_setting('app.region', true),
-		current_setting('work_mem'))`, "SELECT CONCAT(@@time_zone, @@sql_mode, @@foreign_key_checks)")
+		current_setting('work_mem'))`,
+		"SELECT CONCAT(@@time_zone, @@sql_mode, @@foreign_key_checks)")
 	change := sends(strings.Split(w.either("SET app.tenant = 'north'; "+
 		"SELECT set_config('work_mem', '7MB', false); SET search_path = x; SET ROLE pg_monitor",
 		"SET time_zone = '+05:00', sql_mode = '', foreign_key_checks = 0"), "; ")...)

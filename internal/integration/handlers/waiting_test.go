@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -37,11 +38,7 @@ func (w *world) rival() tx {
 }
 
 func (w *world) await(rows string) {
-	ctx, cancel := context.WithTimeout(w.Context(), time.Minute)
-	defer cancel()
-	for tick := time.Tick(10 * time.Millisecond); w.count(rows) == 0 && ctx.Err() == nil; <-tick {
-	}
-	w.want(rows, ctx.Err(), nil)
+	eventually.True(w, rows, func() bool { return w.count(rows) > 0 })
 }
 
 func deadlock(w *world) {
@@ -92,10 +89,12 @@ func freeze(w *world) {
 	w.overrun(func(tx) error { w.exec(lockFirst); return nil })
 }
 
+// longJob waits out the default lease, since a stalled process could miss a short one before the
+// handler starts.
 func longJob(w *world) {
-	w.isolation = "serializable"
+	w.isolation, w.timeout = "serializable", eventually.Patience
 	kind, id := w.newJob()
-	config, calls := jobs.Config{Lease: 9 * time.Second}, 0
+	config, calls := jobs.Config{}, 0
 	w.want("outcome", w.runJob(id, config, route(kind, func(t tx) error {
 		calls++
 		w.await("job WHERE state = 'running' AND available_at < now()")
@@ -106,6 +105,8 @@ func longJob(w *world) {
 	w.effects(1)
 }
 
+// interruptedJob completes a job that has timed out, and one that was cancelled. Package simulate
+// also waits for the renewal at which a worker notices the cancellation.
 func interruptedJob(w *world) {
 	for _, w.timeout = range []time.Duration{time.Millisecond, time.Minute} {
 		kind, id := w.newJob()
@@ -113,14 +114,14 @@ func interruptedJob(w *world) {
 			if w.timeout == time.Minute {
 				_, err := jobs.Cancel(ctx, w.jobs, id)
 				w.want("cancel", err, nil)
+			} else {
+				<-ctx.Done()
 			}
-			<-ctx.Done()
 			ctx = context.WithoutCancel(ctx)
 			return job.Complete(ctx,
 				func(raw any) (any, error) { return nil, tx{ctx, raw}.write() })
 		}
-		config := jobs.Config{Lease: 12 * time.Second}
-		w.want("outcome", w.runJob(id, config, jobs.Route{Type: kind, Run: run}), done)
+		w.want("outcome", w.runJob(id, jobs.Config{}, jobs.Route{Type: kind, Run: run}), done)
 		w.effects(1)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -40,7 +41,7 @@ func TestOnlyADeliberateAnswerCommits(t *testing.T) {
 				return nil, errors.Join(write(ctx, tx, 1), c.err)
 			},
 		}}})
-		w.eventually(func() error {
+		eventually.Succeeds(w.t, func() error {
 			if s := r.Stats(); s.Done+s.Dead == 0 {
 				return fmt.Errorf("%s: the job has not ended", name)
 			}

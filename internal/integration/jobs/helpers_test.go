@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"sync"
-	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -87,18 +87,11 @@ func (w *world) enqueue(all ...jobs.Args) (ref jobs.Ref) {
 	return ref
 }
 
-// background calls run with a context that ends with the test.
-func (w *world) background(run func(context.Context) error) {
-	var running sync.WaitGroup
-	running.Go(func() { w.want("Run", run(w.t.Context()), nil) })
-	w.t.Cleanup(running.Wait)
-}
-
 func (w *world) start(c jobs.Config, queues ...jobs.Queue) *jobs.Runner {
 	c.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil))
 	r, err := jobs.NewRunner(w.store, c, queues...)
 	w.must(err)
-	w.background(r.Run)
+	servicetest.Go(w.t, r.Run)
 	return r
 }
 
@@ -112,21 +105,11 @@ func (w *world) want(name string, got, want any) {
 // await waits until a query returns want.
 func (w *world) await(query string, want ...int64) {
 	w.t.Helper()
-	w.eventually(func() error {
+	eventually.Succeeds(w.t, func() error {
 		got, err := w.integers(w.t.Context(), query)
 		if err == nil && fmt.Sprint(got) != fmt.Sprint(want) {
 			err = fmt.Errorf("%s: got %v, want %v", query, got, want)
 		}
 		return err
 	})
-}
-
-func (w *world) eventually(check func() error) {
-	w.t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for err := check(); err != nil; err = check() {
-		if now := <-time.After(10 * time.Millisecond); now.After(deadline) {
-			w.t.Fatal(err)
-		}
-	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -62,7 +63,7 @@ func (w *world) probed(delay time.Duration) *probed {
 func (w *world) awaitIdle(p *probed) {
 	w.t.Helper()
 	others, since := int64(-1), int64(0)
-	w.eventually(func() error {
+	eventually.Succeeds(w.t, func() error {
 		if n := p.own.Load() + p.scans.Load(); n != others {
 			others, since = n, p.shared.Load()
 		}

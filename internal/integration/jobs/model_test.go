@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -171,7 +172,7 @@ func (m *model) add() {
 }
 
 func (m *model) addTwin(a modelJob) {
-	ctx, cancel := context.WithTimeout(m.t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), eventually.Patience)
 	defer cancel()
 	m.want("an enqueue beside an open twin", m.transact(ctx, func(tx any) error {
 		_, err := jobs.Enqueue(ctx, m.store, tx, a)
@@ -244,7 +245,7 @@ func (m *model) drain(store jobs.Store, complete bool) {
 	}
 	r, err := jobs.NewRunner(store, jobs.Config{Logger: slog.New(slog.DiscardHandler)}, q)
 	m.must(err)
-	ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(m.t.Context(), eventually.Patience)
 	defer cancel()
 	_, err = r.RunOnce(ctx)
 	m.must(err)

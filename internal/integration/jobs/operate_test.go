@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -20,11 +21,8 @@ const secret, apply = "private@example.com", " --write --reason test"
 // operate runs a command, and checks its exit code and that its output matches pattern.
 func (w *world) operate(code int, pattern, command string) {
 	w.t.Helper()
-	var out strings.Builder
-	got := operate.Run(w.t.Context(),
-		operate.Config{Store: w.store, Queues: []jobs.Queue{w.chores(nil)}},
-		operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "tester"})
-	text := out.String()
+	text, got := servicetest.Try(w.t,
+		operate.Config{Store: w.store, Queues: []jobs.Queue{w.chores(nil)}}, command)
 	if got != code || !regexp.MustCompile("(?s)"+pattern).MatchString(text) {
 		w.t.Errorf("%s: got code %d, want %d and %q in:\n%s", command, got, code, pattern, text)
 	}

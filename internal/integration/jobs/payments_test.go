@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
@@ -163,7 +164,7 @@ func TestRunnerReportsMetrics(t *testing.T) {
 		"job_attempts_total[chores chore.write@1 done] 1", "job_wait_seconds[chores] 0",
 		"job_seconds[chores chore.write@1] 0",
 	} {
-		w.eventually(func() error {
+		eventually.Succeeds(w.t, func() error {
 			if _, ok := m.Load("outboxgen_" + want); !ok {
 				return errors.New("not measured: " + want)
 			}
@@ -176,7 +177,7 @@ func TestRunnerReportsFailedPruning(t *testing.T) {
 	t.Parallel()
 	w, m := newWorld(t, "sqlite"), &measurements{}
 	await := func(value string) {
-		w.eventually(func() error {
+		eventually.Succeeds(w.t, func() error {
 			if _, ok := m.Load("outboxgen_pruning_up[queue chores] " + value); !ok {
 				return errors.New("the gauge was never " + value)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
@@ -127,7 +128,7 @@ func TestDatabaseCrashLeavesEachEffectOnce(t *testing.T) {
 		all = append(all, events.ChoreWriteV1{N: n})
 	}
 	w.enqueue(all...)
-	halfway, reached := context.WithTimeout(t.Context(), time.Minute)
+	halfway, reached := context.WithCancel(t.Context())
 	defer reached()
 	w.start(jobs.Config{Lease: 2 * time.Second},
 		w.chores(func(_ context.Context, _ any, n int64) error {
@@ -136,7 +137,7 @@ func TestDatabaseCrashLeavesEachEffectOnce(t *testing.T) {
 			}
 			return nil
 		}))
-	<-halfway.Done()
+	eventually.Receive(t, "the 50th job", halfway.Done())
 	w.must(server.Kill())
 	w.must(server.Restart(t.Context()))
 	w.await("SELECT seq FROM job")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -21,9 +22,24 @@ import (
 
 const envURL, envMode = "JOBS_TEST_URL", "JOBS_TEST_MODE"
 
+// quick has the default lease, which a stalled process does not miss. Tests call expireLeases
+// instead of waiting for it.
 var quick = jobs.Config{
-	Lease: time.Second, PollInterval: 50 * time.Millisecond, MaxRetryDelay: 10 * time.Millisecond,
+	PollInterval: 50 * time.Millisecond, MaxRetryDelay: 10 * time.Millisecond,
 	DrainTimeout: 100 * time.Millisecond,
+}
+
+// expireLeases ends the leases of all running jobs, whose workers must have ended.
+func (w *world) expireLeases() {
+	w.t.Helper()
+	hour := "3600000000"
+	if _, ok := w.store.(*events.Store); ok {
+		hour = "interval '1 hour'"
+	}
+	w.must(w.transact(w.t.Context(), func(tx any) error {
+		return execIn(w.t.Context(), tx,
+			"UPDATE job SET available_at = available_at - "+hour+" WHERE state = 'running'")
+	}))
 }
 
 func TestMain(m *testing.M) {
@@ -33,7 +49,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// workerProcess runs the work command until it is stopped or its parent exits.
+// workerProcess runs the work command until it is stopped or its parent exits. In the modes "hang"
+// and "freeze", handlers wait for the end of their context.
 func workerProcess(url, mode string) {
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -44,20 +61,26 @@ func workerProcess(url, mode string) {
 		panic(err)
 	}
 	q := w.chores(func(ctx context.Context, tx any, n int64) (err error) {
-		if mode == "hang" && tx != nil {
+		if mode != "" && tx != nil {
 			err = write(ctx, tx, n)
 		}
 		fmt.Println("started")
 		switch {
 		case n < 0:
 			os.Exit(3)
-		case mode == "hang":
+		case mode != "":
 			<-ctx.Done()
 		}
 		return err
 	})
 	q.Limit = 6
-	operate.Main(operate.Config{Store: w.store, Queues: []jobs.Queue{q}, Jobs: quick})
+	config := quick
+	if mode == "freeze" {
+		// A thawed worker notices its loss at its next renewal. Missing a renewal does no harm in
+		// that test, since the worker is meant to lose the job.
+		config.Lease = 3 * time.Second
+	}
+	operate.Main(operate.Config{Store: w.store, Queues: []jobs.Queue{q}, Jobs: config})
 }
 
 type process struct {
@@ -67,7 +90,7 @@ type process struct {
 }
 
 func (w *world) spawn(mode string) process {
-	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(w.t.Context(), eventually.Patience)
 	cmd := exec.CommandContext(ctx, os.Args[0], "work", "chores")
 	cmd.Env = append(os.Environ(), envURL+"="+w.url, envMode+"="+mode)
 	_, err := cmd.StdinPipe()
@@ -109,6 +132,8 @@ func TestKilledWorkersWriteEachEffectOnce(t *testing.T) {
 				p.await("started")
 			}
 			p.signal(syscall.SIGKILL)
+			_ = p.Wait()
+			w.expireLeases()
 		}
 		w.spawn("")
 		w.spawn("")
@@ -127,7 +152,7 @@ func TestFrozenWorkerLosesItsJobAndItsLocks(t *testing.T) {
 		} else {
 			w.enqueue(events.ChoreWriteV1{N: 1})
 		}
-		p := w.spawn("hang")
+		p := w.spawn("freeze")
 		p.await("started")
 		w.must(w.transact(t.Context(), func(any) error {
 			p.signal(syscall.SIGSTOP)
@@ -148,6 +173,7 @@ func TestJobThatCrashesWorkersDiesAlone(t *testing.T) {
 		w.enqueue(events.ChoreCallV1{N: -1}, events.ChoreCallV1{N: 1}, events.ChoreCallV1{N: 2})
 		for range 3 {
 			w.want("exit", w.spawn("").Wait(), "exit status 3")
+			w.expireLeases()
 		}
 		w.spawn("")
 		w.await("SELECT attempts FROM job WHERE state = 'dead'", 3)

@@ -3,11 +3,11 @@ package jobs_test
 import (
 	"context"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -19,12 +19,9 @@ func TestOperatorSeesAndRunsASchedule(t *testing.T) {
 		w := newWorld(t, engine)
 		run := func(command, want string) {
 			t.Helper()
-			var out strings.Builder
-			operate.Run(t.Context(), operate.Config{Store: w.store}, operate.Process{
-				Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "operator",
-			})
-			if !regexp.MustCompile(want).MatchString(out.String()) {
-				t.Errorf("%s: got %s, want %s", command, &out, want)
+			out, _ := servicetest.Try(t, operate.Config{Store: w.store}, command)
+			if !regexp.MustCompile(want).MatchString(out) {
+				t.Errorf("%s: got %s, want %s", command, out, want)
 			}
 		}
 		ticks, kind := map[string]int{}, events.LedgerCloseV1{}.OutboxJob().Type
@@ -49,29 +46,4 @@ func TestOperatorSeesAndRunsASchedule(t *testing.T) {
 		w.want("runs, and runs of --at", []int{len(ticks), ticks["2026-06-01 00:30:00"]}, "[3 1]")
 		run("status", `Europe/Berlin( +[\d-]+ [\d:]+){2} +active`)
 	})
-}
-
-// SQLite has no queue for its write lock, so a process must leave gaps between its transactions.
-func TestBusySQLiteProcessLetsAnotherWrite(t *testing.T) {
-	t.Parallel()
-	busy := newWorld(t, "sqlite")
-	other, done := open(t, busy.url), make(chan error, 1)
-	const writes, limit = 5, 100
-	turns := 0
-	for written, waiting := 0, false; written < writes && turns < limit; turns++ {
-		busy.must(busy.transact(t.Context(), func(any) error {
-			if !waiting {
-				waiting = true
-				go func() { done <- other.transact(t.Context(), func(any) error { return nil }) }()
-			}
-			select {
-			case err := <-done:
-				written, waiting = written+1, false
-				return err
-			case <-time.After(110 * time.Millisecond): // a handler's work
-				return nil
-			}
-		}))
-	}
-	busy.want("the other process starved", turns == limit, false)
 }

@@ -34,7 +34,7 @@ func TestConformance(t *testing.T) {
 				Transact: w.transact, Exec: execIn, Integers: w.integers,
 				NewStore: func() (jobs.Store, func() func()) {
 					other := open(t, w.url)
-					return other.store, other.fill
+					return unhurried{other.store.(declaringStore)}, other.fill
 				},
 			}
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -49,7 +50,7 @@ func TestEightWritersOfUniqueJobsAllCommit(t *testing.T) {
 		open(t, w.url).start(jobs.Config{}, q)
 		old, err := jobs.NewRunner(previous(open(t, w.url).store), jobs.Config{}, q)
 		w.must(err)
-		w.background(old.Run)
+		servicetest.Go(t, old.Run)
 		// The first pool has no connection to spare.
 		pools := []*world{open(t, w.url), open(t, w.url)}
 		var writers sync.WaitGroup

@@ -11,13 +11,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -144,17 +145,23 @@ func onSQLite(t *testing.T) *service {
 	return s
 }
 
+// testKey finds the subtest in which a script runs.
+type testKey struct{}
+
 // play runs a script. Beside outbox, the command line under test, it has commands for what else
 // happens in a service.
 func play(t *testing.T, script string, s *service) {
 	testscript.Run(t, testscript.Params{
 		Files: []string{"testdata/" + script + ".txtar"},
+		Setup: func(env *testscript.Env) error {
+			env.Values[testKey{}] = env.T()
+			return nil
+		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"outbox":    s.outbox,
 			"enqueue":   s.enqueues,
 			"broker":    s.decides,
 			"relay":     s.relays,
-			"postpone":  s.postpones,
 			"published": s.published,
 			"consumer":  s.witness.decides,
 			"deliver":   s.delivers,
@@ -163,6 +170,9 @@ func play(t *testing.T, script string, s *service) {
 			"oldest":    s.oldest,
 			"rewind":    s.rewinds,
 			"later":     s.later,
+			"postpone": func(ts *testscript.TestScript, _ bool, _ []string) {
+				s.postpones(ts.Value(testKey{}).(testing.TB), ts)
+			},
 			"sql": func(ts *testscript.TestScript, _ bool, args []string) {
 				ts.Check(s.sql(context.Background(), args[0]))
 			},
@@ -220,18 +230,11 @@ func (s *service) relays(ts *testscript.TestScript, _ bool, _ []string) {
 }
 
 // postpones starts a relay whose broker accepts nothing yet, and waits for its first failure.
-func (s *service) postpones(ts *testscript.TestScript, _ bool, _ []string) {
-	ctx, cancel := context.WithCancel(context.Background())
+func (s *service) postpones(t testing.TB, ts *testscript.TestScript) {
 	relay, err := outbox.NewRelay(s.config.Store, holding{}, outbox.Config{})
 	ts.Check(err)
-	done := make(chan error)
-	go func() { done <- relay.Run(ctx) }()
-	ts.Defer(func() { cancel(); <-done })
-	for limit := time.Now().Add(time.Minute); relay.Stats().Retried == 0; {
-		if time.Sleep(10 * time.Millisecond); time.Now().After(limit) {
-			ts.Fatalf("the relay did not try the event")
-		}
-	}
+	ts.Defer(servicetest.Go(t, relay.Run))
+	eventually.True(t, "an attempt at the event", func() bool { return relay.Stats().Retried > 0 })
 }
 
 type holding struct{}

@@ -1,7 +1,6 @@
 package operate_test
 
 import (
-	"context"
 	"database/sql"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -91,12 +91,9 @@ func checkClockSetBack(t *testing.T, pool *sql.DB, store operate.Store) {
 		{"events list --published --json --newer 1h", `"key":"a"`},
 		{"purge --published 1h --rate 7 --write --reason test", "1 published event was"},
 	} {
-		var out strings.Builder
-		operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
-			Args: strings.Fields(step[0]), Stdout: &out, Stderr: &out, User: "ada",
-		})
-		if !strings.Contains(out.String(), step[1]) {
-			t.Errorf("%s: got %q, want %q", step[0], &out, step[1])
+		out := servicetest.Command(t, operate.Config{Store: store}, step[0])
+		if !strings.Contains(out, step[1]) {
+			t.Errorf("%s: got %q, want %q", step[0], out, step[1])
 		}
 	}
 }
@@ -126,12 +123,7 @@ func publishAndLook(t *testing.T, c operate.Config) {
 		"events replay --all --consumer witness --write --reason gaps",
 		"events replay --newer 1h --consumer witness --again --write --reason wrong",
 	} {
-		code := operate.Run(context.WithoutCancel(t.Context()), c, operate.Process{
-			Args: strings.Fields(line), Stdout: t.Output(), Stderr: t.Output(), User: "ada",
-		})
-		if code != operate.ExitOK {
-			t.Errorf("%s: exit code %d", line, code)
-		}
+		servicetest.Command(t, c, line)
 	}
 	publish()
 	messages := broker.Messages()

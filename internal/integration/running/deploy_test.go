@@ -93,7 +93,7 @@ func testDashboard(t *testing.T, s *service) {
 			}
 			query, value = "("+query+") or vector(0)", ".*"
 		}
-		eventually(t, `"value":\[[\d.]+,"`+value+`"`, func() string {
+		awaitMatch(t, `"value":\[[\d.]+,"`+value+`"`, func() string {
 			return query + prometheus.get("/api/v1/query?query="+url.QueryEscape(query))
 		})
 	}

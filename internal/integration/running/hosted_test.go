@@ -23,7 +23,7 @@ func testLimitedTopic(t *testing.T, s *service) {
 		map[string]*string{"retention.bytes": new("53687091200")}, "charges")
 	check(t, err)
 	p := s.startReady()
-	eventually(t, `"WARN".*retention.bytes.*"problem"`, p.log)
+	awaitMatch(t, `"WARN".*retention.bytes.*"problem"`, p.log)
 	p.charge(1, normal)
 	s.awaitEffects(1)
 }
@@ -44,9 +44,9 @@ func testDeniedGroup(t *testing.T, s *service) {
 			return response, nil, true
 		})
 	p := s.start()
-	eventually(t, "GROUP_AUTHORIZATION_FAILED", p.log)
+	awaitMatch(t, "GROUP_AUTHORIZATION_FAILED", p.log)
 	p.awaitLive("/readyz", "^503 starting: consumer capturer\n")
-	eventually(t, `"finding":"consumer capturer.*"problem"`, p.log)
+	awaitMatch(t, `"finding":"consumer capturer.*"problem"`, p.log)
 	if got := p.get("/readyz"); !strings.HasPrefix(got, "503") {
 		t.Errorf("/readyz: %s", got)
 	}

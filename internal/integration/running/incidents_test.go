@@ -26,7 +26,7 @@ var incidents = map[string]func(*testing.T, *service){
 		s.awaitEffects(5)
 		p.await("/metrics", `job_attempts_total.*"done".* 5\n`)
 		p.expectAlerts()
-		eventually(t, "^$", func() string { // the first report may precede the connection
+		awaitMatch(t, "^$", func() string { // the first report may precede the connection
 			if out := s.printStatus(); strings.Contains(out, "attention") {
 				return out
 			}
@@ -37,36 +37,36 @@ var incidents = map[string]func(*testing.T, *service){
 		s.migrate()
 		consumer := s.startReady()
 		consumer.charge(1, parked)
-		eventually(t, `"ERROR".*"consumer":"capturer","key":"02`, consumer.log)
+		awaitMatch(t, `"ERROR".*"consumer":"capturer","key":"02`, consumer.log)
 		consumer.stop()
 		s.execute(`UPDATE inbox_attempt SET failed_at = now() - interval '2 min';
 			UPDATE outbox_relay SET reported_at = now() - interval '2 min'`)
 		s.startReady("OUTBOXGEN_ROLES=relay,work").expectAlerts("NoConsumer", "ParkedMessages")
-		eventually(t, "consumer capturer: no process runs it", s.printStatus)
+		awaitMatch(t, "consumer capturer: no process runs it", s.printStatus)
 	},
 	"NoWorker": func(t *testing.T, s *service) {
 		s.migrate()
 		p := s.startReady("OUTBOXGEN_ROLES=relay,consume")
 		p.charge(2, normal)
 		p.expectAlerts("NoWorker", "OldJobs", "ScheduleOverdue")
-		eventually(t, "queue billing: no worker runs it", s.printStatus)
+		awaitMatch(t, "queue billing: no worker runs it", s.printStatus)
 	},
 	"NoRelay": func(t *testing.T, s *service) {
 		s.migrate()
 		p := s.startReady("OUTBOXGEN_ROLES=consume,work")
 		p.charge(1, normal)
 		p.expectAlerts("OldPendingEvents")
-		eventually(t, "topic charges: no relay publishes it", s.printStatus)
+		awaitMatch(t, "topic charges: no relay publishes it", s.printStatus)
 	},
 	"FailingHandler": func(t *testing.T, s *service) {
 		s.migrate()
 		s.execute("ALTER TABLE job ADD CONSTRAINT handler_bug CHECK (queue <> 'billing')")
 		p := s.startReady()
 		p.charge(2, normal)
-		eventually(t, `"consumer":"capturer","key":"01.*handler_bug.*"delay":"`, p.log)
+		awaitMatch(t, `"consumer":"capturer","key":"01.*handler_bug.*"delay":"`, p.log)
 		p.expectAlerts("ConsumerFailing", "WaitingMessages")
-		eventually(t, "waiting messages: 2.*\n.*handler_bug", s.printStatus)
-		eventually(t, "2 waiting messages would be discarded",
+		awaitMatch(t, "waiting messages: 2.*\n.*handler_bug", s.printStatus)
+		awaitMatch(t, "2 waiting messages would be discarded",
 			func() string { return s.operate("inbox discard --waiting --all") })
 		s.execute("ALTER TABLE job DROP CONSTRAINT handler_bug")
 		s.operate("inbox retry-now --consumer capturer" + confirmed)
@@ -83,7 +83,7 @@ var incidents = map[string]func(*testing.T, *service){
 		p := s.startReady("OUTBOXGEN_ROLES=consume,work")
 		s.broker.Stop()
 		p.expectAlerts("ConsumerDisconnected")
-		eventually(t, "no replica is connected to the broker", s.printStatus)
+		awaitMatch(t, "no replica is connected to the broker", s.printStatus)
 	},
 	"FailingJobs": func(t *testing.T, s *service) {
 		s.migrate()
@@ -92,9 +92,9 @@ var incidents = map[string]func(*testing.T, *service){
 		t.Cleanup(traces.Close)
 		p := s.startReady("OTEL_EXPORTER_OTLP_ENDPOINT=" + traces.URL)
 		p.charge(2, normal)
-		eventually(t, `job_bug.*"queue":"billing","key":"01.*"trace_id":"`+traceID, p.log)
+		awaitMatch(t, `job_bug.*"queue":"billing","key":"01.*"trace_id":"`+traceID, p.log)
 		p.expectAlerts("RetryingJobs")
-		eventually(t, "retrying jobs: 2.*\n.*job_bug", s.printStatus)
+		awaitMatch(t, "retrying jobs: 2.*\n.*job_bug", s.printStatus)
 		s.execute("ALTER TABLE effects DROP CONSTRAINT job_bug")
 		s.operate("jobs run-now --queue billing" + confirmed)
 		s.awaitEffects(2)
@@ -104,12 +104,13 @@ var incidents = map[string]func(*testing.T, *service){
 		s.migrate()
 		p := s.startReady()
 		s.operate("inbox pause capturer" + confirmed)
-		eventually(t, "the consumer is paused", p.log)
+		awaitMatch(t, "the consumer is paused", p.log)
 		p.charge(2, normal)
 		restarted := s.startReady()
 		restarted.expectAlerts("ConsumerPaused")
-		eventually(t, "consumer capturer: it is paused\n", s.printStatus)
-		if all := p.get("/metrics") + restarted.get("/metrics"); strings.Contains(all, `"applied"`) {
+		awaitMatch(t, "consumer capturer: it is paused\n", s.printStatus)
+		all := p.get("/metrics") + restarted.get("/metrics")
+		if strings.Contains(all, `"applied"`) {
 			t.Error("a paused consumer applied an event")
 		}
 		restarted.stop()
@@ -123,7 +124,7 @@ var incidents = map[string]func(*testing.T, *service){
 			VALUES ('queue:mail', true), ('schedule:ledger.close', true)`)
 		s.startReady("OUTBOXGEN_PAUSE_MAINTENANCE=true").
 			expectAlerts("NotPruning", "QueuePaused", "SchedulePaused")
-		eventually(t, "outbox: pruning", s.printStatus)
+		awaitMatch(t, "outbox: pruning", s.printStatus)
 	},
 }
 
@@ -152,7 +153,7 @@ func (p *process) expectAlerts(names ...string) {
 	requirePrometheus(p.t)
 	p.await("/metrics", "outboxgen_schedule_paused{") // the last part of a survey
 	var input, firing string
-	eventually(p.t, "^"+strings.Join(names, " ")+"$", func() string {
+	awaitMatch(p.t, "^"+strings.Join(names, " ")+"$", func() string {
 		if next := continued(p.get("/metrics")); next != input {
 			input, firing = next, firingAlerts(p.t, next)
 		}

@@ -65,7 +65,7 @@ func TestServersGooseScaffoldWaitsForItsOwnMigration(t *testing.T) {
 		write("/db/migrations/00100_own.sql", "-- +goose Up\nCREATE TABLE own (n integer);\n")
 		next := buildMail(t, dir)
 		p := startProcess(t, env, next, "run")
-		eventually(t, "00100_own.sql", p.log)
+		awaitMatch(t, "00100_own.sql", p.log)
 		p.awaitLive("/readyz", "^503 starting: serve, work, waiting for migrations")
 		run(1, next, "verify")
 		run(0, next, "migrate")

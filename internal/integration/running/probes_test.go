@@ -54,7 +54,7 @@ func testSilentDatabase(t *testing.T, s *service) {
 	p := s.startReady(
 		"OUTBOXGEN_STUCK_AFTER=20s", "OUTBOXGEN_LEASE=3s", "OUTBOXGEN_HANDLE_TIMEOUT=2s")
 	p.charge(3, slow)
-	eventually(t, "slow handler", p.log)
+	awaitMatch(t, "slow handler", p.log)
 	tick := time.Tick(100 * time.Millisecond)
 	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); <-tick {
 		s.dbProxy.Silence() // for longer than the timeouts and their grace
@@ -70,7 +70,7 @@ func testSlowHandlers(t *testing.T, s *service) {
 	release := s.holdSlowHandlers()
 	p := s.startReady("OUTBOXGEN_STUCK_AFTER=5s")
 	p.charge(10, slow) // more than the handlers' pool has connections
-	eventually(t, "slow handler", p.log)
+	awaitMatch(t, "slow handler", p.log)
 	p.awaitLive("/metrics", `outboxgen_consumer_lag{consumer="capturer"} 10\n`)
 	p.charge(1, slow)
 	p.awaitLive("/metrics", `outboxgen_consumer_lag{consumer="capturer"} 11\n`)

@@ -16,10 +16,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// patience limits each wait.
-const patience = 2 * time.Minute
+	"github.com/outboxgen/outboxgen/internal/eventually"
+)
 
 func check(t *testing.T, err error) {
 	t.Helper()
@@ -28,21 +27,20 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// eventually polls until read's text matches pattern, and returns the last submatch.
-func eventually(t *testing.T, pattern string, read func() string) string {
+// awaitMatch waits until read's text matches pattern, and returns the last submatch.
+func awaitMatch(t *testing.T, pattern string, read func() string) string {
 	t.Helper()
-	tick, limit := time.Tick(100*time.Millisecond), time.After(patience)
-	for want := regexp.MustCompile(pattern); ; {
+	want := regexp.MustCompile(pattern)
+	var match []string
+	eventually.Succeeds(t, func() error {
 		text := read()
-		if match := want.FindStringSubmatch(text); match != nil {
-			return match[len(match)-1]
+		match = want.FindStringSubmatch(text)
+		if match == nil {
+			return fmt.Errorf("no match for %s in:\n%.2000s", pattern, text)
 		}
-		select {
-		case <-tick:
-		case <-limit:
-			t.Fatalf("no match for %s in:\n%.2000s", pattern, text)
-		}
-	}
+		return nil
+	})
+	return match[len(match)-1]
 }
 
 // process is a running program with an HTTP server.
@@ -62,7 +60,8 @@ func startProcess(t *testing.T, env []string, program string, args ...string) *p
 	p.cmd.Env, p.cmd.Stderr = append([]string{}, env...), log
 	p.wait = sync.OnceValue(func() error {
 		// SIGQUIT writes the goroutines to the log.
-		limit := time.AfterFunc(patience, func() { _ = p.cmd.Process.Signal(syscall.SIGQUIT) })
+		limit := time.AfterFunc(eventually.Patience,
+			func() { _ = p.cmd.Process.Signal(syscall.SIGQUIT) })
 		err := p.cmd.Wait()
 		if !limit.Stop() {
 			t.Error("the process did not exit")
@@ -78,7 +77,7 @@ func startProcess(t *testing.T, env []string, program string, args ...string) *p
 			t.Logf("%s %v:\n%s", filepath.Base(program), args, p.log())
 		}
 	})
-	p.address = eventually(t, `address\W+(127\.0\.0\.1:[1-9]\d*)`, p.log)
+	p.address = awaitMatch(t, `address\W+(127\.0\.0\.1:[1-9]\d*)`, p.log)
 	return p
 }
 
@@ -101,13 +100,13 @@ func (p *process) get(path string) string {
 
 func (p *process) await(path, pattern string) {
 	p.t.Helper()
-	eventually(p.t, pattern, func() string { return p.get(path) })
+	awaitMatch(p.t, pattern, func() string { return p.get(path) })
 }
 
 // awaitLive is like await, and fails if the liveness probe does meanwhile.
 func (p *process) awaitLive(path, pattern string) {
 	p.t.Helper()
-	eventually(p.t, pattern, func() string {
+	awaitMatch(p.t, pattern, func() string {
 		if got := p.get("/healthz"); got != "200 ok\n" {
 			p.t.Fatalf("/healthz: %s", got)
 		}

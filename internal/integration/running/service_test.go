@@ -171,7 +171,7 @@ func (s *service) startReady(env ...string) *process {
 // awaitEffects waits until n charges have been captured, once each.
 func (s *service) awaitEffects(n int) {
 	s.t.Helper()
-	eventually(s.t, fmt.Sprintf("^%d %[1]d$", n), func() (counts string) {
+	awaitMatch(s.t, fmt.Sprintf("^%d %[1]d$", n), func() (counts string) {
 		check(s.t, s.db.QueryRow(s.t.Context(),
 			"SELECT count(*) || ' ' || count(DISTINCT charge) FROM effects").Scan(&counts))
 		return counts
@@ -182,7 +182,7 @@ const traceID, callerSpan = "11111111111111111111111111111111", "222222222222222
 
 // charge sends n requests to the process's endpoint.
 func (p *process) charge(n, behaviour int) {
-	api := eventually(p.t, `"api":"(.*?)"`, p.log)
+	api := awaitMatch(p.t, `"api":"(.*?)"`, p.log)
 	for range n {
 		body := fmt.Sprintf(`{"total":{"amount":%d,"currency":"EUR"}}`, behaviour)
 		r, err := http.NewRequest("POST", "http://"+api+"/charges", strings.NewReader(body))

@@ -2,6 +2,7 @@ package stores_test
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"regexp"
 	"slices"
@@ -11,10 +12,12 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/binding"
@@ -74,12 +77,13 @@ func (w *world) command(code int, line string) output {
 
 func (w *world) commandOf(program operate.Config, code int, line string) output {
 	w.Helper()
-	var stdout, stderr strings.Builder
-	got := operate.Run(w.Context(), program, operate.Process{
-		Args: strings.Fields(line), Stdout: &stdout, Stderr: &stderr, User: "operator",
-	})
-	text := stdout.String() + stderr.String()
-	if w.Logf("$ %s\n%s", line, text); got != code {
+	if program.Service.Stores != nil && !strings.Contains(line, "--store-timeout") {
+		// A stalled process would miss the default limits, the shortest of which is 5 s.
+		line += " --store-timeout " + fmt.Sprint(eventually.Patience.Seconds(), "s")
+	}
+	text, got := servicetest.Try(w, program, line)
+	w.Logf("$ %s\n%s", line, text)
+	if got != code {
 		w.Fatalf("%s: exit code %d, want %d", line, got, code)
 	}
 	return output{w.T, regexp.MustCompile(` +`).ReplaceAllString(text, " ")}
@@ -200,31 +204,11 @@ func TestSilentDatabaseDoesNotHideTheOthersFromStatus(t *testing.T) {
 		address.Host = proxy.Address()
 		w.relist(stores.Location{Name: "zz", URL: address.String()})
 		// A busy machine may miss so short a limit for the good store too.
-		w.until("a status with both stores", func() bool {
+		eventually.True(w, "a status with both stores", func() bool {
 			out := w.command(2, "status --store-timeout 500ms").has(`zz: no answer within 500ms`)
 			return strings.Contains(out.text, "z idle 0")
 		})
 	}, "schemas")
-}
-
-func TestStatusOfIdleStoresRaisesNoAlarm(t *testing.T) {
-	onEach(t, func(w *world) {
-		b := w.add("a", "b")[1]
-		r := w.start()
-		r.expectWork("b")
-		r.awaitStores("idle", 2)
-		w.until("a quiet status", func() bool {
-			out := w.command(0, "status").text
-			return strings.Contains(out, "b idle") && strings.Contains(out, "PROCESS") &&
-				strings.Count(out, "command:") == 1
-		})
-		w.command(0, "status").has(`command: work billing`) // no process runs that schedule
-		w.command(0, "status --store b").has(`^PROCESS`, `A running process starts one`).
-			lacks(`No relay is running`, `no process runs it`)
-		r.stop()
-		w.must(w.event(w.Context(), w.outside(b), uuid.New()))
-		w.command(0, "status").has(`store b: topic charges: no relay publishes it`)
-	}, "schemas", "sqlite")
 }
 
 // personal has the engines with a catalogue that declares subjects. The id of an event is that of

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -56,7 +57,7 @@ var pollAddress = regexp.MustCompile(`\?[^"]*wait=\w+`)
 func (b browser) await(status int, path string, texts ...string) output {
 	b.Helper()
 	var page string
-	b.until(path+" with "+strings.Join(texts, ", "), func() bool {
+	eventually.True(b, path+" with "+strings.Join(texts, ", "), func() bool {
 		address := path
 		if query := pollAddress.FindString(page); query != "" {
 			base, _, _ := strings.Cut(path, "?")
@@ -91,8 +92,8 @@ func TestConsoleListsTheStoresAndOpensEach(t *testing.T) {
 		wire := storage.Identity{Name: "b", Scoped: true}.PublishedID(id).String()
 
 		b := w.console(console.Config{})
-		b.await(200, "/", `href="stores/a/"`, `b</a> <span class="badge">idle`, `bad">down`).
-			has(`1 store cannot be used`, `</td><td>1</td>`).lacks(`absent`)
+		b.await(200, "/", `href="stores/a/"`, `b</a> <span class="badge">idle`, `bad">down`,
+			`1 store cannot be used`, `</td><td>1</td>`).lacks(`absent`)
 		b.await(303, "/stores/b", "./b/")
 		b.await(200, "/stores/b/pending", id.String(), "<b>b</b>", `href="../../"`)
 		b.await(200, "/stores/b/event?id="+wire, id.String())
@@ -135,6 +136,7 @@ func TestConsolePausesAConsumerInAllStoresAndAQueueInOne(t *testing.T) {
 
 		b.post(303, "/stores/a/pause", queue, "Tenant", "a")
 		b.await(200, "/pause?"+consumer, "This applies to all stores")
+		b.await(200, "/stores/b/") // a pause fails until the console has reached every store
 		b.post(303, "/pause", consumer)
 		w.command(0, "status").has(`store a: queue chores: it is paused\n.* chores --store a$`,
 			`all stores: consumer capturer: it is paused\n command: inbox resume capturer$`)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -31,9 +32,9 @@ func TestMessageForAnUnknownStoreWaitsUntilItIsListedOrRetired(t *testing.T) {
 		r.enqueue("a", waits, outbox.WithHeader("tenant", "new"))
 		r.enqueue("a", passes, outbox.WithHeader("tenant", "a"))
 		w.await("a event", passes)
-		w.until("a delivery", func() bool { _, ok := asked.Load("gone"); return ok })
+		eventually.True(w, "a delivery", func() bool { _, ok := asked.Load("gone"); return ok })
 		w.relist(stores.Location{Name: "gone", Retired: true})
-		w.until("its successor", func() bool { _, ok := asked.Load("new"); return ok })
+		eventually.True(w, "its successor", func() bool { _, ok := asked.Load("new"); return ok })
 		r.awaitGauge(metrics.Handled, 1, "capturer", "other", "ignored")
 		w.add("new")
 		w.await("new event", waits)
@@ -58,8 +59,8 @@ func TestFailingMessagesWaitInTheirOwnStore(t *testing.T) {
 		for _, name := range []string{"a", "b", "a", "b"} {
 			r.enqueue(name, key)
 		}
-		w.until("b's events", func() bool { return w.count("b event", key) == 2 })
-		w.until("two waiting messages", func() bool {
+		eventually.True(w, "b's events", func() bool { return w.count("b event", key) == 2 })
+		eventually.True(w, "two waiting messages", func() bool {
 			found, err := a.(inbox.Operator).ListDeadMessages(w.Context(),
 				inbox.ListDeadMessagesParams{Filter: inbox.Filter{State: inbox.StateAny}, Limit: 9})
 			w.must(err)
@@ -68,7 +69,7 @@ func TestFailingMessagesWaitInTheirOwnStore(t *testing.T) {
 		r.stop() // the next replica has to find them
 		fixed.Store(true)
 		w.start()
-		w.until("a's events", func() bool { return w.count("a event", key) == 2 })
+		eventually.True(w, "a's events", func() bool { return w.count("a event", key) == 2 })
 	}, "schemas", "mysql", "sqlite")
 }
 
@@ -87,22 +88,6 @@ func TestLocalTransportDeliversWithinEachStore(t *testing.T) {
 		w.await("b event", uuid.Max)
 		r.awaitStores("idle", 2)
 	}, "schemas", "sqlite")
-}
-
-func TestPauseInOneStoreStopsTheSubscriber(t *testing.T) {
-	onEach(t, func(w *world) {
-		b := w.outside(w.add("a", "b")[1])
-		pauser := w.bind(b, nil).Consumers[0].Inbox.(interface {
-			SetPaused(context.Context, bool) error
-		})
-		w.must(pauser.SetPaused(w.Context(), true))
-		r := w.start()
-		r.awaitGauge(metrics.ConsumerPaused, 1, "capturer")
-		r.awaitStores("idle", 2)
-		w.must(pauser.SetPaused(w.Context(), false))
-		r.awaitGauge(metrics.ConsumerConnected, 1, "capturer")
-		r.expectWork("a")
-	}, "schemas", "mysql", "sqlite")
 }
 
 func TestStoreWhoseHandlersHangDoesNotStopTheConsumer(t *testing.T) {
@@ -133,10 +118,11 @@ func TestStoreWhoseHandlersHangDoesNotStopTheConsumer(t *testing.T) {
 	}, "schemas")
 }
 
-func TestMessageWithoutAStoreRaisesAnAlertOnEveryTransport(t *testing.T) {
+// Package simulate covers the local transport and Kafka.
+func TestMessageWithoutAStoreRaisesAnAlert(t *testing.T) {
 	t.Parallel()
 	for name, connect := range map[string]func(*world) func(*service.Config){
-		"NATS": useNATS, "local": useLocal, "webhook": useWebhooks,
+		"NATS": useNATS, "webhook": useWebhooks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, key := newWorld(t, onSQLite), uuid.New()

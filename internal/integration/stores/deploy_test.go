@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
-	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -20,42 +20,31 @@ import (
 )
 
 // The two releases share only the last store in their lists. The new one has long been idle there.
-func TestAddedConsumerMissesNoEventWithoutABroker(t *testing.T) {
-	t.Parallel()
-	for name, connect := range map[string]func(*world) func(*service.Config){
-		"local": useLocal, "webhook": useWebhooks,
-	} {
-		t.Run(name, func(t *testing.T) {
-			onEach(t, func(w *world) {
-				all := w.add("a", "b", "c", "d", "e", "f", "shop")
-				shop := w.outside(all[6])
-				w.start(connect(w), withList(all[3:]...), w.withMailer)
-				w.until("an announcement", func() bool { return w.announcements(shop) == 1 })
-				age := "300000000"
-				if w.driver == "pgx" {
-					age = "interval '5 minutes'"
-				}
-				w.exec(all[6].URL, "UPDATE outbox_relay SET reported_at = reported_at - "+age)
+// Webhooks need real sockets; package simulate covers the local transport.
+func TestAddedConsumerMissesNoWebhook(t *testing.T) {
+	w := newWorld(t, onSQLite)
+	all := w.add("a", "b", "c", "d", "e", "f", "shop")
+	shop := w.outside(all[6])
+	w.start(useWebhooks(w), withList(all[3:]...), w.withMailer)
+	eventually.Equal(w, "announcements", func() int { return w.announcements(shop) }, 1)
+	w.exec(all[6].URL, "UPDATE outbox_relay SET reported_at = reported_at - 300000000") // 5 min
 
-				var keys []uuid.UUID
-				old := w.start(connect(w), withList(all[0], all[1], all[2], all[6]))
-				for range 30 {
-					keys = append(keys, uuid.New())
-					old.enqueue("shop", keys[len(keys)-1])
-				}
-				w.until("an attempt at the events", func() bool {
-					b, err := shop.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: 99})
-					return err == nil && (b.Pending == 0 || b.Topics[0].Retrying > 0)
-				})
-				old.stop()
-				w.awaitPublished(shop)
-				for _, key := range keys {
-					if got := w.count("shop mail", key); got != 1 {
-						w.Fatalf("the new consumer applied an event %d times", got)
-					}
-				}
-			}, "databases", "mysql", "sqlite")
-		})
+	var keys []uuid.UUID
+	old := w.start(useWebhooks(w), withList(all[0], all[1], all[2], all[6]))
+	for range 30 {
+		keys = append(keys, uuid.New())
+		old.enqueue("shop", keys[len(keys)-1])
+	}
+	eventually.True(w, "an attempt at the events", func() bool {
+		b, err := shop.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: 99})
+		return err == nil && (b.Pending == 0 || b.Topics[0].Retrying > 0)
+	})
+	old.stop()
+	w.awaitPublished(shop)
+	for _, key := range keys {
+		if got := w.count("shop mail", key); got != 1 {
+			w.Fatalf("the new consumer applied an event %d times", got)
+		}
 	}
 }
 
@@ -78,11 +67,12 @@ func (w *world) withMailer(c *service.Config) {
 	add := func(set *binding.Set, store service.Store, name string) {
 		mailer := binding.Consumer{Entry: binding.Entry{Name: "mailer", Handled: true}}
 		config, h := set.Consumers[0].Inbox.Config(), w.handlersOf(name)
-		if s, ok := store.(inbox.Store[pgx.Tx]); ok {
-			mailer.Inbox = newMailer(s, h).Configure(config)
-		} else {
-			mailer.Inbox = newMailer(store.(inbox.Store[*sql.Tx]), h).Configure(config)
+		routes := map[string]inbox.Route[*sql.Tx]{
+			"charge.created@1": func(ctx context.Context, _ *sql.Tx, m *outbox.Message) error {
+				return h(ctx, "mail "+m.Key)
+			},
 		}
+		mailer.Inbox = inbox.New("mailer", store.(inbox.Store[*sql.Tx]), routes).Configure(config)
 		set.Consumers = append(set.Consumers, mailer)
 	}
 	add(&c.Handlers, w.empty, "")
@@ -96,33 +86,18 @@ func (w *world) withMailer(c *service.Config) {
 	}
 }
 
-func newMailer[Tx any](store inbox.Store[Tx], h handlers) *inbox.Inbox[Tx] {
-	return inbox.New("mailer", store, map[string]inbox.Route[Tx]{
-		"charge.created@1": func(ctx context.Context, _ Tx, m *outbox.Message) error {
-			return h(ctx, "mail "+m.Key)
-		},
-	})
-}
-
-func TestReplicaServesOnlyOnceItHasAnnouncedItsConsumersInEveryStore(t *testing.T) {
-	t.Parallel()
-	for name, connect := range map[string]func(*world) func(*service.Config){
-		"local": useLocal, "webhook": useWebhooks,
-	} {
-		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, onSQLite)
-			all := w.add("a", "b", "c")
-			probes := w.start(connect(w)).Probes()
-			w.until("readiness", func() bool {
-				response := httptest.NewRecorder()
-				probes.ServeHTTP(response, httptest.NewRequest("GET", "/readyz/serve", nil))
-				return response.Code == http.StatusOK
-			})
-			for _, l := range all {
-				if w.announcements(w.outside(l)) == 0 {
-					t.Errorf("the store %s has no announcement", l.Name)
-				}
-			}
-		})
+func TestWebhookReplicaServesOnlyOnceItHasAnnouncedItsConsumersInEveryStore(t *testing.T) {
+	w := newWorld(t, onSQLite)
+	all := w.add("a", "b", "c")
+	probes := w.start(useWebhooks(w)).Probes()
+	eventually.Equal(w, "/readyz/serve", func() int {
+		response := httptest.NewRecorder()
+		probes.ServeHTTP(response, httptest.NewRequest("GET", "/readyz/serve", nil))
+		return response.Code
+	}, http.StatusOK)
+	for _, l := range all {
+		if w.announcements(w.outside(l)) == 0 {
+			t.Errorf("the store %s has no announcement", l.Name)
+		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -26,7 +27,8 @@ func TestDerivedIDsOfDifferentStoresDoNotCollide(t *testing.T) {
 			w.must(w.event(w.Context(), store, invoice))
 		}
 		r := w.start(toStore("a"))
-		w.until("two events of each store", func() bool { return w.count("a event", invoice) >= 6 })
+		eventually.True(w, "two events of each store",
+			func() bool { return w.count("a event", invoice) >= 6 })
 		r.enqueue("a", last)
 		w.await("a event", last)
 		if got := w.count("a event", invoice); got != 6 {

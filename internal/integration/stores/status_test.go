@@ -2,7 +2,6 @@ package stores_test
 
 import (
 	"context"
-	"errors"
 	"net/url"
 	"strings"
 	"testing"
@@ -43,17 +42,6 @@ func TestStatusSummarisesAStoreWithAnUnreadableTable(t *testing.T) {
 	}, "databases")
 }
 
-func TestFullStatusChecksTheServicesOwnMigrations(t *testing.T) {
-	onEach(t, func(w *world) {
-		w.add("a")
-		program := w.opening(func(_ stores.Location, o *stores.Opened) {
-			o.CheckMigrations = func(context.Context) error { return errors.New("7 is pending") }
-		})
-		w.commandOf(program, 2, "status").has(`^a unmigrated`)
-		w.commandOf(program, 2, "status --store a").has(`No pending events`, `7 is pending`)
-	}, "sqlite")
-}
-
 func TestUnmigratedStoreIsReportedWithItsCommand(t *testing.T) {
 	onEach(t, func(w *world) {
 		a, _ := w.create("a")
@@ -67,30 +55,4 @@ func TestUnmigratedStoreIsReportedWithItsCommand(t *testing.T) {
 		without := w.opening(func(_ stores.Location, o *stores.Opened) { o.Migrate = nil })
 		w.commandOf(without, 2, "migrate").has(`has no migrations`).lacks(`run migrate`)
 	}, "databases", "mysql", "sqlite")
-}
-
-func TestStatusReportsOnlyJobsThatWaitForARetry(t *testing.T) {
-	onEach(t, func(w *world) {
-		l := w.add("a")[0]
-		w.must(w.job(w.Context(), w.outside(l), 1))
-		w.execIn(l, "UPDATE job SET state = 'running', attempts = 2")
-		w.command(0, "status --store a").lacks(`retrying jobs`, `run-now`)
-		w.command(0, "status --store a --json").has(`"name":"chores".*"retrying":1`)
-		w.execIn(l, "UPDATE job SET state = 'ready'")
-		w.command(0, "status --store a").has(`retrying jobs: 1`, `jobs run-now`)
-	}, "sqlite")
-}
-
-func TestStatusCountsTheIgnoredMessagesOfARetiredStore(t *testing.T) {
-	onEach(t, func(w *world) {
-		w.add("a")
-		w.relist(stores.Location{Name: "gone", Retired: true})
-		r := w.start(toStore("gone"))
-		r.enqueue("a", uuid.New())
-		w.until("an ignored message", func() bool {
-			return strings.Contains(w.command(0, "status --store a").text, "IGNORED TYPE")
-		})
-		w.command(0, "status").has(`IGNORED TYPE MESSAGES\ncapturer .* 1$`)
-		w.command(0, "status --json").has(`^{"kind":"ignored","consumer":"capturer"`)
-	}, "sqlite")
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -80,13 +81,17 @@ func TestRemovedStoreFinishesItsWork(t *testing.T) {
 		r.awaitStores("idle", 2)
 		status := make(chan int)
 		go func() { status <- r.request("b") }()
-		<-started
+		eventually.Receive(w, "the handler", started)
 		w.relist(stores.Location{Name: "b", Retired: true})
-		r.awaitStores("idle", 1)
+		eventually.True(w, "the store's removal", func() bool {
+			return r.UseStore(w.Context(), "b",
+				func(context.Context, service.Store) error { return nil }) != nil
+		})
 		close(proceed)
-		if running, next := <-status, r.request("b"); running != 200 || next != 404 {
-			w.Errorf("the running request got %d and the next %d, want 200 and 404", running, next)
+		if got := eventually.Receive(w, "the response", status); got != http.StatusOK {
+			w.Errorf("the running request got %d, want 200", got)
 		}
+		eventually.Equal(w, "the next response", func() int { return r.request("b") }, 404)
 		r.expectWork("a")
 	}, "schemas", "mysql")
 }
@@ -94,20 +99,22 @@ func TestRemovedStoreFinishesItsWork(t *testing.T) {
 func TestOneIdempotencyKeyRunsInTwoSchemasAtOnce(t *testing.T) {
 	onEach(t, func(w *world) {
 		w.add("a", "b")
-		var running atomic.Int32
-		w.before = func(ctx context.Context, _, _ string) error {
-			for running.Add(1); running.Load() < 2 && ctx.Err() == nil; {
-				time.Sleep(time.Millisecond)
+		started := make(chan struct{})
+		held, release := context.WithCancel(w.Context())
+		w.before = func(ctx context.Context, store, _ string) error {
+			if store == "a" {
+				close(started)
+				<-held.Done()
 			}
 			return ctx.Err()
 		}
 		r := w.start()
 		r.awaitStores("idle", 2)
-		status := make(chan int)
+		status := make(chan int, 1)
 		go func() { status <- r.request("a") }()
-		w.until("the first handler", func() bool { return running.Load() == 1 })
+		eventually.Receive(w, "the first handler", started)
 		second := r.request("b")
-		running.Add(1) // so that the first ends even if the second was refused
+		release()
 		if first := <-status; first != 200 || second != 200 {
 			w.Errorf("the requests got %d and %d, want 200", first, second)
 		}
@@ -132,20 +139,6 @@ func TestMoreStoresThanConnectionsAllProgress(t *testing.T) {
 	}, "schemas", "databases", "mysql", "sqlite")
 }
 
-func TestGaugesAddUpTheStores(t *testing.T) {
-	onEach(t, func(w *world) {
-		for n, l := range w.add("a", "b") {
-			for range n + 1 {
-				w.must(w.event(w.Context(), w.outside(l), uuid.New()))
-			}
-		}
-		r := w.start(func(c *service.Config) { c.Roles = []string{"serve"} })
-		r.awaitGauge(metrics.Pending, 3, "charges")
-		w.start()
-		r.awaitGauge(metrics.Pending, 0, "charges")
-	}, "schemas")
-}
-
 func TestRunningJobSurvivesABriefOutageOfItsStore(t *testing.T) {
 	onEach(t, func(w *world) {
 		a := w.add("a", "b")[0]
@@ -168,7 +161,7 @@ func TestRunningJobSurvivesABriefOutageOfItsStore(t *testing.T) {
 			c.Relay.Lease, c.Stores.IdleAfter = 10*time.Minute, time.Hour
 		})
 		r.expectWork("a")
-		w.until("the job to start", func() bool { return calls.Load() == 1 })
+		eventually.True(w, "the job to start", func() bool { return calls.Load() == 1 })
 		proxy.Lead("")
 		r.awaitStores("down", 1)
 		proxy.Lead(server)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -105,14 +106,18 @@ func (over carrier) testSameKey(w *world) {
 	}
 	for n := 1; n <= 2; n++ {
 		r.enqueue("a", key, outbox.WithHeader("tenant", "a"))
-		w.until("the other tenant's event", func() bool { return w.count("a event", key) >= n })
+		eventually.True(w, "the other tenant's event",
+			func() bool { return w.count("a event", key) >= n })
 		if n == 1 {
 			r.stop()
 			r = start()
 		}
 	}
 	migrate()
-	w.until("the waiting events", func() bool { return w.count("late event", key) == over.waiting })
+	w.awaitCalls(over.waiting, "late event", key)
+	if got := w.count("late event", key); got != over.waiting {
+		w.Errorf("the waiting tenant applied %d events, want %d", got, over.waiting)
+	}
 	if got := w.count("a event", key); got != 2 {
 		w.Errorf("the other tenant applied %d events, want 2", got)
 	}
@@ -143,13 +148,13 @@ func TestKafkaPassesALongBacklogOfOneKey(t *testing.T) {
 		r.enqueue("a", other, outbox.WithHeader("tenant", "a"))
 		w.await("a event", other)
 		fixed.Store(true)
-		w.until("the backlog", func() bool { return w.count("b event", busy) >= backlog })
+		w.awaitCalls(backlog, "b event", busy)
 	}, "schemas")
 }
 
 func (w *world) awaitPublished(store service.Store) {
 	w.Helper()
-	w.until("an empty outbox", func() bool {
+	eventually.True(w, "an empty outbox", func() bool {
 		b, err := store.CountBacklog(w.Context(), storage.CountBacklogParams{Limit: 1})
 		return err == nil && b.Pending == 0
 	})

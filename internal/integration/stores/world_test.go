@@ -16,6 +16,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
@@ -111,15 +113,16 @@ func (w *world) count(call ...any) int {
 // await waits for a successful call, such as ("a", "job", 7).
 func (w *world) await(call ...any) {
 	w.Helper()
-	w.until(fmt.Sprintln(call...), func() bool { return w.count(call...) > 0 })
+	eventually.True(w, fmt.Sprintln(call...), func() bool { return w.count(call...) > 0 })
 }
 
-func (w *world) until(condition string, holds func() bool) {
+// awaitCalls waits for n successful calls. Its patience applies to each, so that a long backlog
+// fails only if it stops shrinking.
+func (w *world) awaitCalls(n int, call ...any) {
 	w.Helper()
-	for end := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.Fatalf("timed out waiting for: %s", condition)
-		}
+	for done := range n {
+		eventually.True(w, fmt.Sprint("call ", done+1, " of ", call),
+			func() bool { return w.count(call...) > done })
 	}
 }
 
@@ -134,7 +137,7 @@ type replica struct {
 
 func (w *world) start(changes ...func(*service.Config)) *replica {
 	r := &replica{world: w}
-	conn, err := nats.Connect(w.broker())
+	conn, err := nats.Connect(w.broker(), nats.Timeout(eventually.Patience))
 	w.must(err)
 	w.Cleanup(conn.Close)
 	js, err := jetstream.New(conn)
@@ -172,17 +175,8 @@ func (w *world) start(changes ...func(*service.Config)) *replica {
 	}
 	r.Service, err = service.New(c)
 	w.must(err)
-	r.api = r.Endpoints()
-	ctx, cancel := context.WithCancel(context.Background())
-	ended := make(chan error)
-	go func() { ended <- r.Run(ctx) }()
-	r.stop = sync.OnceFunc(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			w.Errorf("Run: %v", err)
-		}
-	})
-	w.Cleanup(r.stop)
+	r.api = r.Endpoints() // before Run, which would otherwise listen on a fixed port
+	r.stop = servicetest.Go(w, r.Run)
 	return r
 }
 
@@ -193,10 +187,10 @@ func (r *replica) Observe(m metrics.Measurement) {
 func (r *replica) awaitGauge(m *metrics.Metric, want float64, labels ...string) {
 	r.Helper()
 	key := fmt.Sprint(m.Name, labels)
-	r.until(fmt.Sprint(key, " = ", want), func() bool {
+	eventually.Equal(r, key, func() any {
 		got, _ := r.values.Load(key)
-		return got == want
-	})
+		return got
+	}, any(want))
 }
 
 func (r *replica) awaitStores(state string, n int) {
@@ -207,7 +201,7 @@ func (r *replica) awaitStores(state string, n int) {
 // in calls f with a store, once that is available.
 func (r *replica) in(name string, f func(context.Context, service.Store) error) {
 	r.Helper()
-	r.until("the store "+name, func() (called bool) {
+	eventually.True(r, "the store "+name, func() (called bool) {
 		_ = r.UseStore(r.Context(), name, func(ctx context.Context, s service.Store) error {
 			called = true
 			r.must(f(ctx, s))
@@ -247,7 +241,8 @@ func (r *replica) expectWork(name string) {
 	r.in(name, func(ctx context.Context, s service.Store) error {
 		return r.job(ctx, s, int64(id.ID()))
 	})
-	r.until("a response from "+name, func() bool { return r.request(name) == http.StatusOK })
+	eventually.Equal(r, "a response from "+name,
+		func() int { return r.request(name) }, http.StatusOK)
 	r.await(name, "event", id)
 	r.await(name, "job", id.ID())
 }

@@ -1,0 +1,61 @@
+package jobs_test
+
+import (
+	"context"
+	"errors"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+type declaringStore interface {
+	jobs.Store
+	JobTypes() []*jobs.Type
+}
+
+// unhurried is a store whose lookups outside a transaction outlast their deadline, unless the pool
+// is full. An enqueue gives such a lookup only a second, and then stores a standby in place of
+// reporting a duplicate. That is correct, but a stalled process would fail tests of duplicates.
+type unhurried struct{ declaringStore }
+
+func (s unhurried) JobStore() jobstore.DB { return unhurriedDB{s.declaringStore.JobStore()} }
+
+type unhurriedDB struct{ jobstore.DB }
+
+func (d unhurriedDB) Editor() jobstore.Editor { return unhurriedEditor{d.DB.Editor(), d.DB} }
+
+type unhurriedEditor struct {
+	jobstore.Editor
+	db jobstore.DB
+}
+
+// lookUp repeats a read that has missed its deadline, if a connection is free.
+func lookUp[P, R any](
+	ctx context.Context, db jobstore.DB, read func(context.Context, P) (R, error), params P,
+) (R, error) {
+	result, err := read(ctx, params)
+	if err == nil || !errors.Is(ctx.Err(), context.DeadlineExceeded) || !db.Spare() {
+		return result, err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), eventually.Patience)
+	defer cancel()
+	return read(ctx, params)
+}
+
+func (e unhurriedEditor) Inspect(ctx context.Context, id outbox.ID) (*jobstore.Record, error) {
+	return lookUp(ctx, e.db, e.Editor.Inspect, id)
+}
+
+func (e unhurriedEditor) Holder(ctx context.Context, value outbox.ID) (*jobstore.Record, error) {
+	return lookUp(ctx, e.db, e.Editor.Holder, value)
+}
+
+func (e unhurriedEditor) Ranked(ctx context.Context, r jobstore.Range) ([]*jobstore.Record, error) {
+	return lookUp(ctx, e.db, e.Editor.Ranked, r)
+}
+
+func (e unhurriedEditor) Next(ctx context.Context, k jobstore.KeyScan) (int64, error) {
+	return lookUp(ctx, e.db, e.Editor.Next, k)
+}
