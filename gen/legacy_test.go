@@ -44,7 +44,9 @@ func TestProjectOfAnEarlierReleaseKeepsLegacyDefaults(t *testing.T) {
 		for _, f := range append(r.Plan.Files, r.Plan.Lock) {
 			dir[f.Path] = &fstest.MapFile{Data: f.Data}
 		}
-		has := func(file, text string) bool { return strings.Contains(string(dir[file].Data), text) }
+		has := func(file, text string) bool {
+			return strings.Contains(string(dir[file].Data), text)
+		}
 		isWarning := func(d diag.Diagnostic) bool { return d.Severity == diag.Warning }
 		for behaviour, got := range map[string]bool{
 			"READ COMMITTED": has("events/greeter_consumer.gen.go", "read_committed"),

@@ -152,7 +152,7 @@ func TestServersEachRequestPaysOnceUnderFaults(t *testing.T) {
 		kinds := len(replicas[0].faults(t))
 		for _, n := range random.Perm(*rounds * kinds) {
 			goal := l.confirmed.Load() + 8
-			eventually.True(t, "further payments", func() bool { return l.confirmed.Load() >= goal })
+			eventually.True(t, "more payments", func() bool { return l.confirmed.Load() >= goal })
 			replicas[random.IntN(2)].faults(t)[n%kinds]()
 		}
 		stop()
