@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 // A service's transaction holds one table while the migration starts, and then uses the other.
@@ -49,14 +51,14 @@ func (w *world) migrateBetween(tables []string, version int64, up bool) {
 			_, err := provider.ApplyVersion(w.Context(), version, up)
 			ended <- err
 		}()
-		w.eventually("the migration waits for a lock", func() bool {
+		eventually.True(w, "the migration waits for a lock", func() bool {
 			return len(ended) > 0 || w.count(`SELECT count(*) FROM pg_stat_activity
 				WHERE datname = current_database() AND wait_event_type = 'Lock'`) > 0
 		})
 		_, err = tx.Exec(w.Context(), "DELETE FROM "+tables[1])
 		return err
 	})
-	w.must(<-ended)
+	w.must(eventually.Receive(w, "the migration to end", ended))
 }
 
 func TestMigrationsHonourLockTimeout(t *testing.T) {

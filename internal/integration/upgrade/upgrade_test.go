@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	next "github.com/outboxgen/outboxgen/internal/integration/upgrade/events"
 	old "github.com/outboxgen/outboxgen/internal/integration/upgrade/release1/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -35,7 +36,7 @@ func TestUpgradeAndBackWhileBothReleasesAreAtWork(t *testing.T) {
 
 	oldRelay := w.run(w.old, published, slow)
 	oldProducer := w.produce(1000, w.enqueueOld)
-	w.eventually("the old relay is at work",
+	eventually.True(w, "the old relay is at work",
 		func() bool { return oldRelay.Stats().Published > 500 })
 	w.migrate(latest)
 	pendingUp := w.count(`SELECT count(*) FROM outbox`)
@@ -45,7 +46,7 @@ func TestUpgradeAndBackWhileBothReleasesAreAtWork(t *testing.T) {
 	nextRelay := w.run(w.next, published, slow)
 	nextProducer := w.produce(2000, w.enqueueNext)
 	afterUp := oldRelay.Stats().Published
-	w.eventually("both relays are at work on the new tables", func() bool {
+	eventually.True(w, "both relays are at work on the new tables", func() bool {
 		return nextRelay.Stats().Published > 500 && oldRelay.Stats().Published > afterUp+500
 	})
 
@@ -57,7 +58,7 @@ func TestUpgradeAndBackWhileBothReleasesAreAtWork(t *testing.T) {
 		t.Fatal("no event was pending after the way back")
 	}
 	afterDown := oldRelay.Stats().Published
-	w.eventually("the old relay is at work on the old tables",
+	eventually.True(w, "the old relay is at work on the old tables",
 		func() bool { return oldRelay.Stats().Published > afterDown+500 })
 
 	// Migrate up once more, and continue with the next release alone.
@@ -66,8 +67,8 @@ func TestUpgradeAndBackWhileBothReleasesAreAtWork(t *testing.T) {
 	maps.Copy(want, oldProducer.stop())
 	published.fast.Store(true)
 	lastRelay := w.run(w.next, published, outbox.Config{})
-	w.eventually("nothing is pending",
-		func() bool { return w.count(`SELECT count(*) FROM outbox`) == 0 })
+	eventually.Equal(w, "nothing is pending",
+		func() int { return w.count(`SELECT count(*) FROM outbox`) }, 0)
 	lastRelay.stop()
 
 	total := 0
@@ -197,12 +198,14 @@ func TestARelayWaitsForTheMigration(t *testing.T) {
 	relay := w.run(w.next, published, outbox.Config{
 		WaitForSchema: true, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	})
-	w.eventually("it says what it waits for",
+	eventually.True(w, "it says what it waits for",
 		func() bool { return strings.Contains(log.String(), "_outboxgen_outbox_1.sql") })
 	w.migrate(before)
 	w.migrate(latest)
 	w.inTx(func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, 1, 0, 3) })
-	w.eventually("it publishes", func() bool { return published.published() == 3 })
+	eventually.Equal(w, "it publishes", func() int { return published.published() }, 3)
+	eventually.True(w, "it says that it works again",
+		func() bool { return strings.Contains(log.String(), "works again") })
 	relay.stop()
 	text := log.String()
 	if strings.Count(text, "\n") != 2 || !strings.Contains(text, "works again") {

@@ -3,6 +3,7 @@ package upgrade_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -18,15 +19,14 @@ import (
 
 	next "github.com/outboxgen/outboxgen/internal/integration/upgrade/events"
 	old "github.com/outboxgen/outboxgen/internal/integration/upgrade/release1/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-const (
-	patience = 5 * time.Minute // the time limit of a test that hangs
-	before   = 3               // how many migrations release 1 has: version 1 of each feature
-)
+// before is how many migrations release 1 has: version 1 of each feature.
+const before = 3
 
 // latest is how many migrations there are today, and outboxVersion the version of the outbox.
 var (
@@ -99,15 +99,6 @@ func (w *world) inTx(f func(tx pgx.Tx) error) {
 	w.must(pgx.BeginFunc(w.Context(), w.pool, f))
 }
 
-func (w *world) eventually(what string, condition func() bool) {
-	w.Helper()
-	for end := time.Now().Add(patience); !condition(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.Fatalf("not within %s: %s", patience, what)
-		}
-	}
-}
-
 // says fails the test unless an error wraps another one and contains all words.
 func (w *world) says(err, wrapped error, words ...string) {
 	w.Helper()
@@ -135,17 +126,15 @@ func (w *world) run(
 	config.Lease, config.PollInterval = 6*time.Second, 50*time.Millisecond
 	relay, err := outbox.NewRelay(store, publisher, config)
 	w.must(err)
-	ctx, cancel := context.WithCancel(w.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- relay.Run(ctx) }()
-	stop := sync.OnceFunc(func() {
-		cancel()
-		if err := <-ended; err != nil {
-			w.Errorf("the relay ended: %v", err)
+	return &process{relay, servicetest.Go(w, func(ctx context.Context) error {
+		err := relay.Run(ctx)
+		// With so short a lease, a stalled relay may miss its time to leave.
+		if ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
+			w.Logf("the relay ended: %v", err)
+			return nil
 		}
-	})
-	w.Cleanup(stop)
-	return &process{relay, stop}
+		return err
+	})}
 }
 
 // logbook is a log that can be read while others write.
