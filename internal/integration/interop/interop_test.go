@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -21,6 +20,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/examples/orders"
 	"github.com/outboxgen/outboxgen/examples/orders/db"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -88,15 +89,8 @@ func (c cluster) startShop(t *testing.T, n int) (*pgxpool.Pool, *outboxkafka.Sub
 		[]kgo.Opt{c.seeds, kgo.ConsumerGroup("inventory"), kgo.ConsumeTopics("shop.orders")},
 		orders.NewInventory(store), outboxkafka.SubscriberConfig{})
 	check(t, err)
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	for _, part := range []func(context.Context) error{relay.Run, inventory.Run} {
-		running.Go(func() {
-			if err := part(ctx); err != nil {
-				t.Error(err)
-			}
-		})
-	}
+	servicetest.Go(t, relay.Run)
+	servicetest.Go(t, inventory.Run)
 	return pool, inventory
 }
 
@@ -118,12 +112,12 @@ func (c cluster) testPython(t *testing.T) {
 	if len(places) != 2*n {
 		t.Errorf("want %d keys with one partition each, got\n%s", 2*n, out)
 	}
-	deadline := time.Now().Add(timeout)
-	for tick := time.Tick(20 * time.Millisecond); inventory.Stats().Acknowledged < 3*n; {
-		if now := <-tick; now.After(deadline) {
-			t.Fatalf("the inventory has not acknowledged all duplicates: %+v", inventory.Stats())
+	eventually.Succeeds(t, func() error {
+		if got := inventory.Stats(); got.Acknowledged < 3*n {
+			return fmt.Errorf("the inventory has not acknowledged all duplicates: %+v", got)
 		}
-	}
+		return nil
+	})
 	var mugs int
 	err := pool.QueryRow(t.Context(), "SELECT available FROM stock WHERE sku = 'mug'").Scan(&mugs)
 	if err != nil || mugs != 1000-3*n {

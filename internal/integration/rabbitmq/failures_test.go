@@ -13,6 +13,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
@@ -28,15 +29,11 @@ func testCleanStop(w *world) {
 		w.publish(events(1000, "")...)
 		r := w.consume()
 		for range 1000 {
-			select {
-			case m := <-r.handled:
-				if seen[m.ID] {
-					w.Fatalf("a message came again after %d clean stops", round)
-				}
-				seen[m.ID] = true
-			case <-time.After(patience):
-				w.Fatal("a message did not arrive")
+			m := w.next(r)
+			if seen[m.ID] {
+				w.Fatalf("a message came again after %d clean stops", round)
 			}
+			seen[m.ID] = true
 		}
 		r.stop()
 		w.must(r.wait())
@@ -46,7 +43,7 @@ func testCleanStop(w *world) {
 func testDeliveryLimit(w *world) {
 	policy := "policies/" + w.vhost + "/limit"
 	w.put(policy, `{"pattern": "", "apply-to": "queues", "definition": {"delivery-limit": 3}}`)
-	w.eventually("the policy is reported", func() bool {
+	eventually.True(w, "the policy is reported", func() bool {
 		return strings.Contains(fmt.Sprint(w.publisher.CheckTopic(w.Context(), topic)), "limit")
 	})
 	sent := events(5, "k")
@@ -60,7 +57,7 @@ func testDeliveryLimit(w *world) {
 			return inbox.ErrUnknownVersion
 		})
 	disconnected := 0
-	w.eventually("the subscriber pauses", func() bool {
+	eventually.True(w, "the subscriber pauses", func() bool {
 		if _, err := r.Lag(w.Context()); err == nil || r.Stats().UnknownVersion < 2 {
 			disconnected = 0
 		}
@@ -93,7 +90,7 @@ func testStalledNode(w *world) {
 	}
 	control("suspend")
 	defer control("resume")
-	w.eventually("both clients reconnect", func() bool {
+	eventually.True(w, "both clients reconnect", func() bool {
 		ctx, cancel := context.WithTimeout(w.Context(), time.Second)
 		defer cancel()
 		return w.publisher.Publish(ctx, event("k", "{}")) != nil &&

@@ -11,6 +11,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -40,12 +41,12 @@ func testAlarm(w *world) {
 	before := event("k", "before")
 	w.publish(before)
 	w.must(w.node.SetAlarm(w.Context(), true))
-	w.eventually("the alarm is reported", func() bool {
+	eventually.True(w, "the alarm is reported", func() bool {
 		err := errors.Join(w.publisher.PublishBatch(w.Context(), large())...)
 		return errors.Is(err, outbox.ErrUnreachable) && strings.Contains(err.Error(), "alarm")
 	})
 	w.expect(w.consume(), before)
-	w.eventually("the queue is drained", func() bool {
+	eventually.True(w, "the queue is drained", func() bool {
 		n, err := w.node.Messages(w.Context(), w.vhost, w.queue.Name)
 		w.must(err)
 		return n == 0

@@ -11,6 +11,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -36,7 +37,8 @@ func testManyHandovers(w *world) {
 		calls.Add(1)
 		return errNoStock
 	})
-	w.eventually("the queue was handed over 23 times", func() bool { return calls.Load() > 23 })
+	eventually.True(w, "the queue was handed over 23 times",
+		func() bool { return calls.Load() > 23 })
 	failing.stop()
 	w.must(failing.wait())
 	w.expect(w.consume(), sent...)
@@ -54,7 +56,7 @@ func testStandbyWaits(w *world) {
 			<-blocked.Done()
 			return nil
 		})
-	w.eventually("the handler runs", started.Load)
+	eventually.True(w, "the handler runs", started.Load)
 	standby := w.consume()
 	w.expectLag(standby, 2)
 	active.stop()
@@ -69,7 +71,7 @@ func testStandbyWaits(w *world) {
 
 func (w *world) expectLag(r replica, want int64) {
 	w.Helper()
-	w.eventually(fmt.Sprint("the lag is ", want), func() bool {
+	eventually.True(w, fmt.Sprint("the lag is ", want), func() bool {
 		got, err := r.Lag(w.Context())
 		return err == nil && got == want
 	})

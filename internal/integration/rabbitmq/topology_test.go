@@ -9,6 +9,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 )
@@ -80,11 +81,11 @@ func testVerify(w *world) {
 		CheckTopic(w.Context(), topic), "ManagementURL")
 
 	r := w.consume()
-	w.eventually("the safe topic passes", func() bool { return check(topic) == nil })
+	eventually.True(w, "the safe topic passes", func() bool { return check(topic) == nil })
 	w.must(r.CheckOrder(w.Context()))
 	w.put("policies/"+w.vhost+"/lossy", `{"pattern": "witness", "apply-to": "queues", "definition":
 		{"delivery-limit": 5, "message-ttl": 600000, "overflow": "drop-head", "expires": 600000}}`)
-	w.eventually("the policy is reported", func() bool { return check(topic) != nil })
+	eventually.True(w, "the policy is reported", func() bool { return check(topic) != nil })
 	for _, want := range []string{"delivery-limit is 5", "message-ttl", "drop-head", "expires"} {
 		w.expectRefusal(check(topic), want)
 		w.expectRefusal(r.CheckOrder(w.Context()), want)

@@ -14,6 +14,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/certs"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -150,7 +151,7 @@ func testQueueOnOneNode(w *world) {
 	w.restrict(".*", ".*", ".*")
 	w.server.URLs = slices.Repeat(w.server.URLs, 3)
 	p := w.newPublisher(w.server)
-	w.eventually("the server reports the queue", func() bool {
+	eventually.True(w, "the server reports the queue", func() bool {
 		return !isWarning(p.CheckTopic(w.Context(), topic))
 	})
 	w.expectRefusal(p.CheckTopic(w.Context(), topic), "is on 1 of the cluster's nodes")

@@ -9,13 +9,13 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -201,21 +201,15 @@ func (w *world) subscribe(config outboxrabbitmq.SubscriberConfig, h handler) rep
 			return err
 		}), config)
 	w.must(err)
-	ctx, stop := context.WithTimeout(w.Context(), patience)
-	wait := sync.OnceValue(func() error { return s.Run(ctx) })
-	go wait()
-	w.Cleanup(func() { _ = wait() })
-	return replica{s, handled, stop, wait}
+	task := servicetest.Launch(w, s.Run)
+	return replica{s, handled, task.Cancel, task.Wait}
 }
 
 func (w *world) consume() replica { return w.subscribe(outboxrabbitmq.SubscriberConfig{}, nil) }
 
-const patience = time.Minute
-
 func (w *world) next(r replica) *outbox.Message {
 	w.Helper()
-	w.eventually("a message is handled", func() bool { return len(r.handled) > 0 })
-	return <-r.handled
+	return eventually.Receive(w, "a handled message", r.handled)
 }
 
 // expect checks the order of first deliveries.
@@ -230,20 +224,10 @@ func (w *world) expect(r replica, want ...*outbox.Message) {
 	}
 }
 
-func (w *world) eventually(condition string, holds func() bool) {
-	w.Helper()
-	deadline, tick := time.Now().Add(patience), time.Tick(20*time.Millisecond)
-	for !holds() {
-		if (<-tick).After(deadline) {
-			w.Fatal("timed out waiting until", condition)
-		}
-	}
-}
-
 // publishAfterOutage retries m, and checks that no failure would cost an attempt.
 func (w *world) publishAfterOutage(m *outbox.Message) {
 	w.Helper()
-	w.eventually("a publish succeeds", func() bool {
+	eventually.True(w, "a publish succeeds", func() bool {
 		err := w.publisher.Publish(w.Context(), m)
 		if err != nil {
 			w.expectError(err, outbox.ErrUnreachable, "")

@@ -14,6 +14,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/sns"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -63,9 +64,7 @@ func (w *world) read(queue string, r reader) (replica, error) {
 	s, err := over.Subscriber(w.Context(), topology, c,
 		subscribe.Config{Logger: slog.New(slog.DiscardHandler)})
 	if err == nil {
-		ended := make(chan error)
-		go func() { ended <- s.Run(w.Context()) }()
-		w.Cleanup(func() { w.must(<-ended) })
+		servicetest.Go(w, s.Run)
 	}
 	return replica{handled: r.handled}, err
 }

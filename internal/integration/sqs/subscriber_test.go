@@ -16,6 +16,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,7 +39,8 @@ func testLateVersion(w *world) {
 			return nil
 		})
 	w.publish(&unknown)
-	w.eventually("the version is refused", func() bool { return r.Stats().UnknownVersion > 0 })
+	eventually.True(w, "the version is refused",
+		func() bool { return r.Stats().UnknownVersion > 0 })
 	w.publish(known, successor)
 	w.expect(r, known, successor)
 }

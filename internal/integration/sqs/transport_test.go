@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -133,11 +134,7 @@ func testLateRedrive(w *world) {
 		}
 		return nil
 	})
-	select {
-	case <-r.Joined():
-	case <-time.After(patience):
-		w.Fatal("a generous redrive policy was refused")
-	}
+	eventually.Receive(w, "a generous redrive policy to be accepted", r.Joined())
 	w.setAttribute("RedrivePolicy", fmt.Sprintf(policy, 1))
 	sent := events(2, "k")
 	w.publish(sent[0])

@@ -10,7 +10,6 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -20,6 +19,8 @@ import (
 	sqstypes "github.com/aws/aws-sdk-go-v2/service/sqs/types"
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -192,10 +193,7 @@ func (w *world) subscribe(config outboxsqs.SubscriberConfig, h handler) replica 
 			return err
 		}), config)
 	w.must(err)
-	wait := sync.OnceValue(func() error { return s.Run(w.Context()) })
-	go wait()
-	w.Cleanup(func() { _ = wait() })
-	return replica{s, handled, wait}
+	return replica{s, handled, servicetest.Launch(w, s.Run).Wait}
 }
 
 func (w *world) consume() replica { return w.subscribe(outboxsqs.SubscriberConfig{}, nil) }
@@ -240,12 +238,9 @@ func (h handler) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, 
 	return inbox.OutcomeApplied, h(ctx, m)
 }
 
-const patience = time.Minute
-
 func (w *world) next(r replica) *outbox.Message {
 	w.Helper()
-	w.eventually("a message is handled", func() bool { return len(r.handled) > 0 })
-	return <-r.handled
+	return eventually.Receive(w, "a handled message", r.handled)
 }
 
 // expect checks the order of first deliveries.
@@ -257,15 +252,5 @@ func (w *world) expect(r replica, want ...*outbox.Message) {
 			w.Fatalf("message %d: got %s, want %s", len(seen), got, want[len(seen)].ID)
 		}
 		seen[got] = true
-	}
-}
-
-func (w *world) eventually(condition string, holds func() bool) {
-	w.Helper()
-	deadline, tick := time.Now().Add(patience), time.Tick(20*time.Millisecond)
-	for !holds() {
-		if (<-tick).After(deadline) {
-			w.Fatal("timed out waiting until", condition)
-		}
 	}
 }
