@@ -18,16 +18,13 @@ const (
 	tabColumns = 4
 )
 
-// longLines are the files that are not checked yet.
-var longLines = []string{"internal/integration/nats/publisher_test.go"}
-
 // TestGoLinesEndAtAHundredColumns checks the Go files that are tracked, not generated and not below
 // a folder testdata. A tab counts as four columns.
 func TestGoLinesEndAtAHundredColumns(t *testing.T) {
 	checked := 0
 	for _, name := range goFiles(t) {
 		isTestdata := slices.Contains(strings.Split(name, "/"), "testdata")
-		if isTestdata || slices.Contains(longLines, name) {
+		if isTestdata {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join("..", "..", name))
