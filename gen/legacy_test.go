@@ -50,6 +50,7 @@ func TestProjectOfAnEarlierReleaseKeepsLegacyDefaults(t *testing.T) {
 		isWarning := func(d diag.Diagnostic) bool { return d.Severity == diag.Warning }
 		for behaviour, got := range map[string]bool{
 			"READ COMMITTED": has("events/greeter_consumer.gen.go", "read_committed"),
+			"legacy inbox":   has("events/greeter_consumer.gen.go", "Legacy:"),
 			"legacy jobs":    has("events/mail_send_v1_job.gen.go", "Legacy:"),
 			"unlimited pool": !has("events/internal/outboxstore/pool.gen.go", ".Share("),
 			"full export":    has("asyncapi.json", "mail.send@1"),

@@ -162,6 +162,7 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	add(!c.Since.IsZero(), "Since", func() jen.Code { return instant(c.Since) })
 	level := g.isolation(c.Isolation)
 	add(level != "", "Isolation", func() jen.Code { return jen.Lit(level) })
+	add(g.catalogue.Legacy, "Legacy", func() jen.Code { return jen.True() })
 	add(c.Batch > 1, "Batch", number(c.Batch))
 	add(c.Set > 0, "Set", number(c.Set))
 	fields = append(fields, pair("Topics", texts(topicsOf(c))))

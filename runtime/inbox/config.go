@@ -48,6 +48,9 @@ type Config struct {
 	// Isolation is read_committed, repeatable_read or serializable. Defaults to the database's
 	// level, except that MySQL's REPEATABLE READ becomes READ COMMITTED.
 	Isolation string
+	// Legacy keeps the rules of release 29beab3b, as the catalogue's legacy_defaults describes.
+	// Once it is set, a later Configure does not clear it.
+	Legacy bool
 	// Topics lists the topics of the events that the consumer handles or lifts, for setting up its
 	// subscriptions. The inbox does not filter by topic.
 	Topics []string

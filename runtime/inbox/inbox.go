@@ -65,7 +65,7 @@ func (o Outcome) String() string {
 type Inbox[Tx any] struct {
 	consumer   string
 	store      Store[Tx]
-	isOlder    bool // see isOlderStore
+	isOlder    bool // it follows the rules in older.go
 	routes     map[string]Route[Tx]
 	names      map[string]bool // of the events that it handles in some version
 	catalogue  map[string]bool // of the events that Config.Catalogue has, or had
@@ -113,6 +113,7 @@ func (i *Inbox[Tx]) Configure(config Config) *Inbox[Tx] {
 		panic(err)
 	}
 	config.MaxAttempts = min(config.MaxAttempts, math.MaxInt32) // as databases count them
+	i.isOlder = i.isOlder || config.Legacy
 	if i.isOlder {
 		config.Formats = withAnyTopic(config.Formats)
 	}

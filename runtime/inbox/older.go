@@ -11,9 +11,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// This file holds the rules for code that 29beab3b or an earlier release generated. Such programs
-// rely on that release's behaviour, and they lack the commands that the current rules may need,
-// such as inbox park.
+// This file holds the rules for code that 29beab3b or an earlier release generated, and for code
+// that was regenerated with Config.Legacy. Such programs rely on that release's behaviour, and may
+// lack the commands that the current rules need, such as inbox park.
 
 // importGrace is how long a new event of an imported service waits for a release that handles it.
 const importGrace = 5 * time.Minute

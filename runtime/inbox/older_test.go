@@ -175,6 +175,28 @@ func TestOlderHandlersSeeTheUUIDThatTheProducerSent(t *testing.T) {
 	}
 }
 
+func TestRegeneratedHandlersSeeTheProducersUUIDOnlyWithLegacyDefaults(t *testing.T) {
+	t.Parallel()
+	for _, legacy := range []bool{true, false} {
+		id, seen := uuid.NewString(), ""
+		formats := []inbox.Format{
+			{Event: "paid@1", Topic: "payments", ID: []string{"header.id"}, External: true},
+		}
+		i := inbox.New("books", newMemStore(), map[string]inbox.Route[*memTx]{
+			"paid@1": func(_ context.Context, _ *memTx, m *outbox.Message) error {
+				seen = m.ID.String()
+				return nil
+			},
+		}).Configure(inbox.Config{Legacy: legacy})
+		i.Configure(inbox.Config{Formats: formats}) // as a program with its own settings does
+		m := received(t, i, "payments", map[string]string{"id": id})
+		expectOutcome(t, i, m, inbox.OutcomeApplied)
+		if got := seen == id; got != legacy {
+			t.Errorf("Legacy is %v: the producer sent %s, and the handler saw %s", legacy, id, seen)
+		}
+	}
+}
+
 func TestOlderCodeHandlesItsOnlyTypelessEventUnderAnotherTopicName(t *testing.T) {
 	t.Parallel()
 	i := olderInbox(newOlderStore(), inbox.Config{
