@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/pressly/goose/v3"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/skew"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -71,7 +71,7 @@ func (w *world) drainInbox(t *testing.T, released contents) {
 }
 
 func (w *world) drainOutbox(t *testing.T, released contents) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 	defer cancel()
 	must(w.store.ReplayDeadLetters(ctx,
 		storage.ReplayDeadLettersParams{IDs: []outbox.ID{id("dead"), id("blocking")}}))

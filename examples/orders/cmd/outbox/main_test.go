@@ -88,7 +88,7 @@ func TestAnOrderHasItsStockReserved(t *testing.T) {
 	}
 	t.Setenv("DATABASE_URL", pool.Config().ConnString())
 	t.Setenv("NATS_URL", startNATS(t))
-	nc, err := nats.Connect(os.Getenv("NATS_URL"))
+	nc, err := nats.Connect(os.Getenv("NATS_URL"), nats.Timeout(2*time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
