@@ -17,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/bench"
 	"github.com/outboxgen/outboxgen/bench/internal/child"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -27,16 +28,13 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// patience is the time limit of a test.
-const patience = 5 * time.Minute
-
 // The relays balance their shards within a third of the lease, which none of them may lose however
 // busy the machine is.
 var config = outbox.Config{Lease: 20 * time.Second}
 
 func newOutbox(t *testing.T) (context.Context, *pgxpool.Pool, string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 	t.Cleanup(cancel)
 	db := postgresenv.New(t)
 	pool, err := pgxpool.New(ctx, db.URL)

@@ -7,11 +7,12 @@ import (
 	"github.com/outboxgen/outboxgen/bench"
 	"github.com/outboxgen/outboxgen/bench/internal/child"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 func TestProcessesEnqueueInOneFile(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 	defer cancel()
 	db, err := lab.NewFile()
 	if err != nil {

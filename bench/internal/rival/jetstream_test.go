@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 var streamers = []rival.Streamer{rival.Relay{}, rival.River{}, rival.Forwarder{Batch: 70}}
@@ -119,7 +120,7 @@ func TestRefusalOfTheStreamIsAnError(t *testing.T) {
 		t.Run(c.Name(), func(t *testing.T) {
 			t.Parallel()
 			db := backlog(t, c, n)
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 			defer cancel()
 			_, err := rival.OnStream(ctx, room, func(s *rival.Stream) (time.Duration, error) {
 				limit(t, s, room)

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 
@@ -30,9 +31,6 @@ var contestants = []rival.Contestant{
 	rival.ToJetStream{Streamer: rival.River{}},
 	rival.ToJetStream{Streamer: rival.Forwarder{Batch: 70}},
 }
-
-// patience is the time limit of a test that hangs. It measures nothing.
-const patience = 3 * time.Minute
 
 // backlog prepares a database of the test's own with n pending events.
 func backlog(t *testing.T, c rival.Contestant, n int) *lab.Database {
@@ -92,7 +90,7 @@ func TestContestantThatPublishesAnotherNumberIsAnError(t *testing.T) {
 			// needs longer for the others.
 			const want = "299 events were published, 300 were pending"
 			err := drainUntil(t, c, 299, 3*time.Second)
-			for limit := 10 * time.Second; limit < patience && err != nil &&
+			for limit := 10 * time.Second; limit < eventually.Patience && err != nil &&
 				!strings.Contains(err.Error(), want); limit *= 2 {
 				err = drainUntil(t, c, 299, limit)
 			}
@@ -134,7 +132,7 @@ func TestTroubleThatAContestantCouldOvercomeIsAnError(t *testing.T) {
 			t.Parallel()
 			db := backlog(t, c, 300)
 			failOnce(t, db, c.table)
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			ctx, cancel := context.WithTimeout(t.Context(), eventually.Patience)
 			defer cancel()
 			if _, err := c.Drain(ctx, db, 300); err == nil ||
 				!strings.Contains(err.Error(), "only this once") {
@@ -302,13 +300,8 @@ func TestFollowerPublishesWhatIsCommittedMeanwhile(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				select {
-				case id := <-published:
-					if id != o.OrderID {
-						t.Fatalf("order %v was published, want %v", id, o.OrderID)
-					}
-				case <-time.After(patience):
-					t.Fatalf("the event was not published within %v", patience)
+				if id := eventually.Receive(t, "the event", published); id != o.OrderID {
+					t.Fatalf("order %v was published, want %v", id, o.OrderID)
 				}
 			}
 		})
