@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -65,7 +64,7 @@ func TestPeekReportsEachKindOfWork(t *testing.T) {
 			}
 		}
 		// A runner records its queue like this.
-		w.must(queues.JobStore().SetControl(ctx, jobstore.Control{Name: "worker:chores"}))
+		w.execIn(l, "INSERT INTO job_control (name) VALUES ('worker:chores')")
 		expect("empty", 0, storage.PeekResult{})
 
 		id := uuid.New()
