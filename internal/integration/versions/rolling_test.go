@@ -127,9 +127,11 @@ func TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt(t *testing.T) {
 	eventually.True(s, "the event waits", func() bool { return back.Stats().UnknownVersion > 0 })
 	newReader()
 	eventually.Equal(s, "each had its effect", func() int { return s.invoices() }, s.placed)
+	back.stop()
 	for _, r := range []*reader{first, back} {
-		if got := r.Stats(); got.Ignored+got.Acknowledged != 0 {
-			t.Errorf("got %+v, want nothing that was acknowledged by the old release", got)
+		// The broker may deliver an applied event again, which either release acknowledges.
+		if got := r.Stats(); got.Ignored != 0 || got.Acknowledged != got.Duplicates {
+			t.Errorf("got %+v, want only duplicates acknowledged by the old release", got)
 		}
 	}
 }
