@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
@@ -73,7 +74,7 @@ func TestServersDeploysAndKillsApplyEachEventOnceInOrder(t *testing.T) {
 			before := query[int](t, d.billing, handled)[0]
 			d.roll(0, func() {
 				// An imported event is skipped unless a running release handles it.
-				eventually(t, "the new billing is running", func() bool {
+				eventually.True(t, "the new billing is running", func() bool {
 					return query[int](t, d.billing, handled)[0] > before
 				})
 				load.stop(t, syscall.SIGKILL)
@@ -145,14 +146,14 @@ func deploy(t *testing.T, s services, broker string) *deployment {
 	for _, r := range d.roles {
 		for i := range r.replicas {
 			r.replicas[i] = r.start(t, r.first, r.command)
-			eventually(t, "a replica reports the outage", func() bool {
+			eventually.True(t, "a replica reports the outage", func() bool {
 				return strings.Contains(r.replicas[i].log(t), "waiting for the broker")
 			})
 		}
 	}
 	check(t, startBroker())
 	if broker == "rabbitmq" || broker == "sqs" { // a queue must exist before its first event
-		eventually(t, "verify finds the topic and the queue", func() bool {
+		eventually.True(t, "verify finds the topic and the queue", func() bool {
 			return billing.command(t, s.oldBilling[broker], "setup").Run() == nil &&
 				billing.command(t, s.oldBilling[broker], "verify").Run() == nil
 		})
@@ -192,7 +193,7 @@ func (d *deployment) awaitLoad() {
 		more /= 10
 	}
 	target := d.lastSent() + more
-	eventually(d.t, "more events are enqueued", func() bool { return d.lastSent() >= target })
+	eventually.True(d.t, "more events are enqueued", func() bool { return d.lastSent() >= target })
 }
 
 // catchUp waits for more events, and then until they are applied.
@@ -207,7 +208,7 @@ func (d *deployment) awaitEffects(after string) int {
 	for _, s := range []service{d.orders, d.billing} {
 		want := query[int](d.t, d.orders,
 			"SELECT count(*) FROM sent WHERE n <= $1 AND type <> $2", last, s.ignores)[0]
-		eventually(d.t, "all events are applied after "+after, func() bool {
+		eventually.True(d.t, "all events are applied after "+after, func() bool {
 			const applied = "SELECT count(DISTINCT n) FROM effects WHERE n <= $1"
 			return query[int](d.t, s, applied, last)[0] >= want
 		})

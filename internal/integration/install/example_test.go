@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 
@@ -23,7 +24,7 @@ func TestServersPostgreSQLExampleRunsOnBothDrivers(t *testing.T) {
 		example := m.build(t, ".")
 		for range 2 { // the second run finds its migrations applied
 			p := s.start(t, example)
-			eventually(t, "the order is handled", func() bool {
+			eventually.True(t, "the order is handled", func() bool {
 				return strings.Contains(p.log(t), "reserved stock for order")
 			})
 			p.stop(t, syscall.SIGTERM)

@@ -27,12 +27,13 @@ var (
 func TestFreeze(t *testing.T) {
 	m := frozenModule(t, *frozenCheckout)
 	tool := shell{dir: *frozenCheckout}.link(t, "cmd/outboxgen")
-	sqlc := shell{dir: "../../../tools"}.run(t, "go", "tool", "-n", "sqlc")
 	for project := range frozenDrivers {
 		m.writeProject(t, project, "")
-		m.run(t, tool, "generate", "--sqlc", sqlc, project+"/outbox.yaml")
+		m.run(t, tool, "generate", project+"/outbox.yaml")
 		_, url := frozenDatabase(t, project, m.migrations(project)...)
-		m.with("DATABASE_URL="+url).run(t, m.link(t, project), "fill")
+		for _, program := range m.linkFrozen(t, project) {
+			m.with("DATABASE_URL="+url).run(t, program, "fill")
+		}
 		m.write(t, project+"/dump.sql", dump(t, project, url))
 	}
 	for _, broker := range gen.Brokers {
@@ -42,7 +43,7 @@ func TestFreeze(t *testing.T) {
 				"relay: {", "relay: {mode: debezium, ", 1)
 			project.dir = m.dir + "/debezium"
 			project.write(t, "outbox.yaml", captured)
-			project.run(t, tool, "generate", "--sqlc", sqlc)
+			project.run(t, tool, "generate")
 		}
 		project.run(t, tool, "init", "--relay", "cmd/"+broker, "--broker", broker)
 	}
@@ -54,8 +55,9 @@ func TestFreeze(t *testing.T) {
 	check(t, err)
 	m.write(t, "api.txtar", string(recorded))
 
-	// The SQL in outboxdb repeats the migrations and the Go code.
-	m.run(t, "sh", "-c", "rm go.mod go.sum */events/outboxdb/*.sql")
+	// The SQL in outboxdb repeats the migrations and the Go code, and no test reads the documents.
+	m.run(t, "sh", "-c", "rm -f go.mod go.sum */events/outboxdb/*.sql */outbox.schema.json "+
+		"*/events/CONTRACT.md")
 	var archive bytes.Buffer
 	w := zip.NewWriter(&archive)
 	check(t, w.AddFS(os.DirFS(m.dir)))

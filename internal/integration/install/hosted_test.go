@@ -21,6 +21,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
@@ -148,8 +149,8 @@ func (h *hosted) logged(p process, key string) string {
 }
 
 func (h *hosted) awaitProbe(p process, want string) {
-	eventually(h.t, h.name+" listens", func() bool { return h.logged(p, "address") != "" })
-	eventually(h.t, h.name+"'s /readyz says "+want, func() bool {
+	eventually.True(h.t, h.name+" listens", func() bool { return h.logged(p, "address") != "" })
+	eventually.True(h.t, h.name+"'s /readyz says "+want, func() bool {
 		response, err := http.Get("http://" + h.logged(p, "address") + "/readyz")
 		check(h.t, err)
 		defer response.Body.Close()
@@ -208,7 +209,7 @@ func (h *hosted) effects(table string) []string {
 }
 
 func (h *hosted) await(table string, rows int) {
-	eventually(h.t, fmt.Sprintf("%s has %d rows", table, rows),
+	eventually.True(h.t, fmt.Sprintf("%s has %d rows", table, rows),
 		func() bool { return len(h.effects(table)) >= rows })
 }
 

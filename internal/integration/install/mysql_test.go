@@ -7,6 +7,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 )
@@ -28,7 +29,7 @@ func TestServersMySQLExampleAndRelayRunAsScaffolded(t *testing.T) {
 	s.run(t, tests)
 	for range 2 { // the second run finds its migrations applied
 		p := s.start(t, example)
-		eventually(t, "the order is handled", func() bool {
+		eventually.True(t, "the order is handled", func() bool {
 			return strings.Contains(p.log(t), "reserved stock for order")
 		})
 		p.stop(t, syscall.SIGTERM)
@@ -36,7 +37,7 @@ func TestServersMySQLExampleAndRelayRunAsScaffolded(t *testing.T) {
 
 	pool := db.Open(t)
 	p := s.start(t, relay, "relay")
-	eventually(t, "the relay has joined", func() (joined bool) {
+	eventually.True(t, "the relay has joined", func() (joined bool) {
 		const query = "SELECT count(*) > 0 FROM outbox_relay WHERE expired = 0"
 		check(t, pool.QueryRow(query).Scan(&joined))
 		return joined

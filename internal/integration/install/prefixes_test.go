@@ -27,21 +27,24 @@ func TestServersFeaturesWorkUnderTheirOwnPrefixes(t *testing.T) {
 func (s shell) writeProject(t *testing.T, project, settings string) {
 	engine := strings.Replace(project, "databasesql", "postgresql, driver: database/sql", 1)
 	fill := strings.NewReplacer("ENGINE", engine+settings, "PROJECT", project).Replace
-	for _, name := range []string{"outbox.yaml", "main.go"} {
+	for _, name := range []string{"outbox.yaml", "main.go", "waiting/main.go"} {
 		s.write(t, project+"/"+name, fill(shell{dir: "testdata/released"}.read(t, name)))
 	}
 	s.write(t, project+"/open.go", openSource(project))
+	s.write(t, project+"/waiting/open.go", openSource(project))
 }
 
 func openSource(project string) string {
 	if project == "postgresql" {
 		return `package main
-import "github.com/jackc/pgx/v5/pgxpool"
+import ("github.com/jackc/pgx/v5"; "github.com/jackc/pgx/v5/pgxpool")
+type transaction = pgx.Tx
 func open(url string) (*pgxpool.Pool, error) { return pgxpool.New(ctx, url) }
 `
 	}
 	return fmt.Sprintf(`package main
 import ("database/sql"; _ %q)
+type transaction = *sql.Tx
 func open(url string) (*sql.DB, error) { return sql.Open(%q, url) }
 `, map[string]string{
 		"databasesql": "github.com/jackc/pgx/v5/stdlib", "sqlite": "modernc.org/sqlite",

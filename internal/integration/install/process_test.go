@@ -9,6 +9,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 // process is a running program. It must not exit until the test stops it.
@@ -39,22 +41,10 @@ func (p process) log(t *testing.T) string { return shell{}.read(t, p.logFile) }
 func (p process) stop(t *testing.T, signal syscall.Signal) {
 	t.Helper()
 	check(t, p.cmd.Process.Signal(signal))
-	defer time.AfterFunc(patience, func() { _ = p.cmd.Process.Kill() }).Stop()
+	defer time.AfterFunc(eventually.Patience, func() { _ = p.cmd.Process.Kill() }).Stop()
 	err := p.cmd.Wait()
 	if signal == syscall.SIGTERM && err != nil ||
 		signal == syscall.SIGKILL && p.cmd.ProcessState.Exited() {
 		t.Fatalf("%v after signal %d: %v", p.cmd.Args[1:], signal, p.cmd.ProcessState)
-	}
-}
-
-const patience = 2 * time.Minute
-
-func eventually(t *testing.T, condition string, holds func() bool) {
-	t.Helper()
-	deadline, tick := time.Now().Add(patience), time.Tick(100*time.Millisecond)
-	for !holds() {
-		if (<-tick).After(deadline) {
-			t.Fatal("timed out waiting until", condition)
-		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	_ "modernc.org/sqlite"
 
 	"github.com/outboxgen/outboxgen/internal/builddir"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
@@ -39,46 +40,81 @@ var drained = []string{
 	"request new", "request pending-again",
 }
 
+// drainedWaiting is the output of the program in waiting/, which 29beab3b does not have.
+const drainedWaiting = `status of acme: 0
+status of other: 2
+paused: true
+paused: false
+event first
+event second
+queue paused
+grant
+revoke
+grant`
+
 func TestServersReleasedProgramsAndDataSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
+	forEachRelease(t, func(t *testing.T, m shell, _ string) {
+		m.run(t, "go", "build", "./...")
+		for broker := range brokers {
+			t.Run(broker, func(t *testing.T) { runFrozenScaffold(t, m, broker) })
+		}
+		for project := range frozenDrivers {
+			t.Run(project, func(t *testing.T) { upgradeFrozenProject(t, m, project) })
+		}
+		m.run(t, "go", "build", "./...")
+	})
+}
+
+// forEachRelease calls test with each frozen release, in a module that uses today's outboxgen.
+func forEachRelease(t *testing.T, test func(t *testing.T, m shell, commit string)) {
 	archives, _ := filepath.Glob(frozenReleases + "*.zip")
 	if len(archives) == 0 {
 		t.Fatal("found no frozen release")
 	}
 	for _, archive := range archives {
-		t.Run(filepath.Base(archive), func(t *testing.T) {
+		commit := strings.TrimSuffix(filepath.Base(archive), ".zip")
+		t.Run(commit, func(t *testing.T) {
 			m := frozenModule(t, "../../..")
 			files, err := zip.OpenReader(archive)
 			check(t, err)
 			defer files.Close()
 			check(t, os.CopyFS(m.dir, files))
-			m.run(t, "go", "build", "./...")
-			for broker := range brokers {
-				t.Run(broker, func(t *testing.T) { runFrozenScaffold(t, m, broker) })
-			}
-			for project := range frozenDrivers {
-				t.Run(project, func(t *testing.T) { upgradeFrozenProject(t, m, project) })
-			}
-			m.run(t, "go", "build", "./...")
+			test(t, m, commit)
 		})
 	}
 }
 
 // upgradeFrozenProject drains the project's database after each stage of an upgrade.
 func upgradeFrozenProject(t *testing.T, m shell, project string) {
-	released, applied := m.link(t, project), m.migrations(project)
+	released, applied := m.linkFrozen(t, project), m.migrations(project)
 	tool := shell{dir: ".."}.run(t, "go", "tool", "-n", "outboxgen")
 	m.run(t, tool, "generate", project+"/outbox.yaml")
-	for stage, program := range map[string]string{
-		"runtime": released, "migrated": released, "regenerated": m.link(t, project),
+	for stage, programs := range map[string][]string{
+		"runtime": released, "migrated": released, "regenerated": m.linkFrozen(t, project),
 	} {
 		files := []string{filepath.Join(m.dir, project, "dump.sql")}
 		if stage != "runtime" {
 			files = append(files, m.migrations(project)[len(applied):]...)
 		}
 		_, url := frozenDatabase(t, project, files...)
-		checkDrain(t, stage, program, url)
+		checkDrain(t, stage, programs[0], url)
+		for _, waiting := range programs[1:] {
+			got := shell{}.with("DATABASE_URL="+url).run(t, waiting, "drain")
+			if diff := cmp.Diff(drainedWaiting, got); diff != "" {
+				t.Errorf("%s: waiting work (-want +got):\n%s", stage, diff)
+			}
+		}
 	}
+}
+
+// linkFrozen builds a frozen project's main program and, if it has one, the program in waiting/.
+func (s shell) linkFrozen(t *testing.T, project string) []string {
+	programs := []string{s.link(t, project)}
+	if _, err := os.Stat(filepath.Join(s.dir, project, "waiting")); err == nil {
+		programs = append(programs, s.link(t, project+"/waiting"))
+	}
+	return programs
 }
 
 func checkDrain(t *testing.T, name, program, url string) {
@@ -95,7 +131,7 @@ func runFrozenScaffold(t *testing.T, m shell, broker string) {
 	env, start := brokers[broker](t)
 	check(t, start())
 	p := m.with(strings.Fields(env)...).with("DATABASE_URL="+url).start(t, program, "run")
-	eventually(t, "the stubs have refused the pending event and job", func() (done bool) {
+	eventually.True(t, "the stubs have refused the pending event and job", func() (done bool) {
 		check(t, db.QueryRow(`SELECT EXISTS (SELECT FROM inbox_dead WHERE key = 'pending')
 			AND EXISTS (SELECT FROM job WHERE key = 'pending' AND state = 'dead')`).Scan(&done))
 		return done

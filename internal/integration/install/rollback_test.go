@@ -12,6 +12,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
@@ -32,7 +34,7 @@ func TestServersWaitingMessagesSurviveARollback(t *testing.T) {
 	}
 	await := func(query, want string) {
 		t.Helper()
-		eventually(t, query+" returns "+want, func() bool {
+		eventually.True(t, query+" returns "+want, func() bool {
 			var got string
 			check(t, db.QueryRow("SELECT concat(("+query+"))").Scan(&got))
 			return got == want
@@ -62,7 +64,7 @@ func TestServersWaitingMessagesSurviveARollback(t *testing.T) {
 	next := env.start(t, current)
 	publish("mixed", 1, 2)
 	p.stop(t, syscall.SIGTERM)
-	eventually(t, "the new release has noticed the old one", func() bool {
+	eventually.True(t, "the new release has noticed the old one", func() bool {
 		return strings.Contains(next.log(t), "a replica that ignores waiting messages")
 	})
 	await(stored, "2")

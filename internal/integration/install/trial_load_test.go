@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 // steadyAccounts place orders throughout. Both stores have them, so their derived ids are equal.
@@ -54,7 +56,7 @@ var servingAddress = regexp.MustCompile(`serving endpoints.*?(127\.0\.0\.1:\d+)`
 
 func (l *shopLoad) add(p process) {
 	var match []string
-	eventually(l.t, "the endpoints are served", func() bool {
+	eventually.True(l.t, "the endpoints are served", func() bool {
 		match = servingAddress.FindStringSubmatch(p.log(l.t))
 		return match != nil
 	})
@@ -116,9 +118,9 @@ func (l *shopLoad) placeNext(store *shopStore, account string) bool {
 	return l.send(store, account, number, "first")
 }
 
-// send reports whether the order was accepted before the test ended or lost patience.
+// send reports whether the order was accepted before the test ended or lost eventually.Patience.
 func (l *shopLoad) send(store *shopStore, account string, number int, attempt string) bool {
-	ctx, cancel := context.WithTimeout(l.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(l.t.Context(), eventually.Patience)
 	defer cancel()
 	body := fmt.Sprintf(`{"order": {"account": %q, "number": %d, "customer": %q, "email": %q}}`,
 		account, number, customer(account), email(account))

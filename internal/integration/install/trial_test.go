@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 	"github.com/twmb/franz-go/pkg/sr/srfake"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
 )
 
@@ -124,7 +125,7 @@ func (s *shop) upgrade() {
 		s.startReplica(i)
 	}
 	visitors := 0
-	eventually(s.t, "the new release ships orders", func() bool {
+	eventually.True(s.t, "the new release ships orders", func() bool {
 		visitors++ // the old release may keep the steady accounts' partitions
 		s.load.place(s.eu, 1, fmt.Sprint("visitor-", visitors))
 		return len(s.orders(s.eu, "shipped", "new")) >= 10
@@ -246,7 +247,7 @@ func (s *shop) column(store *shopStore, query string, args ...any) (values []str
 
 func (s *shop) await(store *shopStore, condition string, args ...any) {
 	s.t.Helper()
-	eventually(s.t, fmt.Sprint(store.name, ": ", condition, args), func() bool {
+	eventually.True(s.t, fmt.Sprint(store.name, ": ", condition, args), func() bool {
 		return s.column(store, condition, args...)[0] == "true"
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/outboxgen/outboxgen/internal/builddir"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 
@@ -82,7 +83,7 @@ type tutorial struct {
 
 // awaitStock waits for the handler's commit, which follows its output.
 func (r *tutorial) awaitStock(t *testing.T, want string) {
-	eventually(t, "the stock is "+want, func() bool {
+	eventually.True(t, "the stock is "+want, func() bool {
 		const query = "SELECT string_agg(available || ' ' || item, ', ' ORDER BY item) FROM stock"
 		var got string
 		check(t, r.pool.QueryRow(t.Context(), query).Scan(&got))
@@ -124,7 +125,7 @@ func (r *tutorial) session(t *testing.T, block string) {
 func (r *tutorial) browse(t *testing.T, page, description string) {
 	url := consoleURL.FindString(r.console.log(t)) + page
 	for _, span := range codeSpan.FindAllStringSubmatch(description, -1) {
-		eventually(t, url+" shows "+span[1], func() bool {
+		eventually.True(t, url+" shows "+span[1], func() bool {
 			response, err := http.Get(url)
 			check(t, err)
 			defer response.Body.Close()
@@ -157,7 +158,7 @@ func (s shell) patch(t *testing.T, name, diff string) {
 
 func (p process) await(t *testing.T, lines string) {
 	t.Helper()
-	eventually(t, "the output has:\n"+lines, func() bool { return hasLines(p.log(t), lines) })
+	eventually.True(t, "the output has:\n"+lines, func() bool { return hasLines(p.log(t), lines) })
 }
 
 // hasLines reports whether out contains each line of want, in any order. "…" matches any text.

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 // Unlike the other tests, this one installs the repository's own commits, not its working tree.
@@ -65,7 +67,7 @@ func TestServersReadmeQuickStartWorks(t *testing.T) {
 		t.Errorf("go.mod has a replace directive:\n%s", goMod)
 	}
 	p := user.start(t, filepath.Join(user.dir, "program"))
-	eventually(t, "the order is handled", func() bool {
+	eventually.True(t, "the order is handled", func() bool {
 		return strings.Contains(p.log(t), "reserved stock for order")
 	})
 	p.stop(t, syscall.SIGINT)

@@ -13,7 +13,18 @@ events:
     payload: {name: string}
 consumers:
   witness: {doc: Reports events., handles: [thing.happened@1], max_attempts: 1}
+  patient: {doc: Lets failing events wait., handles: [thing.happened@1]}
+queues:
+  default: {}
+  access: {workers: 1}
 jobs:
+  access.grant@1:
+    doc: Becomes a standby behind a revocation.
+    queue: access
+    args: {name: string}
+    key: name
+    unique: {by: [name], while: unfinished}
+  access.revoke@1: {doc: Separates two grants., queue: access, args: {name: string}, key: name}
   chore.do@1:
     doc: Runs in a transaction.
     args: {name: string}
