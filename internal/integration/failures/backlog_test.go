@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -98,7 +99,7 @@ func TestABacklogIsReadInBoundedPieces(t *testing.T) {
 		return nil
 	}), c)
 	heap := uint64(0)
-	w.eventually("a good part is published", func() bool {
+	eventually.True(w, "a good part is published", func() bool {
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
 		heap = max(heap, m.HeapAlloc)
@@ -140,10 +141,10 @@ func TestAnOldSnapshotDoesNotMakeReadsSlow(t *testing.T) {
 	w.run(store, publisherFunc(func(context.Context, *outbox.Message) error {
 		return nil
 	}), quick())
-	w.eventually("all is published", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	fromStart := w.readCost(startOf(store.lastRead()))
 	cost := 0
-	w.eventually("reads begin where the last ended", func() bool {
+	eventually.True(w, "reads begin where the last ended", func() bool {
 		cost = w.readCost(store.lastRead())
 		return cost*10 < fromStart
 	})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -30,11 +31,11 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 	w.exec(`INSERT INTO outbox (shard, id, type, version, topic, key, payload, content_type)
 		SELECT i, gen_random_uuid(), 'thing.happened', 1, 'things', '', '{}', 'application/json'
 		FROM generate_series(1, 3) AS i`)
-	w.eventually("all are put off", func() bool { return relay.Stats().Retried == 5 })
+	eventually.Equal(w, "retried", func() int64 { return relay.Stats().Retried }, 5)
 	for i := range 200 { // events that wait for a retry stand below those that are read from now on
 		w.enqueue(thing("well", i))
 	}
-	w.eventually("it is passed", func() bool { return relay.Stats().Published == 200 })
+	eventually.Equal(w, "published", func() int64 { return relay.Stats().Published }, 200)
 
 	down.Store(false)
 	w.exec(`UPDATE outbox SET attempts = 0, available_at = NULL
@@ -55,6 +56,6 @@ func TestAnEventThatIsResetByHandIsFound(t *testing.T) {
 			w.pending(), err)
 	}
 	w.once(messages, 206)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
-	w.equal("keys held", relay.Stats().Held, 0)
+	eventually.Equal(w, "pending events", w.pending, 0)
+	eventually.Equal(w, "held", func() int { return relay.Stats().Held }, 0)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -149,14 +150,14 @@ func TestAnEventThatKillsTheProcessBecomesADeadLetter(t *testing.T) {
 	deaths := 0
 	for ; dead() == 0 && deaths < 3*crashAttempts; deaths++ {
 		p := w.startProcess("die of the poison")
-		w.eventually("the process dies, or the event is dead", func() bool {
+		eventually.True(w, "the process dies, or the event is dead", func() bool {
 			return p.hasEnded() || dead() > 0
 		})
 		// Waiting for the lease to expire would show nothing more.
 		w.exec(`UPDATE outbox_relay SET expires_at = now()`)
 	}
 	w.run(w.store, &outboxtest.RecordingPublisher{}, crashing())
-	w.eventually("all others are published", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	letters := w.deadLetters(10)
 	w.equal("dead letters", len(letters), 1)
 	w.equal("the dead", fmt.Sprint(letters[0].ID, letters[0].Attempts),
@@ -170,15 +171,11 @@ func TestAfterACrashAnotherRelayGoesOnWhenTheLeaseEnds(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	p := w.startProcess("hang")
-	w.eventually("it owns all shards", func() bool {
+	eventually.True(w, "it owns all shards", func() bool {
 		return query[int](w, `SELECT count(*) FROM outbox_shard WHERE relay IS NOT NULL`) == 16
 	})
 	ids := w.enqueue(thing("a", 1), thing("b", 1), thing("c", 1))
-	select {
-	case <-p.started:
-	case <-time.After(patience):
-		t.Fatal("the process publishes nothing")
-	}
+	eventually.Receive(t, "the process to publish", p.started)
 	recording := &outboxtest.RecordingPublisher{}
 	w.run(w.store, recording, crashing())
 	w.must(p.cmd.Process.Kill())

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -25,7 +26,7 @@ func TestCommitsOfProducersWaitForNoNotify(t *testing.T) {
 	w := ownServer(t)
 	w.exec(`ALTER SYSTEM SET synchronous_standby_names = 'nobody'`)
 	w.exec(`SELECT pg_reload_conf()`)
-	w.eventually("the standby is waited for", func() bool {
+	eventually.True(w, "the standby is waited for", func() bool {
 		return query[string](w, `SHOW synchronous_standby_names`) == "nobody"
 	})
 	release := w.holdNotifyLock()
@@ -74,7 +75,7 @@ func (w *world) holdNotifyLock() (release func()) {
 		defer close(done)
 		_, _ = conn.Exec(ctx, `SET synchronous_commit = on; CREATE TABLE wal (); NOTIFY outbox`)
 	}()
-	w.eventually("the lock is held", func() bool {
+	eventually.True(w, "the lock is held", func() bool {
 		return query[bool](w, `SELECT EXISTS (SELECT FROM pg_locks
 			WHERE locktype = 'object' AND granted AND classid = 'pg_database'::regclass
 			AND objid = 0 AND mode = 'AccessExclusiveLock')`)
@@ -114,7 +115,7 @@ func TestTheListenerSitsInNoTransaction(t *testing.T) {
 		<-goOn
 		return nil
 	}), quick())
-	w.eventually("the relay listens", func() bool {
+	eventually.True(w, "the relay listens", func() bool {
 		return relay.Stats().Listening && w.listenerPid() != 0
 	})
 	w.enqueue(thing("a", 1), thing("b", 1))
@@ -122,7 +123,7 @@ func TestTheListenerSitsInNoTransaction(t *testing.T) {
 	for range 100 {
 		w.notify()
 		// The server itself opens a transaction for a moment to pass a notification on.
-		w.eventually("the listener is in no transaction", func() bool {
+		eventually.True(w, "the listener is in no transaction", func() bool {
 			return query[bool](w, `SELECT
 				COALESCE(bool_and(xact_start IS NULL AND backend_xmin IS NULL), false)
 				FROM pg_stat_activity WHERE pid = $1`, w.listenerPid())
@@ -135,10 +136,10 @@ func TestAListenerThatLosesItsConnectionListensAgain(t *testing.T) {
 	w := newWorld(t)
 	recording := &outboxtest.RecordingPublisher{}
 	c := quick()
-	c.PollInterval = 10 * patience // so that only the doorbell makes the relay look
+	c.PollInterval = 10 * eventually.Patience // so that only the doorbell makes the relay look
 	relay, _ := w.run(w.store, recording, c)
 	for n := range 3 {
-		w.eventually("the relay listens", func() bool {
+		eventually.True(w, "the relay listens", func() bool {
 			return relay.Stats().Listening && w.listenerPid() != 0
 		})
 		w.insertElsewhere(fmt.Sprint("key ", n))
@@ -146,7 +147,7 @@ func TestAListenerThatLosesItsConnectionListensAgain(t *testing.T) {
 		w.published(recording, n+1)
 		pid := w.listenerPid()
 		w.exec(`SELECT pg_terminate_backend($1)`, pid)
-		w.eventually("another session listens", func() bool { return w.listenerPid() != pid })
+		eventually.True(w, "another session listens", func() bool { return w.listenerPid() != pid })
 	}
 }
 
@@ -165,7 +166,7 @@ func TestPollingFindsEventsWhileNobodyListens(t *testing.T) {
 	for n := range 20 {
 		w.insertElsewhere(fmt.Sprint("key ", n))
 		w.published(recording, n+1)
-		w.eventually("the relay has nothing to do", func() bool {
+		eventually.True(w, "the relay has nothing to do", func() bool {
 			return w.pending() == 0 && relay.Stats().InFlight == 0
 		})
 	}

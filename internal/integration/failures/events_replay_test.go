@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -54,7 +55,7 @@ func TestEventsReplayAppliesEachEventOncePerReason(t *testing.T) {
 	defer interrupt()
 	said := make(chan string, 1)
 	go func() { said <- replay(ctx) }()
-	w.eventually("the replay starts", func() bool {
+	eventually.True(w, "the replay starts", func() bool {
 		return query[int](w, `SELECT count(*) FROM messaging.app_outbox`) > 0
 	})
 	interrupt()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -47,7 +48,7 @@ func (w *world) crash() {
 	if _, err := w.pool.Exec(ctx, `COPY (SELECT 1) TO PROGRAM 'kill -9 $PPID'`); err == nil {
 		w.Fatal("the session goes on")
 	}
-	w.eventually("the server has recovered", func() bool {
+	eventually.True(w, "the server has recovered", func() bool {
 		var left int
 		err := w.pool.QueryRow(ctx, `SELECT count(*) FROM before_crash`).Scan(&left)
 		return err == nil && left == 0
@@ -92,7 +93,7 @@ func (g *gated) Publish(ctx context.Context, m *outbox.Message) error {
 // during a test.
 func unhurried() outbox.Config {
 	c := quick()
-	c.Lease, c.PublishTimeout = 4*patience, 2*patience
+	c.Lease, c.PublishTimeout = 4*eventually.Patience, 2*eventually.Patience
 	c.MinRetryDelay, c.MaxRetryDelay = 1000*time.Hour, 1000*time.Hour // delays have full jitter
 	return c
 }
@@ -122,13 +123,13 @@ func republishesAfterCrash(t *testing.T) bool {
 			return outboxtest.Deliver
 		}}}
 	relay, stop := w.run(w.store, gate, unhurried())
-	w.eventually("it owns all shards", func() bool { return relay.Stats().Shards == 16 })
+	w.awaitShards(relay, shards)
 	list := []events.Event{events.StrayHappenedV1{Entity: "refused"}}
 	for i := range 50 {
 		list = append(list, thing(fmt.Sprint("key ", i%10), i))
 	}
 	w.enqueue(append(list, thing("held", 1), thing("held", 2))...)
-	w.eventually("all is settled or put off", func() bool {
+	eventually.True(w, "all is settled or put off", func() bool {
 		s := relay.Stats()
 		return s.Published == 50 && s.Retried == 2
 	})
@@ -138,18 +139,18 @@ func republishesAfterCrash(t *testing.T) bool {
 		query[int](w, `SELECT count(*) FROM outbox WHERE attempts > 0`) == 0
 	gate.open()
 	if !undone {
-		w.eventually("the relay has joined again", func() bool {
+		eventually.True(w, "the relay has joined again", func() bool {
 			return query[int](w, `SELECT count(*) FROM outbox_relay`) > 0 &&
 				relay.Stats().Shards == 16
 		})
 		stop()
 		return false
 	}
-	w.eventually("everything that has come back is settled, refusals among it", func() bool {
+	eventually.True(w, "everything that has come back is settled, refusals among it", func() bool {
 		return query[int](w, `SELECT count(*) FROM outbox WHERE attempts = 0`) == 0
 	})
 	w.exec(`UPDATE outbox SET available_at = now()`) // for refusals that the crash did not undo
-	w.eventually("the others too", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	stop()
 	w.equal("dead letters", query[int](w, `SELECT count(*) FROM outbox_dead`), 0)
 	w.orderedFirst(recording.Messages())
@@ -195,7 +196,7 @@ func TestCrashesOfTheDatabaseCostNoAttempts(t *testing.T) {
 	producer.Go(func() { w.produce(connect(t, w.url), stop) })
 	for range 4 {
 		before := len(recording.Messages())
-		w.eventually("events are published",
+		eventually.True(w, "events are published",
 			func() bool { return len(recording.Messages()) > before+20 })
 		gate.close()
 		w.crash()
@@ -203,8 +204,8 @@ func TestCrashesOfTheDatabaseCostNoAttempts(t *testing.T) {
 	}
 	close(stop)
 	producer.Wait()
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
-	w.eventually("the relays share the work again", func() bool {
+	eventually.Equal(w, "pending events", w.pending, 0)
+	eventually.True(w, "the relays share the work again", func() bool {
 		return relays[0].Stats().Shards == shards/2 && relays[1].Stats().Shards == shards/2
 	})
 	w.equal("dead letters", query[int](w, `SELECT count(*) FROM outbox_dead`), 0)
@@ -255,26 +256,26 @@ func TestAStandbyThatLagsIsPromoted(t *testing.T) {
 	recording := &outboxtest.RecordingPublisher{}
 	gate := &gated{next: recording}
 	relay, _ := w.run(events.NewStore(connect(t, way.url)), gate, unhurried())
-	w.eventually("it owns all shards", func() bool { return relay.Stats().Shards == 16 })
+	w.awaitShards(relay, shards)
 	w.enqueueTruth(20)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 
 	copied := &world{T: t, url: standby.URLOf(db), pool: connect(t, standby.URLOf(db))}
-	copied.eventually("the standby has followed", func() bool {
+	eventually.True(copied, "the standby has followed", func() bool {
 		var n int
 		err := copied.pool.QueryRow(t.Context(), `SELECT count(*) FROM truth`).Scan(&n)
 		return err == nil && n == 20 && copied.pending() == 0
 	})
 	copied.exec(`ALTER SYSTEM RESET primary_conninfo`)
 	copied.exec(`SELECT pg_reload_conf()`)
-	copied.eventually("the standby follows no longer", func() bool {
+	eventually.True(copied, "the standby follows no longer", func() bool {
 		return query[int](copied, `SELECT count(*) FROM pg_stat_wal_receiver`) == 0
 	})
 	w.enqueueTruth(300) // beyond the numbers that the sequence has logged in advance
-	w.eventually("all of that is settled", func() bool { return relay.Stats().Published == 320 })
+	eventually.Equal(w, "published", func() int64 { return relay.Stats().Published }, 320)
 	gate.close()
 	w.enqueueTruth(10) // these are in flight
-	w.eventually("the relay has it in memory", func() bool { return relay.Stats().InFlight == 10 })
+	eventually.Equal(w, "in flight", func() int { return relay.Stats().InFlight }, 10)
 	reached := query[int64](w, `SELECT last_value FROM outbox_seq`)
 
 	w.must(primary.Kill())
@@ -286,10 +287,9 @@ func TestAStandbyThatLagsIsPromoted(t *testing.T) {
 		t.Fatalf("the sequence is at %d and was at %d: nothing has gone back", now, reached)
 	}
 	gate.open()
-	copied.eventually("all that the new primary holds is settled",
-		func() bool { return copied.pending() == 0 })
+	eventually.Equal(copied, "pending events", copied.pending, 0)
 	copied.enqueueTruth(500)
-	copied.eventually("and what follows", func() bool { return copied.pending() == 0 })
+	eventually.Equal(copied, "pending events", copied.pending, 0)
 	copied.allPublished(recording.Messages())
 }
 
@@ -327,7 +327,7 @@ func TestABackupIsRestoredUnderARelay(t *testing.T) {
 			w.script(`DELETE FROM outbox;` + setval(seq))
 			// If the sequence had caught up at once, only the relay's next pass from the beginning
 			// would find events with an old number.
-			w.eventually("the relay has noticed",
+			eventually.True(w, "the relay has noticed",
 				func() bool { return relay.Stats().Shards == 0 || relay.Stats().InFlight == 0 })
 		},
 	} {
@@ -342,16 +342,15 @@ func TestABackupIsRestoredUnderARelay(t *testing.T) {
 			gate := &gated{next: recording}
 			relay, _ := w.run(w.store, gate, unhurried())
 			w.enqueueTruth(100)
-			w.eventually("all is settled", func() bool { return w.pending() == 0 })
+			eventually.Equal(w, "pending events", w.pending, 0)
 			gate.close()
 			w.enqueueTruth(40)
-			w.eventually("the relay has it in memory",
-				func() bool { return relay.Stats().InFlight == 40 })
+			eventually.Equal(w, "in flight", func() int { return relay.Stats().InFlight }, 40)
 			w.exec(`TRUNCATE truth`)
 			restore(w, relay, seq)
 			w.enqueueTruth(200)
 			gate.open()
-			w.eventually("all is settled again", func() bool { return w.pending() == 0 })
+			eventually.Equal(w, "pending events", w.pending, 0)
 			w.allPublished(recording.Messages())
 		})
 	}
@@ -381,20 +380,19 @@ func TestARestartOfTheServerLosesNothing(t *testing.T) {
 	relay, _ := w.run(events.NewStore(connect(t, w.url,
 		func(c *pgxpool.Config) { c.MinConns = 2 })), gate, unhurried())
 	w.enqueueTruth(50)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	gate.close()
 	w.enqueueTruth(50)
-	w.eventually("the relay has them in memory",
-		func() bool { return relay.Stats().InFlight == 50 })
+	eventually.Equal(w, "in flight", func() int { return relay.Stats().InFlight }, 50)
 	if err := server.Restart(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	gate.open()
-	w.eventually("the server answers, and all is settled", func() bool {
+	eventually.True(w, "the server answers, and all is settled", func() bool {
 		var n int
 		return w.pool.QueryRow(t.Context(), `SELECT count(*) FROM outbox`).Scan(&n) == nil && n == 0
 	})
 	w.enqueueTruth(50)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	w.allPublished(recording.Messages())
 }

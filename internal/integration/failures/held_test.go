@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -79,7 +80,7 @@ func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
 				}
 				return recording.Publish(ctx, m)
 			}), c)
-			w.eventually("every key is held", func() bool { return relay.Stats().Held == keys })
+			eventually.Equal(w, "held", func() int { return relay.Stats().Held }, keys)
 			rows, byKey := store.rows.Load(), store.keys.Load()
 			up.Store(true)
 			messages := w.published(recording, keys*each)

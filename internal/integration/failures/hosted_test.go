@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -70,7 +71,7 @@ func TestDirectConnectionListensDespiteAnotherProcessID(t *testing.T) {
 	config := quick()
 	config.DirectConnection = true
 	relay, _ := w.run(events.NewStore(pool), &outboxtest.RecordingPublisher{}, config)
-	w.eventually("the relay listens", func() bool { return relay.Stats().Listening })
+	eventually.True(w, "the relay listens", func() bool { return relay.Stats().Listening })
 }
 
 func TestRelayNamesAnotherOwnerBeforeMissingMigrations(t *testing.T) {

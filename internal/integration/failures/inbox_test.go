@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -124,7 +125,7 @@ func TestAStricterDefaultIsolationChangesNothing(t *testing.T) {
 			w.setting("default_transaction_isolation", level)
 			recording := &outboxtest.RecordingPublisher{}
 			first, leave := w.run(w.store, recording, quick())
-			w.eventually("it owns all shards", func() bool { return first.Stats().Shards == 16 })
+			w.awaitShards(first, shards)
 			_, leaveToo := w.run(w.store, recording, quick())
 			const n = 1000
 			var producers sync.WaitGroup
@@ -136,12 +137,11 @@ func TestAStricterDefaultIsolationChangesNothing(t *testing.T) {
 			for _, leave := range []func(){leave, leaveToo} {
 				leave()
 				relay, _ := w.run(w.store, recording, quick())
-				w.eventually("it owns half of the shards",
-					func() bool { return relay.Stats().Shards == 8 })
+				eventually.Equal(w, "shards", func() int { return relay.Stats().Shards }, 8)
 			}
 			producers.Wait()
 			w.once(w.published(recording, n), n)
-			w.eventually("all is settled", func() bool { return w.pending() == 0 })
+			eventually.Equal(w, "pending events", w.pending, 0)
 			w.storm()
 		})
 	}
@@ -223,7 +223,7 @@ func TestADuplicateMakesWhatItsEventCausedDue(t *testing.T) {
 				return outboxtest.Deliver
 			}
 		}}, c)
-	w.eventually("it is put off", func() bool { return relay.Stats().Retried == 1 })
+	eventually.Equal(w, "retried", func() int64 { return relay.Stats().Retried }, 1)
 	outcome, err := consumer.Handle(t.Context(), m)
 	w.must(err)
 	w.equal("outcome", outcome, inbox.OutcomeDuplicate)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -31,14 +32,14 @@ func TestRelaysOutlastTheEndOfAllTheirConnections(t *testing.T) {
 	for range 15 {
 		before := len(recording.Messages())
 		w.terminateVictims()
-		w.eventually("events are published again", func() bool {
+		eventually.True(w, "events are published again", func() bool {
 			return len(recording.Messages()) > before+5
 		})
 	}
 	w.hang()
 	close(stop)
 	producer.Wait()
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	published := map[string]bool{}
 	for _, m := range recording.Messages() {
 		published[m.ID.String()] = true
@@ -88,7 +89,7 @@ func (w *world) hang() {
 	tx := w.begin()
 	_, err := tx.Exec(w.Context(), `LOCK TABLE outbox_relay IN ACCESS EXCLUSIVE MODE`)
 	w.must(err)
-	w.eventually("the lease of every relay has ended", func() bool {
+	eventually.True(w, "the lease of every relay has ended", func() bool {
 		var alive int
 		w.must(tx.QueryRow(w.Context(),
 			`SELECT count(*) FROM outbox_relay WHERE expires_at > clock_timestamp()`).Scan(&alive))

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -40,7 +41,7 @@ func (w *world) relayAll(store storage.Store) outbox.Stats {
 	w.Helper()
 	relay, err := outbox.NewRelay(store, &outboxtest.RecordingPublisher{}, quick())
 	w.must(err)
-	ctx, cancel := context.WithTimeout(w.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	s, err := relay.RunOnce(ctx)
 	w.must(err)
@@ -101,7 +102,8 @@ func TestJanitorsDoNotDeadlock(t *testing.T) {
 	t.Parallel()
 	w, store := retaining(t)
 	relay, _ := w.run(store, &outboxtest.RecordingPublisher{}, quick())
-	w.eventually("the relay's own has been there", func() bool { return w.partitions() == "0 1 2" })
+	eventually.True(w, "the relay's own has been there",
+		func() bool { return w.partitions() == "0 1 2" })
 	const events, rounds = 1500, 15
 	for n := range rounds {
 		w.addPartition(-30 - 2*n)
@@ -117,7 +119,7 @@ func TestJanitorsDoNotDeadlock(t *testing.T) {
 		w.keepEvents(events / rounds)
 		janitors.Wait()
 	}
-	w.eventually("all is settled", func() bool { return relay.Stats().Published == events })
+	eventually.Equal(w, "published", func() int64 { return relay.Stats().Published }, events)
 	w.maintain(store)
 	w.equal("old partitions are left", strings.Contains(w.partitions(), "-3"), false)
 	w.equal("kept", query[int](w, `SELECT count(*) FROM messaging.app_outbox_sent`), events)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -92,7 +93,7 @@ func (w *world) relayOnce(p outbox.Publisher, dead, retried int64) {
 	w.Helper()
 	relay, err := outbox.NewRelay(w.store, p, quick())
 	w.must(err)
-	ctx, cancel := context.WithTimeout(w.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	s, err := relay.RunOnce(ctx)
 	w.must(err)
@@ -103,7 +104,7 @@ func (w *world) relayUntil(p outbox.Publisher, condition func() bool) {
 	w.Helper()
 	_, stop := w.run(w.store, p, quick())
 	defer stop()
-	w.eventually("the relay has done its work", condition)
+	eventually.True(w, "the relay has done its work", condition)
 }
 
 // applyOnce has a consumer handle an event, which causes another one, and then handle it again.

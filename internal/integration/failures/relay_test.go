@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -27,7 +28,7 @@ func TestOwnershipChangesNoRowWhileARelayWorks(t *testing.T) {
 	w := newWorld(t)
 	relay, _ := w.run(w.store, &outboxtest.RecordingPublisher{},
 		outbox.Config{Lease: time.Hour, Logger: silent()})
-	w.eventually("it owns all shards", func() bool { return relay.Stats().Shards == 16 })
+	w.awaitShards(relay, shards)
 	rows := func() string {
 		return query[string](w,
 			`SELECT string_agg(shard || ' ' || ctid::text, ' ' ORDER BY shard) FROM outbox_shard`) +
@@ -35,7 +36,7 @@ func TestOwnershipChangesNoRowWhileARelayWorks(t *testing.T) {
 	}
 	before := rows()
 	w.backlog(20_000, 100)
-	w.eventually("all is settled", func() bool { return relay.Stats().Published == 20_000 })
+	eventually.Equal(w, "published", func() int64 { return relay.Stats().Published }, 20_000)
 	w.equal("where the rows of ownership are", rows(), before)
 }
 
@@ -55,7 +56,7 @@ func TestRetriesAreSpreadOut(t *testing.T) {
 		return outboxtest.ErrRefused
 	}), c)
 	// A few may have been refused a second time.
-	w.eventually("all are put off", func() bool { return relay.Stats().Retried >= n })
+	eventually.True(w, "all are put off", func() bool { return relay.Stats().Retried >= n })
 	minutes := query[int](w,
 		`SELECT count(DISTINCT floor(extract(epoch FROM available_at - now()) / 60)) FROM outbox`)
 	if minutes < 8 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -101,7 +102,7 @@ func (w *world) relayTo(p outbox.Publisher) {
 	w.Helper()
 	relay, err := outbox.NewRelay(w.store, p, quick())
 	w.must(err)
-	ctx, cancel := context.WithTimeout(w.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	_, err = relay.RunOnce(ctx)
 	w.must(err)

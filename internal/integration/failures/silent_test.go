@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -28,7 +29,7 @@ func silentWorld(t *testing.T) (*world, *gateway, *pgxpool.Pool) {
 		c.ShouldPing = func(context.Context, pgxpool.ShouldPingParams) bool { return true }
 	})
 	t.Cleanup(way.Cut) // before the pool is closed, which would wait for silent connections
-	w.eventually("the pool is full", func() bool { return pool.Stat().IdleConns() >= 6 })
+	eventually.True(w, "the pool is full", func() bool { return pool.Stat().IdleConns() >= 6 })
 	return w, way, pool
 }
 
@@ -45,17 +46,17 @@ func TestTheRelayOutlastsConnectionsThatFallSilent(t *testing.T) {
 	w, way, pool := silentWorld(t)
 	recording := &outboxtest.RecordingPublisher{}
 	relay, _ := w.run(events.NewStore(pool), recording, brief())
-	w.eventually("it owns all shards, and listens",
+	eventually.True(w, "it owns all shards, and listens",
 		func() bool { return relay.Stats().Shards == 16 && relay.Stats().Listening })
 	for n := range 3 {
 		way.Silence()
 		w.enqueue(thing("a", n))
 		w.published(recording, n+1)
-		w.eventually("it is settled, and all shards are owned", func() bool {
+		eventually.True(w, "it is settled, and all shards are owned", func() bool {
 			return w.pending() == 0 && relay.Stats().Shards == 16
 		})
 	}
-	w.eventually("it listens again", func() bool { return relay.Stats().Listening })
+	eventually.True(w, "it listens again", func() bool { return relay.Stats().Listening })
 }
 
 // TestARelayEndsOnSilentConnections shows that Run returns, with an error that says that the shards
@@ -70,19 +71,14 @@ func TestARelayEndsOnSilentConnections(t *testing.T) {
 	defer cancel()
 	ended := make(chan error, 1)
 	go func() { ended <- relay.Run(ctx) }()
-	w.eventually("it owns all shards", func() bool { return relay.Stats().Shards == 16 })
+	w.awaitShards(relay, shards)
 	gate.close()
 	w.enqueue(manyThings(30)...)
-	w.eventually("events are in flight", func() bool { return relay.Stats().InFlight == 30 })
+	eventually.Equal(w, "in flight", func() int { return relay.Stats().InFlight }, 30)
 	way.Silence()
 	cancel()
 	gate.open()
-	select {
-	case err := <-ended:
-		t.Logf("Run: %v", err)
-	case <-time.After(patience):
-		t.Fatal("Run does not return")
-	}
+	t.Logf("Run: %v", eventually.Receive(t, "Run to return", ended))
 }
 
 // TestListeningEndsInTime calls Listen while one of its steps never completes, each step in turn.
@@ -96,13 +92,8 @@ func TestListeningEndsInTime(t *testing.T) {
 		_, err := events.NewStore(pool).Listen(t.Context(), nothing)
 		ended <- err
 	}()
-	select {
-	case err := <-ended:
-		if err == nil {
-			t.Error("it listens on a connection that is dead")
-		}
-	case <-time.After(patience):
-		t.Fatal("the listener waits for ever for a connection")
+	if eventually.Receive(t, "Listen to return", ended) == nil {
+		t.Error("it listens on a connection that is dead")
 	}
 	w.must(w.pool.Ping(t.Context()))
 }
@@ -116,14 +107,15 @@ func TestListeningSaysWhatIsTrue(t *testing.T) {
 		pool := connect(t, way.url, func(c *pgxpool.Config) { c.MaxConns = maxConns })
 		relay, stop := w.run(events.NewStore(pool), &outboxtest.RecordingPublisher{}, quick())
 		listening := func() bool { return relay.Stats().Listening }
-		w.eventually(name+": it listens", listening)
+		eventually.True(w, name+": it listens", listening)
 		way.swallow.Store(true)
-		w.eventually(name+": it knows that it hears nothing", func() bool { return !listening() })
+		eventually.True(w, name+": it knows that it hears nothing",
+			func() bool { return !listening() })
 		w.enqueue(thing("a", 1))
-		w.eventually(name+": polling carries on",
+		eventually.True(w, name+": polling carries on",
 			func() bool { return relay.Stats().Published == 1 })
 		way.swallow.Store(false)
-		w.eventually(name+": it listens again", listening)
+		eventually.True(w, name+": it listens again", listening)
 		stop()
 	}
 }
@@ -139,13 +131,8 @@ func TestUpkeepOutlastsConnectionsThatFallSilent(t *testing.T) {
 	way.Silence()
 	ended := make(chan error, 1)
 	go func() { ended <- c.Upkeep(t.Context()) }()
-	select {
-	case err := <-ended:
-		if err == nil {
-			t.Error("it has looked for replays on a connection that is dead")
-		}
-	case <-time.After(patience):
-		t.Fatal("it waits for ever")
+	if eventually.Receive(t, "Upkeep to return", ended) == nil {
+		t.Error("it has looked for replays on a connection that is dead")
 	}
 	w.must(w.pool.Ping(t.Context()))
 }

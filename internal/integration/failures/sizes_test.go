@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -112,7 +113,7 @@ func TestSettlesThatFailForTheirSizeAreMadeSmaller(t *testing.T) {
 	ids := w.enqueue(manyEntities(1000)...)
 	recording := &outboxtest.RecordingPublisher{}
 	_, stop := w.run(w.store, recording, unhurried())
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	stop()
 	w.once(recording.Messages(), len(ids))
 }
@@ -144,13 +145,13 @@ func TestAnEventThatCannotBeSettledStandsInNoOthersWay(t *testing.T) {
 			list = append([]events.Event{thing("stuck", 1), thing("stuck too", 1)}, list...)
 		}
 		n += len(w.enqueue(list...))
-		w.eventually("all others are settled", func() bool { return w.pending() == 2 })
+		eventually.Equal(w, "pending events", w.pending, 2)
 	}
-	w.eventually("what was settled is counted", func() bool {
+	eventually.True(w, "what was settled is counted", func() bool {
 		return relay.Stats().Published == int64(n-2)
 	})
 	w.exec(`DROP TRIGGER refuse ON outbox`)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	stop()
 	w.once(recording.Messages(), n)
 }

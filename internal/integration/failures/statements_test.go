@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -98,7 +99,7 @@ func (w *world) countedRelays(n int, p outbox.Publisher, c outbox.Config) *tally
 			func(c *pgxpool.Config) { c.MaxConns = 2 }))
 		relays[i], _ = w.run(w.store, p, c)
 	}
-	w.eventually("the relays listen and share the shards", func() bool {
+	eventually.True(w, "the relays listen and share the shards", func() bool {
 		owned := 0
 		for _, r := range relays {
 			s := r.Stats()
@@ -119,7 +120,7 @@ func TestTenEventsASecondCostFewStatements(t *testing.T) {
 			t.Parallel()
 			w, recording := newWorld(t), &outboxtest.RecordingPublisher{}
 			sent := w.countedRelays(relays, recording,
-				outbox.Config{Lease: 2 * patience, Logger: silent()})
+				outbox.Config{Lease: 2 * eventually.Patience, Logger: silent()})
 			produce := func(from, to int) {
 				for i := from; i < to; i++ {
 					next := time.After(gap)
@@ -161,7 +162,7 @@ func TestWakeUpsReachTheOwnerOfEachShard(t *testing.T) {
 	t.Parallel()
 	w, recording := newWorld(t), &outboxtest.RecordingPublisher{}
 	c := quick()
-	c.PollInterval = 10 * patience
+	c.PollInterval = 10 * eventually.Patience
 	sent := w.countedRelays(1, recording, c)
 	w.store = events.NewStore(w.pool)
 	go outbox.ForwardWakeups(t.Context(), w.store)
@@ -174,14 +175,14 @@ func TestWakeUpsReachTheOwnerOfEachShard(t *testing.T) {
 			})
 		}
 	}()
-	w.eventually("the earlier release listens", ready.Load)
-	rung := func() { w.eventually("it is woken", func() bool { return rings.Swap(0) > 0 }) }
+	eventually.True(w, "the earlier release listens", ready.Load)
+	rung := func() { eventually.True(w, "it is woken", func() bool { return rings.Swap(0) > 0 }) }
 	for i := range 4 {
 		tx := w.begin()
 		reads := sent.total("ReadShards")
 		w.add(tx, 2*i)
 		rung()
-		w.eventually("the relay looks for the event",
+		eventually.True(w, "the relay looks for the event",
 			func() bool { return sent.total("ReadShards") > reads })
 		w.must(tx.Commit(t.Context()))
 		w.published(recording, 2*i+1)
@@ -204,12 +205,13 @@ func TestStatusOfAReadRevealsALostDatabase(t *testing.T) {
 			w, recording, sent := newWorld(t), &outboxtest.RecordingPublisher{}, new(tally)
 			relay, _ := w.run(events.NewStore(connect(t, w.url, sent.trace)), recording, quick())
 			w.enqueue(thing("a", 1), thing("a", 2), thing("a", 3))
-			w.eventually("they are settled", func() bool { return relay.Stats().Published == 3 })
+			eventually.Equal(w, "published", func() int64 { return relay.Stats().Published }, 3)
 			sent.reset()
-			w.eventually("statuses", func() bool { return sent.total("ReadShardsWithStatus") > 2 })
+			eventually.True(w, "statuses",
+				func() bool { return sent.total("ReadShardsWithStatus") > 2 })
 			w.equal("separate checks", sent.total("CheckRelay"), 0)
 			w.exec(loss)
-			w.eventually("a new session", func() bool { return relay.Stats().LeasesLost == 1 })
+			eventually.Equal(w, "lost leases", func() int64 { return relay.Stats().LeasesLost }, 1)
 			w.enqueue(thing("a", 4))
 			w.published(recording, 4)
 		})

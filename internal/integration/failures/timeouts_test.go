@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 )
 
@@ -50,7 +51,7 @@ func TestAReadThatTheServerEndsLeavesThePoolToOthers(t *testing.T) {
 	if 2*ended.Load() < reads.Load() {
 		t.Errorf("of %d reads %d were cancelled, want most of them", reads.Load(), ended.Load())
 	}
-	w.eventually("the pool can be used", func() bool {
+	eventually.True(w, "the pool can be used", func() bool {
 		r, err := store.Read(t.Context(), everyShard(1, 1<<20))
 		return err == nil && len(r.Items) == 16
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -175,7 +176,7 @@ func TestARefusalOfAnyTextIsRecorded(t *testing.T) {
 	relay, _ := w.run(w.store, publisherFunc(func(context.Context, *outbox.Message) error {
 		return outbox.Permanent(errors.New("refused: \x00\xff" + string(make([]byte, 5000))))
 	}), quick())
-	w.eventually("it is a dead letter", func() bool { return relay.Stats().Dead == 1 })
+	eventually.Equal(w, "dead", func() int64 { return relay.Stats().Dead }, 1)
 	letters := w.deadLetters(10)
 	w.equal("dead letters", len(letters), 1)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -113,7 +114,7 @@ func (w *world) transactCommits() {
 				return err
 			}
 			w.must(enqueue("a", 2, outbox.WithHeader("tenant", "größe")))
-			w.must(enqueue("a", 9, outbox.After(patience)))
+			w.must(enqueue("a", 9, outbox.After(eventually.Patience)))
 			w.equal("invalid", errors.As(enqueue("", 8, outbox.After(0)), new(*outbox.EventError)),
 				true)
 			w.add(tx, 3)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -44,7 +45,7 @@ func TestARowThatIsNoEventBecomesADeadLetter(t *testing.T) {
 			recording := &outboxtest.RecordingPublisher{}
 			_, stop := w.run(w.store, recording, quick())
 			messages := w.published(recording, 4)
-			w.eventually("all is settled", func() bool { return w.pending() == 0 })
+			eventually.Equal(w, "pending events", w.pending, 0)
 			stop()
 			w.once(recording.Messages(), 4)
 			w.orderedFirst(messages)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -25,13 +26,13 @@ func TestRowsThatBecomeVisibleLateAreNotSkipped(t *testing.T) {
 		<-held
 		return recording.Publish(ctx, m)
 	}), outbox.Config{
-		Lease:          patience * 2,
-		PublishTimeout: patience,
+		Lease:          eventually.Patience * 2,
+		PublishTimeout: eventually.Patience,
 		Concurrency:    1,
 		MaxInFlight:    64,
 		Logger:         silent(),
 	})
-	w.eventually("the relay has begun", func() bool {
+	eventually.True(w, "the relay has begun", func() bool {
 		return query[int](w, `SELECT count(*) FROM outbox_relay`) == 1
 	})
 
@@ -40,7 +41,7 @@ func TestRowsThatBecomeVisibleLateAreNotSkipped(t *testing.T) {
 	close(held)
 	messages := w.published(recording, committed)
 	w.once(messages, committed)
-	w.eventually("all is settled", func() bool { return w.pending() == 0 })
+	eventually.Equal(w, "pending events", w.pending, 0)
 	if n := seen(); n >= committed {
 		t.Fatalf("the naive reader saw %d of %d events: no row became visible late", n, committed)
 	}
@@ -55,7 +56,8 @@ func (w *world) commitBehind(last *atomic.Int64) int {
 	w.must(err)
 	w.enqueue(thing("early", 1))
 	early := query[int64](w, `SELECT seq FROM outbox WHERE key = 'early'`)
-	w.eventually("the naive reader has passed it by", func() bool { return last.Load() >= early })
+	eventually.True(w, "the naive reader has passed it by",
+		func() bool { return last.Load() >= early })
 	w.must(late.Commit(w.Context()))
 	return 2
 }

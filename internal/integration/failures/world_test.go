@@ -10,25 +10,22 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
-
-// patience is the time limit of tests that hang. It measures nothing: on a busy machine, what has
-// to happen may take long.
-const patience = 3 * time.Minute
 
 // world is a database of the test's own with the tables of the catalogue plain.
 type world struct {
@@ -95,18 +92,6 @@ func (w *world) equal(what string, got, want any) {
 	}
 }
 
-// eventually waits until condition holds.
-func (w *world) eventually(what string, condition func() bool) {
-	w.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(patience); !condition(); <-tick.C {
-		if time.Now().After(deadline) {
-			w.Fatalf("not within %v: %s", patience, what)
-		}
-	}
-}
-
 func (w *world) exec(sql string, args ...any) {
 	w.Helper()
 	_, err := w.pool.Exec(w.Context(), sql, args...)
@@ -150,8 +135,9 @@ func (w *world) pending() int { return query[int](w, `SELECT count(*) FROM outbo
 // the machine is busy with something else.
 func quick() outbox.Config {
 	return outbox.Config{
-		Lease: 2 * patience, PublishTimeout: patience, PollInterval: 50 * time.Millisecond,
-		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond, Logger: silent(),
+		Lease: 2 * eventually.Patience, PublishTimeout: eventually.Patience,
+		PollInterval: 50 * time.Millisecond, Logger: silent(),
+		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 	}
 }
 
@@ -244,23 +230,19 @@ func (w *world) run(
 	w.Helper()
 	relay, err := outbox.NewRelay(store, p, c)
 	w.must(err)
-	ctx, cancel := context.WithCancel(context.WithoutCancel(w.Context()))
-	done := make(chan error, 1)
-	go func() { done <- relay.Run(ctx) }()
-	stop := sync.OnceFunc(func() {
-		cancel()
-		if err := <-done; err != nil {
-			w.Errorf("Run: %v", err)
-		}
-	})
-	w.Cleanup(stop)
-	return relay, stop
+	return relay, servicetest.Go(w, relay.Run)
+}
+
+// awaitShards waits until a relay owns n shards.
+func (w *world) awaitShards(relay *outbox.Relay, n int) {
+	w.Helper()
+	eventually.Equal(w, "shards", func() int { return relay.Stats().Shards }, n)
 }
 
 // published waits until n messages were published.
 func (w *world) published(p *outboxtest.RecordingPublisher, n int) []outbox.Message {
 	w.Helper()
-	ctx, cancel := context.WithTimeout(w.Context(), patience)
+	ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 	defer cancel()
 	messages, err := p.Wait(ctx, n)
 	if err != nil {
