@@ -6,9 +6,9 @@ import (
 	"context"
 	"database/sql"
 	"testing"
-	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -86,7 +86,7 @@ func TestServersJobsConform(t *testing.T) {
 				},
 				NewStore: func() (jobs.Store, func() func()) {
 					other := w.connect(7)
-					return other.store, other.fill
+					return jobtest.Unhurried(other.store), other.fill
 				},
 			}
 		}
@@ -97,19 +97,7 @@ func TestServersJobsConform(t *testing.T) {
 
 // fill takes connections until the pool has none left.
 func (w *world) fill() (release func()) {
-	ctx, cancel := context.WithTimeout(w.Context(), time.Second)
-	defer cancel()
-	var taken []*sql.Conn
-	for range w.db.Stats().MaxOpenConnections {
-		if conn, err := w.db.Conn(ctx); err == nil {
-			taken = append(taken, conn)
-		}
-	}
-	return func() {
-		for _, conn := range taken {
-			_ = conn.Close()
-		}
-	}
+	return jobtest.Fill(w.Context(), w.store, w.db, w.db.Stats().MaxOpenConnections)
 }
 
 type producer struct {

@@ -5,12 +5,10 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -18,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -34,7 +33,7 @@ func TestConformance(t *testing.T) {
 				Transact: w.transact, Exec: execIn, Integers: w.integers,
 				NewStore: func() (jobs.Store, func() func()) {
 					other := open(t, w.url)
-					return unhurried{other.store.(declaringStore)}, other.fill
+					return jobtest.Unhurried(other.store), other.fill
 				},
 			}
 		}
@@ -149,21 +148,7 @@ func execIn(ctx context.Context, tx any, statement string) (err error) {
 
 // fill takes connections until the pool has none left.
 func (w *world) fill() (release func()) {
-	var taken []io.Closer
-	for n := 0; n < 60 && w.store.JobStore().Spare(); n++ {
-		ctx, cancel := context.WithTimeout(w.t.Context(), time.Second)
-		conn, err := w.db.Conn(ctx)
-		if cancel(); err == nil {
-			taken = append(taken, conn)
-		} else if w.db.Stats().InUse >= poolSize {
-			break // SQLite's store always reports a spare connection
-		}
-	}
-	return func() {
-		for _, conn := range taken {
-			_ = conn.Close()
-		}
-	}
+	return jobtest.Fill(w.t.Context(), w.store, w.db, poolSize)
 }
 
 func (w *world) integers(ctx context.Context, query string) (all []int64, err error) {

@@ -1,4 +1,5 @@
-package jobs_test
+// Package jobtest keeps the tests of jobs independent of the machine's speed.
+package jobtest
 
 import (
 	"context"
@@ -15,9 +16,12 @@ type declaringStore interface {
 	JobTypes() []*jobs.Type
 }
 
-// unhurried is a store whose lookups outside a transaction outlast their deadline, unless the pool
-// is full. An enqueue gives such a lookup only a second, and then stores a standby in place of
-// reporting a duplicate. That is correct, but a stalled process would fail tests of duplicates.
+// Unhurried wraps a generated store so that its lookups outside a transaction outlast their
+// deadline, unless the pool is full. An enqueue gives such a lookup only a second, and then stores
+// a standby in place of reporting a duplicate. That is correct, but a stalled process would fail
+// tests of duplicates.
+func Unhurried(store jobs.Store) jobs.Store { return unhurried{store.(declaringStore)} }
+
 type unhurried struct{ declaringStore }
 
 func (s unhurried) JobStore() jobstore.DB { return unhurriedDB{s.declaringStore.JobStore()} }
