@@ -48,7 +48,7 @@ help: ## list the targets
 .PHONY: test
 # RACED matches the packages that get the race detector. These need no second build of drivers and servers.
 test: RACED = /runtime/(outbox|inbox|subscribe|jobs|idempotency|service)$$
-test: testdeps test-modules ## test every module on real servers (RACED=. for the race detector throughout)
+test: testdeps test-modules ## run the usual tests on real servers (RACED=. for the race detector throughout)
 
 .PHONY: test-short
 test-short: RACE =
@@ -83,7 +83,7 @@ versions: ## run the default tests on each PostgreSQL from 14 to 18, and on MySQ
 	@OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_MYSQLD='$(CURDIR)/.testdeps/mysql9/bin/mysqld' $(TEST) mysql $(MODULES)
 
 .PHONY: stress
-stress: testdeps ## run the default tests five times under full CPU load (ROUNDS=20 for more)
+stress: testdeps ## run make test five times under full CPU load (ROUNDS=20 for more)
 	@scripts/stress.sh $(or $(ROUNDS),5)
 
 # The default demo is a module of its own, which needs nothing but Go and compiles quickly: without optimisations

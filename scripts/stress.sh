@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Runs the tests of every module several times while each processor is busy with something else: a test that depends
-# on the speed of the machine fails here sooner or later. It stops at the first round that fails, and prints which tests
-# failed.
+# Runs make test several times while each processor is busy with something else: a test that depends on the speed of
+# the machine fails here sooner or later. It stops at the first round that fails.
 #
 #   scripts/stress.sh                          five rounds
 #   scripts/stress.sh 20                       twenty
@@ -16,7 +15,6 @@ if ! [[ $rounds =~ ^[1-9][0-9]*$ ]]; then
 	exit 2
 fi
 cd "$(dirname "$0")/.."
-log=$(mktemp)
 jobs=()
 
 # finish ends the jobs that this script has started, and nothing else.
@@ -28,7 +26,7 @@ finish() {
 	jobs=()
 	wait 2>/dev/null
 }
-trap 'finish; rm -f "$log"' EXIT
+trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
@@ -39,7 +37,7 @@ busy() {
 }
 
 tests() {
-	CI=true make --no-print-directory test-modules TESTFLAGS=-count=1 TIMEOUT=1h "$@" 2>&1 | tee "$log"
+	CI=true make --no-print-directory test TESTFLAGS=-count=1 TIMEOUT=1h "$@"
 }
 
 for ((round = 1; round <= rounds; round++)); do
@@ -52,8 +50,7 @@ for ((round = 1; round <= rounds; round++)); do
 	jobs+=($!)
 	if ! wait $!; then
 		finish
-		echo "stress.sh: round $round of $rounds failed:" >&2
-		grep -E '^ *--- FAIL: |^FAIL|^panic: |^WARNING: DATA RACE' "$log" >&2 || tail -n 20 "$log" >&2
+		echo "stress.sh: round $round of $rounds failed" >&2
 		exit 1
 	fi
 	finish
