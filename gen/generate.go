@@ -128,8 +128,8 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 	return r, err
 }
 
-const legacyNote = "this project keeps the former defaults for isolation, jobs, lints and " +
-	"exports; to adopt the current ones, set legacy_defaults to false"
+const legacyNote = "this project keeps the defaults of release 29beab3b; record that with " +
+	"legacy_defaults: true, and read docs/compatibility.md before you turn it off"
 
 // recallAll serves a catalogue with errors: its files can be compared with what the last run
 // generated.

@@ -54,6 +54,7 @@ func TestProjectOfAnEarlierReleaseKeepsLegacyDefaults(t *testing.T) {
 			"legacy jobs":    has("events/mail_send_v1_job.gen.go", "Legacy:"),
 			"unlimited pool": !has("events/internal/outboxstore/pool.gen.go", ".Share("),
 			"full export":    has("asyncapi.json", "mail.send@1"),
+			"lock format 4":  has(lock.Name, `"lock": 4`),
 			"no warnings":    !slices.ContainsFunc(r.Diagnostics, isWarning),
 		} {
 			if got != legacy {

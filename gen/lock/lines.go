@@ -184,7 +184,11 @@ func (l *Lock) Encode() ([]byte, error) {
 		e.member(fmt.Sprintf("migrations %s %d %s", m.Feature, m.Version, m.File), m)
 	}
 	e.blocks(l.layout)
-	fmt.Fprintf(e, "\"lock\": %d\n}\n", format)
+	version := format
+	if l.Legacy {
+		version = legacyFormat
+	}
+	fmt.Fprintf(e, "\"lock\": %d\n}\n", version)
 	if e.err != nil {
 		return nil, fmt.Errorf("%s: %w", Name, e.err)
 	}

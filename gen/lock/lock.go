@@ -25,6 +25,10 @@ const Name = "outboxgen.lock"
 // consumer and file (lines.go).
 const format = 3
 
+// legacyFormat is format 3 with the member "legacy". Only such locks have this version, which makes
+// an earlier outboxgen refuse them. It would otherwise drop the member and so change the defaults.
+const legacyFormat = 4
+
 // Lock is the content of outboxgen.lock.
 type Lock struct {
 	Comment   string `json:"comment"`
@@ -107,15 +111,18 @@ func Parse(data []byte) (*Lock, error) {
 	}
 	members, err := readMembers(data)
 	var version struct{ Format, Language int }
+	newest := format
 	for _, m := range members {
 		switch m.key {
+		case "legacy":
+			newest = legacyFormat
 		case "lock":
 			err = errors.Join(err, json.Unmarshal(m.value, &version.Format))
 		case "outboxgen":
 			err = errors.Join(err, json.Unmarshal(m.value, &version.Language))
 		}
 	}
-	if err == nil && (version.Format > format || version.Language > catalogue.LanguageVersion) {
+	if err == nil && (version.Format > newest || version.Language > catalogue.LanguageVersion) {
 		return nil, fmt.Errorf("%s: written by a newer outboxgen: upgrade outboxgen", Name)
 	}
 	switch {

@@ -24,9 +24,9 @@ func FinishHandler[Tx, In, Args any](
 ) http.Handler {
 	shared := configure(e, opts)
 	shared.OptionalKey = false // a client needs its key to fetch the result
-	_, holds := store.(holder)
-	legacy := !holds
-	if !holds {
+	queue, hasJobs := store.(jobs.Store)
+	legacy := hasJobs && queue.JobStore().Editor() == nil // 29beab3b generated the store
+	if _, ok := store.(holder); !ok {
 		shared.log(context.Background(), slog.LevelWarn,
 			"keys can expire before their jobs are done; run outboxgen generate")
 	}

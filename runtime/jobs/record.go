@@ -53,7 +53,8 @@ func guardOf(value outbox.ID) int {
 // inserting duplicates, but makes it wait for the transaction of a concurrent twin.
 func guardValue(ctx context.Context, e jobstore.Editor, value outbox.ID) (jobstore.Guard, error) {
 	g, err := e.Guard(ctx, guardOf(value))
-	if !handlertx.IsDenied(err) {
+	// On PostgreSQL, the error has aborted the transaction.
+	if !handlertx.IsDenied(err) || handlertx.SQLState(err) == "42501" {
 		return g, err
 	}
 	warnOfDeniedLocks()

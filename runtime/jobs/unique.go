@@ -30,11 +30,15 @@ type offer struct {
 
 // insert stores a job unless it is a duplicate. Only a legacy duplicate locks the existing job.
 func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
-	locks := c.Editor() == nil || d.spec.Type.Legacy && !d.headers.Replace
-	if locks || d.job.Unique == uuid.Nil && !d.chosenID {
+	if c.Editor() == nil || d.job.Unique == uuid.Nil && !d.chosenID {
 		return c.insertOrLock(ctx, d)
 	}
 	o := offer{caller: c, draft: d}
+	if d.spec.Type.Legacy && !d.headers.Replace {
+		if ref, settled, err := o.tryLegacy(ctx); settled || err != nil {
+			return ref, err
+		}
+	}
 	for began, conflicts := time.Now(), 0; conflicts < 2; {
 		inserted, err := o.try(ctx, conflicts > 0)
 		switch {
@@ -51,6 +55,21 @@ func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
 		}
 	}
 	return o.standBy(ctx)
+}
+
+// tryLegacy inserts a legacy job, or finds that it is a duplicate. It leaves the job unsettled if
+// the holder of its value will not do its work, for example because the holder was cancelled.
+func (o *offer) tryLegacy(ctx context.Context) (ref Ref, settled bool, err error) {
+	ref, err = o.insertOrLock(ctx, o.draft)
+	if err != nil || ref.ID == o.job.ID {
+		return ref, true, err
+	}
+	holder, err := recordOf(o.Editor().Inspect(ctx, ref.ID))
+	if err != nil || holder == nil { // the holder is newer than the caller's snapshot
+		return ref, true, err
+	}
+	err = o.choose(ctx, o.Editor(), holder)
+	return ref, o.twin != nil, err
 }
 
 // try inserts the job as the holder of its value, or else searches for a twin. After a conflict it

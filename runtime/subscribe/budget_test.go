@@ -40,16 +40,30 @@ func (transactionsOnly) Claim(context.Context, any, inbox.ClaimParams) (inbox.Cl
 	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
 }
 
+// wrappedInbox embeds an inbox, but handles messages itself.
+type wrappedInbox struct {
+	*inbox.Inbox[any]
+	handle handlerFunc
+}
+
+func (w wrappedInbox) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, error) {
+	return w.handle(ctx, m)
+}
+
 func TestFailingMessagesThatCannotBeStoredStallOtherKeysOnlyWithALimit(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		hasInbox bool
 		limit    int
+		waiting  int
+		wrapped  bool
 		warning  string
 	}{
-		"custom handler":      {false, 0, "set MaxHeldBytes"},
-		"store without holds": {true, 0, "set MaxHeldBytes"},
-		"explicit limit":      {true, 16 << 20, "raise MaxHeldBytes"},
+		"custom handler":      {warning: "set MaxHeldBytes"},
+		"store without holds": {hasInbox: true, warning: "set MaxHeldBytes"},
+		"storing turned off":  {hasInbox: true, waiting: -1, warning: "set MaxHeldBytes"},
+		"a wrapper's error":   {hasInbox: true, wrapped: true, warning: "set MaxHeldBytes"},
+		"explicit limit":      {hasInbox: true, limit: 16 << 20, warning: "raise MaxHeldBytes"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -77,9 +91,13 @@ func TestFailingMessagesThatCannotBeStoredStallOtherKeysOnlyWithALimit(t *testin
 						},
 					})
 				}
+				if c.wrapped {
+					h = wrappedInbox{h.(*inbox.Inbox[any]), handle}
+				}
 				var log strings.Builder
 				s, err := subscribe.New(&source{broker: b}, h, subscribe.Config{
-					MaxHeldBytes: c.limit, Logger: slog.New(slog.NewTextHandler(&log, nil)),
+					MaxHeldBytes: c.limit, MaxWaiting: c.waiting,
+					Logger: slog.New(slog.NewTextHandler(&log, nil)),
 				})
 				if err != nil {
 					t.Fatal(err)

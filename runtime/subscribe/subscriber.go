@@ -76,6 +76,7 @@ func New(source Source, handler inbox.Handler, config Config) (*Subscriber, erro
 		slots: make(chan struct{}, config.Concurrency), sets: consumer.Set > 1,
 		budget: newBudget(config, isSoft),
 	}
+	s.budget.cannotStore.Store(config.MaxWaiting < 0)
 	s.retrier = s.newRetrier()
 	s.router, _ = handler.(router)
 	return s, nil

@@ -70,8 +70,9 @@ func (s *Subscriber) store(
 	next := l.successors(d)
 	n, err := s.retrier.Store(ambient.WithAttempts(ctx, d.Attempt), d.Message, cause, delay,
 		messagesOf(next)...)
-	if err != nil || n > 0 {
-		s.budget.cannotStore.Store(err != nil)
+	// An outage is the one failure that holds up every key anyway, so it stays within the limit.
+	if n > 0 || err != nil || !missedHandler(cause) {
+		s.budget.cannotStore.Store(n == 0 || err != nil)
 	}
 	if err != nil && s.failing.mayLog() {
 		s.config.Logger.WarnContext(ctx, "failing messages stay with the broker, "+

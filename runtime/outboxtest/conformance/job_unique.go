@@ -99,6 +99,13 @@ var jobUniqueness = jobTests{
 		}
 		w.wantOrder([]int64{0, 1, 2, 4, 5}, "grant", "revoke")
 	},
+	"LegacyJobIsADuplicateOnlyIfItsTwinDoesItsWork": func(w *jobWorld) {
+		for n, kind := range []string{"legacy", "legacy", "revoke", "legacy", "legacy"} {
+			ref := w.enqueue(jobArgs{Kind: kind, Key: "user", N: int64(n)})
+			w.want("duplicate", ref.Duplicate, n == 1 || n == 4)
+		}
+		w.wantOrder([]int64{0, 2, 3}, "legacy", "revoke")
+	},
 	"OtherChargeOfAnAccountDoesNotRepeatACapture": func(w *jobWorld) {
 		for _, charge := range []int64{1, 2, 1} {
 			w.enqueue(jobArgs{Kind: "capture", Key: "account", N: charge})

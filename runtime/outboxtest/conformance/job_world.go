@@ -51,6 +51,7 @@ var jobKinds = map[string]jobs.Type{
 	"daily":      {Unique: "period", UniquePeriod: 24 * time.Hour},
 	"grant":      {Unique: "pending", Keyed: true},
 	"revoke":     {Unique: "unfinished", Keyed: true},
+	"legacy":     {Unique: "unfinished", Keyed: true, Legacy: true},
 	"capture":    {Unique: "unfinished", Keyed: true}, // by N
 	"instant":    {Unique: "period", UniquePeriod: time.Millisecond},
 }
