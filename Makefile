@@ -72,12 +72,13 @@ test-faults: testdeps ## inject random faults while processing many events (RUN=
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
 .PHONY: versions
+versions: TESTFLAGS = -count=1
 versions: ## run the default tests on each PostgreSQL from 14 to 18, and on MySQL 9, from conda-forge
 	@scripts/testdeps.sh all mysql9
 	@for version in 14 15 16 17 18; do \
 		echo "PostgreSQL $$version"; \
 		OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_POSTGRES_VERSION=$$version \
-			$(MAKE) --no-print-directory test-modules TESTFLAGS=-count=1 || exit 1; \
+			$(TEST) versions $(MODULES) || exit 1; \
 	done
 	@echo "MySQL 9"
 	@OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_MYSQLD='$(CURDIR)/.testdeps/mysql9/bin/mysqld' $(TEST) mysql $(MODULES)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs one tier of tests in the given modules. The Makefile calls it; see docs/testing.md.
 #
-#   RACE=-race GOTEST=-count=1 scripts/test.sh short|default|servers|mysql MODULE...
+#   RACE=-race GOTEST=-count=1 scripts/test.sh short|default|servers|versions|mysql MODULE...
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit
 tier=$1
@@ -9,22 +9,41 @@ shift
 
 # The patterns match import paths.
 short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conformance))'
-# These packages run only in the servers tier.
-long='/(integration/(demo|faults|install)|skew/generated1|bench/.*)$'
-# So do these tests, which wait for real timeouts, move many events or build whole programs.
+# These packages run only in the servers tier. They start heavy servers, or build whole programs.
+long='/(integration/(demo|faults|install)|bench/.*)$'
+# So do these, which compile random catalogues, frozen releases or large third-party libraries, or
+# test the test servers.
+large='/(integration/(goldens|migrations|schemas|upgrade|webhook)|skew/.*|examples/(demo|orm)|otel/otlp|testenv/.*)$'
+# And so do these tests, which wait for real timeouts or move many events.
 slow='TestATopicThatDoesNotAnswerDelaysNoOther|TestAnOutageIsTwoLinesInTheLog'
 slow+='|TestNoQueryReadsMoreForWhatTheStatisticsSay|TestAnEventThatIsResetByHandIsFound'
 slow+='|TestManyHeldKeysGoOnAsABacklog|TestAnEventThatGetsNoAnswerAlone|TestListeningSaysWhatIsTrue'
-slow+='|TestSubscriberWithAssignmentsOfTheBroker|TestAPoisonMessageStopsNobodyElse|TestPrefixedStore'
-slow+='|TestGettingStartedCommandsWork'
-# And these, which build sqlc.
-slow+='|TestSQLCVetPassesOnALiveDatabase|TestTheReleasesQueriesSuitTodaysTables'
-# And these, which repeat a run many times.
-slow+='|TestTheNextRunCompletesOneThatWasKilled|TestTheTablesAreTheSameInWhicheverOrder'
+slow+='|TestSubscriberWithAssignmentsOfTheBroker|TestAPoisonMessageStopsNobodyElse'
+slow+='|TestConsumersPassAnUnavailableStore|TestMoreStoresThanConnectionsAllProgress'
+slow+='|TestJobsThatExhaustTheBudgetKeepTheirLeases|TestKafkaPassesALongBacklogOfOneKey'
+# And these, which repeat a whole suite with other table names or behind a pooler.
+slow+='|TestPrefixedStore|TestPrefixedInbox|TestPgBouncerConforms|TestConformance/pgbouncer'
+# And these, which build programs or try random catalogues.
+slow+='|TestGettingStartedCommandsWork|TestWrittenProgramsCompile'
+slow+='|TestAcceptedChangesAreReadableByGeneratedCode'
+# And these, which repeat a run or a crash many times.
+slow+='|TestTheNextRunCompletesOneThatWasKilled|TestFinishPaysOnceWhereverKilled'
+slow+='|Test(PostgreSQL|MySQL|SQLite)$/^model$|TestPlainStore/modernc/relays_publish_each'
+slow+='|TestWhatACrashUndidIsPublishedAgain|TestCrashesOfTheDatabaseCostNoAttempts'
+slow+='|TestChangesToDifferentDeclarationsMerge|TestJobsAndEndpointsMerge'
+# The functions that declare those tests.
+slow_functions=$(sed -E 's#\$?/[^|]*##g' <<<"$slow")
 # These are single-threaded, or spend their time in SQLite or other processes. The tests of
 # cmd/outboxgen run the generator's concurrent parts under the race detector.
 unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/(api|releases)|precompiled'
 unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations|sqlite))?)$'
+
+# Generated stores and in-process brokers are most of the code to compile. Without inlining and debug
+# information, that takes a third less time.
+quickly=()
+for pattern in github.com/outboxgen/outboxgen/internal/{fixtures,integration} github.com/nats-io/nats-server; do
+	quickly+=("-gcflags=$pattern/...=-l -dwarf=false")
+done
 
 # SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
 race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false
@@ -35,7 +54,7 @@ export GORACE=${GORACE:-atexit_sleep_ms=0}
 export GOGC=${GOGC:-400}
 
 # gotest runs go test without vet, which make lint runs. internal/testreport reads the output.
-gotest() { go test -vet=off -json "$@"; }
+gotest() { go test -vet=off -json "${quickly[@]}" "$@"; }
 
 # run tests the packages listed on standard input, with the given flags.
 run() {
@@ -61,7 +80,15 @@ tier_short() {
 }
 
 tier_default() {
-	packages=$(list) && pick -v "$long" | run -skip "$slow|/ncruces"
+	packages=$(list) && pick -v "$long|$large" | run -skip "$slow|/^ncruces$"
+}
+
+# tier_versions is the default tier with the tests of migrations, for other versions of a server.
+tier_versions() {
+	local status=0
+	tier_default || status=1
+	pick '/integration/(migrations|upgrade)$' | run || status=1
+	return $status
 }
 
 # tier_mysql repeats on MySQL the tests that the default tier runs on MariaDB.
@@ -76,23 +103,30 @@ tier_mysql() {
 }
 
 # The long packages run one at a time, because they start heavy servers.
-tier_servers() {
+tier_long() {
+	packages=$(list -tags servers) && pick "$long" | run -p 1 -tags servers
+}
+
+# tier_rest runs everything else that the default tier leaves out.
+tier_rest() {
 	local status=0 package dir
 	packages=$(list -tags servers) || return
-	pick "$long" | run -p 1 -tags servers || status=1
-	pick '/integration/sqlite$' | run -run /ncruces -skip "$slow" || status=1
+	pick "$large" | run -tags servers || status=1
+	pick '/integration/sqlite$' | run -run '/^ncruces$' -skip "$slow" || status=1
 	tier_mysql || status=1
 	go list -tags servers -f '{{.ImportPath}} {{.Dir}}' ./... | while read -r package dir; do
-		if ! [[ $package =~ $long ]] && grep -Eqs "^func (TestServers|$slow)" "$dir"/*_test.go; then
+		[[ $package =~ $long|$large ]] && continue
+		if grep -Eqs "^func (TestServers|$slow_functions)" "$dir"/*_test.go; then
 			echo "$package"
 		fi
 	done | run -tags servers -run "^TestServers|$slow" || status=1
 	return $status
 }
 
-# modules tests each module in turn, and continues after a failure.
+# modules runs a tier in each module in turn, and continues after a failure.
 modules() {
-	local dir
+	local tier=$1 dir
+	shift
 	for dir; do
 		(cd "$dir" && "tier_$tier") || touch "$temp/failed"
 	done
@@ -128,10 +162,15 @@ case ${CI:-} in
 esac
 go build -o "$temp/testreport" ./internal/testreport || exit
 
-# The integration tests often wait, so the other modules run beside them.
+# Tests often wait for a server, so two lanes run side by side.
 integration= others=
 for dir; do
 	if [ "$dir" = ./internal/integration ]; then integration=$dir; else others+=" $dir"; fi
 done
-"$temp/testreport" -skips "$skips" <(modules $integration) <(modules $others) || touch "$temp/failed"
+report() { "$temp/testreport" -skips "$skips" "$@" || touch "$temp/failed"; }
+if [ "$tier" = servers ]; then
+	report <(modules long "$@") <(modules rest "$@")
+else
+	report <(modules "$tier" $integration) <(modules "$tier" $others)
+fi
 report_missing >&2 && [ ! -e "$temp/failed" ]
