@@ -98,13 +98,15 @@ func upgradeFrozenProject(t *testing.T, m shell, project string) {
 			files = append(files, m.migrations(project)[len(applied):]...)
 		}
 		_, url := frozenDatabase(t, project, files...)
-		checkDrain(t, stage, programs[0], url)
+		// The waiting work comes first, because the main program's upkeep deletes the record of a
+		// pause once the dump is a week old.
 		for _, waiting := range programs[1:] {
 			got := shell{}.with("DATABASE_URL="+url).run(t, waiting, "drain")
 			if diff := cmp.Diff(drainedWaiting, got); diff != "" {
 				t.Errorf("%s: waiting work (-want +got):\n%s", stage, diff)
 			}
 		}
+		checkDrain(t, stage, programs[0], url)
 	}
 }
 
