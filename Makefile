@@ -10,7 +10,7 @@ MODULES := $(sort $(patsubst %/go.mod,%,$(shell $(FIND) -name go.mod -print)))
 # A workspace would replace the oldest supported dependencies, which some modules test.
 export GOWORK := off
 
-# Each test binary may start a server of its own, so that running more of them at a time would be slower.
+# Each test binary may start a server of its own, so at most four packages run at a time.
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2); \
 	if [ "$$n" -lt 4 ]; then echo "$$n"; else echo 4; fi)
 
@@ -48,6 +48,8 @@ help: ## list the targets
 .PHONY: test
 # RACED matches the packages that get the race detector. These need no second build of drivers and servers.
 test: RACED = /runtime/(outbox|inbox|subscribe|jobs|idempotency|service)$$
+# Its packages spend about half of their time waiting for servers, so four run at a time even on two cores.
+test: JOBS = 4
 test: testdeps test-modules ## run the usual tests on real servers (RACED=. for the race detector throughout)
 
 .PHONY: test-short
