@@ -25,7 +25,10 @@ FUZZTIME ?= 10s
 # Many tests wait for a server, so four run at a time even on fewer cores.
 PARALLEL ?= 4
 
-TEST = RACE='$(RACE)' RACED='$(RACED)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh
+# FULL adds the random models and the tests of optional features to make test. Naming the modules does so too.
+FULL ?= $(if $(findstring command line,$(origin MODULES)),1)
+
+TEST = FULL='$(FULL)' RACE='$(RACE)' RACED='$(RACED)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh
 
 TOOL := go tool -modfile=$(CURDIR)/tools/go.mod
 
@@ -50,7 +53,7 @@ help: ## list the targets
 test: RACED = /runtime/(outbox|inbox|subscribe|jobs|idempotency|service)$$
 # Its packages spend about half of their time waiting for servers, so four run at a time even on two cores.
 test: JOBS = 4
-test: testdeps test-modules ## run the usual tests on real servers (RACED=. for the race detector throughout)
+test: testdeps test-modules ## run the usual tests on real servers (FULL=1 adds optional features, RACED=. the race detector throughout)
 
 .PHONY: test-short
 test-short: RACE =

@@ -9,6 +9,13 @@ shift
 
 # The patterns match import paths.
 short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conformance))'
+# The default tier includes these only if FULL is set. They test optional features on real servers.
+optional='/(integration/(adoption|console|databasesql|debezium|erasure|foreign|reconcile|registry|running|versions)'
+optional+='|examples/.*|outboxtest/(mysql|postgres)test|publish/sqs)$'
+# FULL also adds these tests, which try many random plans or keep a server busy for seconds.
+thorough='TestModel$|TestLedgerLateCommits|TestLedgerWithoutLocks|TestOrderedReplicasKeepOrderUnderFaults'
+thorough+='|TestDatabaseCrashLeavesEachEffectOnce|TestEightWritersOfUniqueJobsAllCommit|TestAStandbyThatLagsIsPromoted'
+thorough+='|TestStatementsReadFewPagesWhateverTheStatistics|TestABacklogIsReadInBoundedPieces'
 # These packages run only in the servers tier. They start heavy servers, or build whole programs.
 long='/(integration/(demo|faults|install)|bench/.*)$'
 # So do these, which compile random catalogues, frozen releases or large third-party libraries, or
@@ -80,13 +87,18 @@ tier_short() {
 }
 
 tier_default() {
-	packages=$(list) && pick -v "$long|$large" | run -skip "$slow|/^ncruces$"
+	local others="$long|$large" skipped=$slow
+	if [ -z "${FULL:-}" ]; then
+		others+="|$optional"
+		skipped+="|$thorough"
+	fi
+	packages=$(list) && pick -v "$others" | run -skip "$skipped|/^ncruces$"
 }
 
 # tier_versions is the default tier with the tests of migrations, for other versions of a server.
 tier_versions() {
 	local status=0
-	tier_default || status=1
+	FULL=1 tier_default || status=1
 	pick '/integration/(migrations|upgrade)$' | run || status=1
 	return $status
 }
