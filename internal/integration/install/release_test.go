@@ -46,7 +46,10 @@ type shell struct {
 func (s shell) command(t *testing.T, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
 	cmd.Dir = s.dir
-	cmd.Env = append(cmd.Environ(), s.env...)
+	// Tests run side by side, so no program may listen on a default port.
+	cmd.Env = append(cmd.Environ(),
+		"OUTBOXGEN_LISTEN=127.0.0.1:0", "OUTBOXGEN_API_LISTEN=127.0.0.1:0")
+	cmd.Env = append(cmd.Env, s.env...)
 	return cmd
 }
 
