@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -16,13 +17,14 @@ import (
 // delivery is a message on its way into a batch.
 type delivery struct {
 	ctx      context.Context
+	shared   context.Context // a child of ctx that also ends if its batch is too slow
 	message  *outbox.Message
-	turn     chan turn
+	turn     chan ticket
 	admitted int // the count in batched of the batch that it leads
 }
 
-// turn tells a delivery how it goes on.
-type turn struct {
+// ticket tells a delivery how it goes on.
+type ticket struct {
 	batch   []*delivery   // that it has to handle, itself the first; nil if another one has done so
 	applied bool          // whether the batch that it was in has applied it
 	failed  *HandlerError // set if its handler ran out of time or committed, and cannot be retried
@@ -38,7 +40,9 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	switch len(now.batch) {
 	case 0:
 	case 1:
-		defer i.batches.leave(now.batch, false)
+		leave := sync.OnceFunc(func() { i.batches.leave(now.batch, false) })
+		defer leave()
+		defer time.AfterFunc(minPatience, leave).Stop() // a slow message must not stop other keys
 	default:
 		go i.applyAll(now.batch) // another message's handler may call runtime.Goexit
 		now = <-d.turn
@@ -53,30 +57,36 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 }
 
 // applyAll handles the fresh events among the deliveries in one transaction, and tells each of them
-// whether it is applied. If one fails, none is; nor if a handler ends the goroutine, as t.FailNow
-// does.
+// whether it is applied. If one fails, none is; nor if the batch is too slow, or if a handler ends
+// the goroutine, as t.FailNow does.
 func (i *Inbox[Tx]) applyAll(batch []*delivery) {
-	turns, committed, conflicted := make([]turn, len(batch)), false, false
+	turns, committed := make([]ticket, len(batch)), false
+	var conflicted atomic.Bool
+	leave := sync.OnceFunc(func() { i.batches.leave(batch, conflicted.Load()) })
+	cancel := share(batch)
+	defer cancel()
 	begun := sync.OnceFunc(func() { i.batches.connecting.Add(-1) })
 	writes := (*wake.Bell)(i.store.Doorbell()).Hold()
 	defer func() {
 		writes.End(true) // even after a failure: a handler may have committed
 		begun()
-		i.batches.leave(batch, conflicted)
+		leave()
 		for n, d := range batch {
 			turns[n].applied = turns[n].applied && committed
 			d.turn <- turns[n]
 		}
 	}()
-	_, err := i.store.InTx(batch[0].ctx, InTxParams[Tx]{
+	_, err := i.store.InTx(batch[0].shared, InTxParams[Tx]{
 		Options: i.batchOptions(batch),
 		Run: func(tx Tx) error {
 			begun()
+			defer i.batches.patience.watch(len(batch), func() { cancel(); leave() })()
 			writes.Watch(tx)
 			return i.callAll(tx, batch, turns)
 		},
 	})
-	committed, conflicted = err == nil, errors.Is(err, handlertx.ErrConflict)
+	committed = err == nil
+	conflicted.Store(errors.Is(err, handlertx.ErrConflict))
 	for n, d := range slices.Backward(batch) {
 		if turns[n].applied { // only the last handler can have ended the transaction
 			if i.committedEarly(d.ctx, d.message, err) {
@@ -87,9 +97,22 @@ func (i *Inbox[Tx]) applyAll(batch []*delivery) {
 	}
 }
 
+// share sets the contexts for the handlers of a batch, and returns a function that cancels them.
+func share(batch []*delivery) (cancel func()) {
+	cancels := make([]context.CancelFunc, len(batch))
+	for n, d := range batch {
+		d.shared, cancels[n] = context.WithCancel(d.ctx)
+	}
+	return func() {
+		for _, cancel := range cancels {
+			cancel()
+		}
+	}
+}
+
 // callAll claims each event just before its handler runs. Whenever a handler commits or rolls back,
 // the transaction therefore holds the claims of exactly those events whose effects it holds.
-func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []turn) error {
+func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []ticket) error {
 	p := BeginBatchParams{Settings: i.settings, Consumer: i.consumer}
 	claims := make([]ClaimParams, len(batch))
 	for n, d := range batch {
@@ -98,7 +121,7 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []turn) error {
 			p.Holds = append(p.Holds, claims[n].Hold)
 		}
 	}
-	shared, err := i.store.BeginBatch(batch[0].ctx, tx, p)
+	shared, err := i.store.BeginBatch(batch[0].shared, tx, p)
 	if errors.Is(err, storage.ErrUnsupported) {
 		i.batches.refused.Store(&err)
 	}
@@ -107,19 +130,19 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []turn) error {
 	}
 	i.batches.unlimited.Store(shared.Unlimited)
 	for n, d := range batch {
-		fresh, err := shared.Next(d.ctx, claims[n])
+		fresh, err := shared.Next(d.shared, claims[n])
 		if err != nil {
 			return err
 		}
 		if !fresh {
 			continue
 		}
-		if err := i.checkHorizon(d.ctx, tx); err != nil {
+		if err := i.checkClaimed(d.shared, tx, d.message); err != nil {
 			return err
 		}
 		turns[n].applied = true // if the batch commits
 		started := time.Now()
-		if err := i.call(d.ctx, tx, d.message); err != nil {
+		if err := i.call(d.shared, tx, d.message); err != nil {
 			if d.ctx.Err() != nil {
 				turns[n].failed = i.failure(d.message, hadItsTime(d.ctx, started), err)
 			}

@@ -41,6 +41,7 @@ type batches struct {
 	refused    atomic.Pointer[error] // why the store does not support batches
 	unlimited  atomic.Bool           // see BeginBatchResult.Unlimited
 	connecting atomic.Int64          // batches that have no transaction yet
+	patience   patience
 
 	mu        sync.Mutex
 	running   int         // batches; at least minBatches while any message is waiting
@@ -52,7 +53,7 @@ type batches struct {
 
 // enter returns a delivery that gets its turn at once if there is room for another batch.
 func (b *batches) enter(ctx context.Context, m *outbox.Message) *delivery {
-	d := &delivery{ctx: ctx, message: m, turn: make(chan turn, 1)}
+	d := &delivery{ctx: ctx, message: m, turn: make(chan ticket, 1)}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.waiting = append(b.waiting, d); b.running < minBatches {
@@ -62,7 +63,7 @@ func (b *batches) enter(ctx context.Context, m *outbox.Message) *delivery {
 }
 
 // await returns the delivery's turn, or false if its context ends first.
-func (b *batches) await(d *delivery) (now turn, ok bool) {
+func (b *batches) await(d *delivery) (now ticket, ok bool) {
 	select {
 	case now = <-d.turn:
 		return now, true
@@ -125,5 +126,5 @@ func (b *batches) start(n int) {
 	}
 	next := b.waiting[:n:n]
 	b.waiting, b.running, b.members = b.waiting[n:], b.running+1, b.members+n
-	first.turn <- turn{batch: next}
+	first.turn <- ticket{batch: next}
 }

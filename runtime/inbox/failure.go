@@ -50,12 +50,20 @@ func (i *Inbox[Tx]) fail(
 	if i.committedEarly(ctx, m, failed) {
 		return i.parkCommitted(ctx, m, failed)
 	}
-	v := i.judge(ctx, failed)
-	switch v {
-	case retry:
-		return OutcomeFailed, failed
-	case ignore:
+	v, stored := i.judge(ctx, failed), i.passOf(ctx, m)
+	isUnknown := errors.Is(failed, ErrUnknownVersion) && i.isUnknownVersion(m)
+	switch {
+	case v == ignore,
+		// A stored message that has failed shows that another release handles its version.
+		isUnknown && i.config.Unknown == PolicyIgnore && stored.row != nil &&
+			stored.row.Attempts == 0:
 		return OutcomeIgnored, nil
+	case stored.isReplay: // see keyReplay.settleFailure
+		return OutcomeFailed, failed
+	case v == retry && isUnknown && i.followsParkedVersion(ctx, m):
+		v, failed.Err = park, errVersionParked
+	case v == retry:
+		return OutcomeFailed, failed
 	}
 	blocking := v != park && i.config.OnFailure == PolicyBlock
 	d := DeadMessage{
@@ -72,8 +80,10 @@ func (i *Inbox[Tx]) fail(
 	case v == count:
 		limit = i.config.MaxAttempts
 	}
-	dead, err := i.record(ctx, limit, d)
+	dead, err := i.record(ctx, limit, d, stored.row)
 	switch {
+	case errors.Is(err, errRowChanged), errors.Is(err, errRowTaken):
+		return OutcomeFailed, i.failure(m, false, err)
 	case errors.Is(err, storage.ErrUnsupported) && failed.Err == errUnhandled:
 		return OutcomeIgnored, nil
 	case errors.Is(err, storage.ErrUnsupported): // the store was generated before there was one
@@ -96,14 +106,30 @@ func (i *Inbox[Tx]) fail(
 const recordTimeout = 10 * time.Second
 
 // record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
-// stops there while the count is below limit. It reports whether the message is dead.
-func (i *Inbox[Tx]) record(ctx context.Context, limit int, d DeadMessage) (dead bool, err error) {
+// stops there while the count is below limit. It reports whether the message is dead. If the message
+// came from a row, it does nothing once an operator has changed that row.
+func (i *Inbox[Tx]) record(
+	ctx context.Context, limit int, d DeadMessage, row *DeadMessage,
+) (dead bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	if d, err = i.withOwnRow(ctx, d); err != nil && !errors.Is(err, storage.ErrUnsupported) {
+	storable, replaced := 1, []*DeadMessage(nil)
+	if row == nil {
+		storable, replaced, err = i.findCorrected(ctx, []DeadMessage{d})
+	}
+	if err == nil && storable == 0 {
+		return false, errRowTaken
+	}
+	if err == nil {
+		d, err = i.withOwnRow(ctx, d)
+	}
+	if err != nil && !errors.Is(err, storage.ErrUnsupported) {
 		return false, err
 	}
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
+		if err := i.checkRows(ctx, tx, row); err != nil {
+			return err
+		}
 		if limit > 0 {
 			r, err := i.store.CountFailure(ctx, tx, CountFailureParams{
 				Consumer: i.consumer, Event: d.RecordID(), Version: d.Version,
@@ -113,8 +139,13 @@ func (i *Inbox[Tx]) record(ctx context.Context, limit int, d DeadMessage) (dead 
 				return err
 			}
 		}
+		// A store without waiting messages cannot replace a row, and keeps the first payload.
+		err := i.removeParked(ctx, tx, replaced...)
+		if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+			return err
+		}
 		dead = true
-		_, err := i.store.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: d.stored()})
+		_, err = i.store.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: d.stored()})
 		return err
 	}})
 	return dead, clean(ctx, &d.Message, err)

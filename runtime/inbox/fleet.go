@@ -206,10 +206,11 @@ func (i *Inbox[Tx]) reannounce(ctx context.Context) error {
 	return i.announce(ctx)
 }
 
-// unknownPolicy returns Config.Unknown, but never ignores a message that another release has stored
-// for a retry.
+// unknownPolicy returns the policy for an event of which this release handles no version. It is
+// Config.Unknown, but a stored message is not ignored: only a release that wanted it can have
+// stored it.
 func (i *Inbox[Tx]) unknownPolicy(ctx context.Context) Policy {
-	if i.config.Unknown == PolicyIgnore && i.isWaiting(ctx) {
+	if i.config.Unknown == PolicyIgnore && i.isStored(ctx) {
 		return PolicyWait
 	}
 	return i.config.Unknown
@@ -244,7 +245,7 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 	switch running, age, err := i.isRunning(ctx, i.handlersNotice(m.Type, m.Topic)); {
 	case err != nil || running:
 		return err == nil, err
-	case age != absent && i.isWaiting(ctx):
+	case age != absent && i.isStored(ctx):
 		return false, errUnhandled
 	}
 	known, imported := i.config.Imported[m.Source]

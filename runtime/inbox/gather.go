@@ -18,17 +18,31 @@ const (
 
 // sets gathers runs into sets. A set contains one type of message, so it needs one handler call.
 type sets struct {
-	size    int
-	apply   func([]*member)
-	refused atomic.Pointer[error] // why the store does not support sets
+	size     int
+	apply    func(members []*member, release func())
+	refused  atomic.Pointer[error] // why the store does not support sets
+	patience patience
 
 	mu        sync.Mutex
 	waiting   []*run
 	queued    int // messages in waiting
 	running   int
-	gathering bool               // one of the running sets has not taken its runs yet
-	crowded   bool               // the last set had several runs
-	singled   map[outbox.ID]bool // events that failed alone, or were in a set that timed out
+	gathering bool            // one of the running sets has not taken its runs yet
+	crowded   bool            // the last set had several runs
+	singled   map[chance]bool // events that failed alone, or were in a set that was too slow
+}
+
+// chance identifies an event until an operator replays it, which lets it join sets again.
+type chance struct {
+	event   outbox.ID
+	replays int32
+}
+
+func chanceOf(m *outbox.Message, p pass) chance {
+	if p.isReplay {
+		return chance{m.ID, p.row.Replays}
+	}
+	return chance{event: m.ID}
 }
 
 // decide returns once r has been in a set, or its first delivery has ended before that.
@@ -74,6 +88,12 @@ func (s *sets) startNext() {
 func (s *sets) work(wait time.Duration) {
 	time.Sleep(wait)
 	runs, members := s.take()
+	release := sync.OnceFunc(func() { // lets another set start
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.running--
+		s.startNext()
+	})
 	defer func() { // a handler may end the goroutine
 		for _, r := range runs {
 			close(r.decided)
@@ -84,12 +104,9 @@ func (s *sets) work(wait time.Duration) {
 			case <-time.After(loneTime):
 			}
 		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.running--
-		s.startNext()
+		release()
 	}()
-	s.apply(members)
+	s.apply(members, release)
 }
 
 // take removes the oldest run, and the others of its type that fit.
@@ -110,16 +127,16 @@ func (s *sets) take() (runs []*run, members []*member) {
 }
 
 // single keeps an event out of sets, where it would probably delay the others again.
-func (s *sets) single(id outbox.ID) {
+func (s *sets) single(id chance) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.singled == nil || len(s.singled) >= maxSingled {
-		s.singled = map[outbox.ID]bool{}
+		s.singled = map[chance]bool{}
 	}
 	s.singled[id] = true
 }
 
-func (s *sets) isSingled(id outbox.ID) bool {
+func (s *sets) isSingled(id chance) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.singled[id]

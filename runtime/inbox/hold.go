@@ -76,38 +76,9 @@ func (i *Inbox[Tx]) holdOf(m *outbox.Message) Hold {
 	return Hold{Consumer: i.consumer, ID: outbox.ID(sum[:len(outbox.ID{})]), Key: key}
 }
 
-type passKey struct{}
-
-// pass names the message that may be claimed although its key is held.
-type pass struct {
-	consumer string
-	event    outbox.ID
-}
-
-func (i *Inbox[Tx]) passingHold(ctx context.Context, m *outbox.Message) context.Context {
-	return context.WithValue(ctx, passKey{}, pass{i.consumer, m.ID})
-}
-
-func (i *Inbox[Tx]) passesHold(ctx context.Context, m *outbox.Message) bool {
-	passes, _ := ctx.Value(passKey{}).(pass)
-	return passes == pass{i.consumer, m.ID}
-}
-
-type waitingKey struct{}
-
-// asWaiting returns the context for a retry of a waiting message.
-func (i *Inbox[Tx]) asWaiting(ctx context.Context, m *outbox.Message) context.Context {
-	return context.WithValue(i.passingHold(ctx, m), waitingKey{}, i.consumer)
-}
-
-// isWaiting reports whether the message comes from the database, so that the broker has no copy.
-func (i *Inbox[Tx]) isWaiting(ctx context.Context) bool {
-	return ctx.Value(waitingKey{}) == i.consumer
-}
-
 func (i *Inbox[Tx]) claimOf(ctx context.Context, m *outbox.Message) ClaimParams {
 	p := ClaimParams{Consumer: i.consumer, Event: m.RecordID()}
-	if m.Key != "" && i.holds.support.Load() != unsupported && !i.passesHold(ctx, m) {
+	if m.Key != "" && i.holds.support.Load() != unsupported && i.passOf(ctx, m) == (pass{}) {
 		p.Hold = i.holdOf(m).ID
 	}
 	return p
@@ -157,25 +128,40 @@ func (i *Inbox[Tx]) withHold(ctx context.Context, h Hold, f func(Tx, Hold) error
 	return err
 }
 
-// addWaiting appends messages to their key. If the key has no hold, it returns refusal or, if that
-// is nil, creates one that is due after delay.
+// addWaiting appends messages to their key, and returns how many of the first it has stored. If the
+// key has no hold, it returns refusal or, if that is nil, creates one that is due after delay.
+// With isRecorded, the first message has just been written to the dead inbox as a blocked one.
 func (i *Inbox[Tx]) addWaiting(
-	ctx context.Context, all []DeadMessage, delay time.Duration, refusal error,
-) (err error) {
-	first := all[0].Message
+	ctx context.Context, all []DeadMessage, isRecorded bool, delay time.Duration, refusal error,
+) (int, error) {
+	checked := all
+	if isRecorded { // a wrapper of the inbox may have changed the payload in that row
+		checked = all[1:]
+	}
+	storable, replaced, err := i.findCorrected(ctx, checked)
+	if all = all[:len(all)-len(checked)+storable]; err != nil || len(all) == 0 {
+		return 0, err
+	}
+	first, change := all[0].Message, ChangeHeldParams{Add: all}
+	if since := all[0].DiedAt; !since.IsZero() {
+		change.Waited = time.Since(since)
+	}
 	for n, d := range all {
 		d.Consumer, d.Blocking, d.Replaying = i.consumer, true, true
 		if d, err = i.withOwnRow(ctx, d); err != nil {
-			return err
+			return 0, err
 		}
 		all[n] = d.stored()
 	}
 	first.ID = all[0].ID
-	return i.withHold(ctx, i.holdOf(&first), func(tx Tx, h Hold) error {
+	return len(all), i.withHold(ctx, i.holdOf(&first), func(tx Tx, h Hold) error {
 		if h.Head == 0 && refusal != nil {
 			return refusal
 		}
-		_, err := i.store.ChangeHeld(ctx, tx, ChangeHeldParams{Add: all})
+		err := i.removeParked(ctx, tx, replaced...)
+		if err == nil {
+			_, err = i.store.ChangeHeld(ctx, tx, change)
+		}
 		for n := 0; err != nil && n < len(all); n++ {
 			err = clean(ctx, &all[n].Message, err)
 		}
@@ -221,5 +207,5 @@ func (i *Inbox[Tx]) resumeHolds(ctx context.Context) error {
 		r.wake()
 		return err
 	}
-	return errors.Join(err, i.retryDue(ctx))
+	return errors.Join(err, (&Retrier{inbox: i, config: i.upkeepRetries()}).RunOnce(ctx))
 }

@@ -186,15 +186,18 @@ func (i *Inbox[Tx]) Handle(ctx context.Context, m *outbox.Message) (Outcome, err
 
 // deliver is Handle without metrics and tracing.
 func (i *Inbox[Tx]) deliver(ctx context.Context, m *outbox.Message, p *place) (Outcome, error) {
-	if i.excludes(m) {
-		return OutcomeIgnored, nil
-	}
 	ctx = withArrival(ctx)
-	if err := i.checkOtherFormats(ctx, m); err != nil {
-		return OutcomeFailed, err
-	}
-	if !i.names[m.Type] {
-		return i.deliverUnhandled(ctx, m)
+	stored := i.passOf(ctx, m)
+	if !stored.isReplay { // an operator has decided that a replay is for this consumer
+		if i.excludes(m) {
+			return OutcomeIgnored, nil
+		}
+		if err := i.checkOtherFormats(ctx, m); err != nil {
+			return OutcomeFailed, err
+		}
+		if !i.names[m.Type] {
+			return i.deliverUnhandled(ctx, m)
+		}
 	}
 	_ = i.announce(ctx) // Upkeep reports a failure
 	if err := i.prepare(ctx, m); err != nil {
@@ -207,7 +210,7 @@ func (i *Inbox[Tx]) deliver(ctx context.Context, m *outbox.Message, p *place) (O
 		return i.handleSuspect(ctx, m)
 	case p.follows(), i.fitsSet(ctx, m):
 		return i.handleInSet(ctx, m, p)
-	case i.isBatched(m) && !i.isWaiting(ctx): // it would probably fail its neighbours
+	case i.isBatched(m) && !stored.isAlone:
 		return i.handleInBatch(ctx, m)
 	default:
 		return i.handle(ctx, m)
@@ -312,7 +315,7 @@ func (i *Inbox[Tx]) transact(
 		}
 		switch claim {
 		case ClaimFresh:
-			if err := i.checkHorizon(ctx, tx); err != nil {
+			if err := i.checkClaimed(ctx, tx, m); err != nil {
 				return err
 			}
 			writes.Watch(tx)

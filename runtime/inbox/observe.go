@@ -37,6 +37,13 @@ func (i *Inbox[Tx]) withObserver(ctx context.Context) context.Context {
 func (i *Inbox[Tx]) measure(
 	ctx context.Context, m *outbox.Message, began time.Time, outcome Outcome, err error,
 ) {
+	o := i.observerIn(ctx)
+	if o != nil && i.passOf(ctx, m).isReplay {
+		if outcome == OutcomeApplied {
+			o.Observe(metrics.Replayed.With(1, i.consumer, m.TypeName()))
+		}
+		return
+	}
 	if outcome == OutcomeIgnored && !i.excludes(m) {
 		kind := ambient.Ignored{Consumer: i.consumer, Topic: m.Topic, Type: m.TypeName()}
 		if external.IsUndeclared(m.Type) {
@@ -44,7 +51,6 @@ func (i *Inbox[Tx]) measure(
 		}
 		ambient.CountIgnored(ctx, kind)
 	}
-	o := i.observerIn(ctx)
 	if o == nil {
 		return
 	}

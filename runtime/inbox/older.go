@@ -61,11 +61,11 @@ func (i *Inbox[Tx]) awaitsImport(ctx context.Context, m *outbox.Message) (bool, 
 }
 
 // mayPass reports whether later replays of a key may start before d, whose replay was requested.
-// With older code they pass a replay that has failed, or that began more than replayTimeout ago.
+// With older code they pass a replay that has failed, or that began more than upkeepTimeout ago.
 func (i *Inbox[Tx]) mayPass(d DeadMessage) bool {
 	if !i.isOlder || d.Blocking || d.Replaying {
 		return false
 	}
 	return !strings.Contains(d.Error, replayInterrupted) ||
-		i.fleet.unchanged(ReadAttemptsParams{Event: d.ID}, d.Replays) > replayTimeout
+		i.fleet.unchanged(ReadAttemptsParams{Event: d.ID}, d.Replays) > upkeepTimeout
 }

@@ -13,7 +13,8 @@ func init() {
 		scrub.Constant(err.Error())
 	}
 	scrub.Constant(ErrHeld.Error(), ErrUnknownEvent.Error(), ErrTxEnded.Error(),
-		errUnhandled.Error(), errForgotten.Error(), replayInterrupted)
+		errUnhandled.Error(), errForgotten.Error(), errRowChanged.Error(), errRowTaken.Error(),
+		errVersionParked.Error(), replayInterrupted)
 	for n := 1; n <= maxReplayStarts; n++ {
 		scrub.Constant(interruptedText(n))
 	}

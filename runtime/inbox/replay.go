@@ -6,10 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -19,154 +16,108 @@ import (
 // weaker rule; see mayPass.
 
 const (
-	replayChunk   = 10              // messages read at a time, since they may be large
-	replayTimeout = 5 * time.Minute // for each message, as in a subscriber
-	// Upkeep skips the replays once for each heldPerSkip that were held back, up to maxSkips times.
-	heldPerSkip, maxSkips = 1000, 12
+	// upkeepTimeout limits the handlers that Upkeep runs itself. It is a subscriber's default.
+	upkeepTimeout = 5 * time.Minute
+	// A search reads the payloads of all pending replays. It is therefore skipped once for each
+	// queuedPerSkip messages that were behind others of their key, up to maxSkips times.
+	queuedPerSkip, maxSkips = 1000, 12
 )
 
-// replays is the state that Upkeep keeps between calls.
-type replays struct {
-	skips     int
-	anyDead   bool             // as of the last sweep
-	unscanned int              // calls since the last search for interrupted replays
-	begun     map[int64]string // the errors of the replays that this search found, by number
-}
+// replaySearch is the state between searches for requested replays.
+type replaySearch struct{ skips int }
 
-// replayPass records, by key, the progress of one call of replay.
-type replayPass struct {
-	waits   map[string]bool
-	checked map[string]int64 // the number up to which no message holds back a replay
-}
-
-// replay runs the requested replays. After an error it continues with other keys, since the message
-// may be the cause. It returns the first error.
+// replay has the subscriber's Retrier run the requested replays. Without a subscriber, it runs them
+// itself, one key at a time. After an error it continues with other keys, since the message may be
+// the cause, and returns the first error.
 func (i *Inbox[Tx]) replay(ctx context.Context) (first error) {
-	if i.replays.skips > 0 {
-		i.replays.skips--
+	if r := i.holds.retrier.Load(); r != nil && r.config.Replay != nil &&
+		incoming.HasSubscriber(ctx) {
 		return nil
 	}
-	pass, held := replayPass{map[string]bool{}, map[string]int64{}}, 0
-	for after := int64(0); ; {
-		r, err := inTime(ctx, recordTimeout, i.store.ReadWaiting, ReadWaitingParams{
-			Consumer: i.consumer, After: after, Limit: replayChunk,
-		})
+	err := i.findReplays(ctx, &i.replays.search, func(d DeadMessage) {
+		first = cmp.Or(first, i.replayKey(ctx, d, i.upkeepRetries(), func() bool { return true }))
+	})
+	return cmp.Or(first, err)
+}
+
+// findReplays calls start with the first requested replay of each key. It also deletes the blocked
+// messages whose events have been applied.
+func (i *Inbox[Tx]) findReplays(
+	ctx context.Context, s *replaySearch, start func(DeadMessage),
+) (first error) {
+	if s.skips > 0 {
+		s.skips--
+		return nil
+	}
+	seen, queued := map[string]bool{}, 0
+	for p := (ReadWaitingParams{Consumer: i.consumer, Limit: minPage}); ; {
+		r, err := inTime(ctx, recordTimeout, i.store.ReadWaiting, p)
 		if err != nil || len(r.Messages) == 0 {
-			i.replays.skips = min(held/heldPerSkip, maxSkips)
+			s.skips = min(queued/queuedPerSkip, maxSkips)
 			return cmp.Or(first, err)
 		}
+		bytes := 0
 		for _, d := range r.Messages {
-			after = d.Number
-			d = d.delivered()
-			done := false
-			if !d.Replaying || !pass.waits[d.Key] {
-				done, err = i.reconsider(ctx, pass, d)
-				first = cmp.Or(first, err)
-			}
-			if !done && d.Key != "" {
-				pass.waits[d.Key] = true
-				held++
+			p.After, bytes = d.Number, bytes+len(d.Payload)
+			switch d = d.delivered(); {
+			case !d.Replaying:
+				first = cmp.Or(first, i.resolveIfHandled(ctx, d))
+			case d.Key != "" && seen[d.Key]:
+				queued++
+			default:
+				seen[d.Key] = true
+				start(d)
 			}
 		}
+		p.Limit = i.nextPageSize(len(r.Messages), bytes)
 	}
 }
 
-// reconsider replays d if that was requested, and deletes it once its event is applied. It reports
-// whether later replays of the key may start.
-func (i *Inbox[Tx]) reconsider(
-	ctx context.Context, pass replayPass, d DeadMessage,
-) (done bool, err error) {
-	if !d.Replaying {
-		r, err := inTime(ctx, recordTimeout, i.store.Handled,
-			HandledParams{Consumer: i.consumer, Event: d.RecordID()})
-		if err != nil || !r.Handled {
-			return true, err
-		}
-		return true, i.resolve(ctx, d.Number)
+func (i *Inbox[Tx]) resolveIfHandled(ctx context.Context, d DeadMessage) error {
+	r, err := inTime(ctx, recordTimeout, i.store.Handled,
+		HandledParams{Consumer: i.consumer, Event: d.RecordID()})
+	if err != nil || !r.Handled {
+		return err
 	}
-	if !i.names[d.Type] && d.Type != external.Untyped {
-		return false, nil // it waits, with its key, for a process that handles the event
-	}
-	if held, err := i.isHeldBack(ctx, pass, d); err != nil || held {
-		return false, err
-	}
-	m, err := i.reread(ctx, d)
-	if errors.Is(err, incoming.ErrUnavailable) {
-		return false, err
-	} else if err == nil && !i.acceptsSource(m) {
-		err = ErrUnexpectedSource
-	}
-	if err != nil {
-		_, err := i.markReplay(ctx, d, false, storedError(ctx, &d.Message, err))
-		return false, err
-	}
-	begun := interruptedText(d.replayStarts()%maxReplayStarts + 1)
-	if taken, err := i.markReplay(ctx, d, false, begun); err != nil || !taken {
-		return false, err // another process has it
-	}
-	return i.replayOne(ctx, d, m)
+	return i.resolve(ctx, d.Number)
 }
 
-// isHeldBack reports whether the replay of an earlier event of d's key has not succeeded.
-func (i *Inbox[Tx]) isHeldBack(ctx context.Context, pass replayPass, d DeadMessage) (bool, error) {
+// ofKey selects the dead messages of a key that follow a number.
+func (i *Inbox[Tx]) ofKey(key string, after int64) ListDeadMessagesParams {
+	return ListDeadMessagesParams{
+		Filter: Filter{Filter: storage.Filter{Key: storedKey(key)}, Consumer: i.consumer},
+		After:  after,
+	}
+}
+
+// isHeldBack reports whether the replay of an earlier event of d's key has not succeeded. It looks
+// at the messages whose numbers are above checked.
+func (i *Inbox[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int64) (bool, error) {
 	if d.Key == "" {
 		return false, nil
 	}
-	p := ListDeadMessagesParams{
-		Filter: Filter{Filter: storage.Filter{Key: storedKey(d.Key)}, Consumer: i.consumer},
-		After:  pass.checked[d.Key],
-	}
+	p := i.ofKey(d.Key, checked)
 	for p.Limit = 1; ; p.Limit = min(10*p.Limit, sweepChunk) { // d itself is usually first
 		r, err := inTime(ctx, recordTimeout, i.store.ListDeadMessages, p)
 		if err != nil || len(r.Messages) == 0 {
 			return false, err
 		}
 		for _, earlier := range r.Messages {
-			switch p.After = earlier.Number; {
-			case earlier.Number >= d.Number:
+			if p.After = earlier.Number; earlier.Number >= d.Number {
 				return false, nil
-			case !earlier.isReplay(), i.mayPass(earlier):
-				pass.checked[d.Key] = earlier.Number
-			case earlier.RecordID() != d.RecordID():
-				return true, nil
+			}
+			if !i.holdsBack(earlier) || earlier.RecordID() == d.RecordID() {
+				continue
+			}
+			if known, err := i.knownVersion(ctx, &earlier); known == nil {
+				return true, err
 			}
 		}
 	}
 }
 
-// replayOne is reconsider for a message that this process has taken, and m is its event.
-func (i *Inbox[Tx]) replayOne(
-	ctx context.Context, d DeadMessage, m *outbox.Message,
-) (done bool, err error) {
-	handling, cancel := context.WithTimeout(i.passingHold(withArrival(ctx), m), replayTimeout)
-	defer cancel()
-	handling, span := i.startSpan(handling, m)
-	outcome, failed := i.apply(handling, m, i.call)
-	endSpan(span, outcome, nil)
-	switch {
-	case failed == nil:
-		if o := i.observerIn(ctx); outcome == OutcomeApplied && o != nil {
-			o.Observe(metrics.Replayed.With(1, i.consumer, m.TypeName()))
-		}
-		return true, i.resolve(ctx, d.Number)
-	case i.committedEarly(ctx, m, failed):
-		if err := i.resolve(ctx, d.Number); err != nil {
-			return true, err
-		}
-		_, err := i.parkCommitted(ctx, m, failed)
-		return true, err
-	case errors.Is(failed, ErrInFlight), errors.Is(failed, ErrUnknownVersion):
-		_, err := i.markReplay(ctx, d, true, d.Error) // for another process
-		return false, err
-	case !failed.isTheMessages(ctx):
-		_, err := i.markReplay(ctx, d, true, d.Error)
-		return false, errors.Join(failed, err)
-	}
-	d.Attempts++
-	d.Error = d.errorAfterReplay(storedError(ctx, m, failed.Err))
-	_, err = i.record(ctx, 0, d)
-	return i.isOlder && !d.Blocking, err // see mayPass
-}
+// holdsBack reports whether the later replays of d's key must wait for d.
+func (i *Inbox[Tx]) holdsBack(d DeadMessage) bool { return d.isReplay() && !i.mayPass(d) }
 
 // markReplay begins the replay of a dead message, or leaves it to another process. It reports false
 // if another one has been faster.

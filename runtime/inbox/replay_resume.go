@@ -17,6 +17,14 @@ const (
 	maxReplayStarts = 3
 )
 
+// replays is the state that Upkeep keeps between calls.
+type replays struct {
+	search    replaySearch
+	anyDead   bool             // as of the last sweep
+	unscanned int              // calls since the last search for interrupted replays
+	begun     map[int64]string // the errors of the replays that this search found, by number
+}
+
 func interruptedText(start int) string {
 	return fmt.Sprintf("%s (start %d of %d)", replayInterrupted, start, maxReplayStarts)
 }
@@ -75,7 +83,7 @@ func (i *Inbox[Tx]) resumeReplays(ctx context.Context) error {
 	if !resumed {
 		return nil
 	}
-	state.skips = 0
+	state.search.skips = 0
 	return i.replay(ctx)
 }
 

@@ -17,8 +17,14 @@ type RetryConfig struct {
 	// Attempt passes a waiting message to the handler for about the nth time, with ctx's values.
 	// After a failure it also returns the delay until the next attempt. It is required.
 	Attempt func(ctx context.Context, m *outbox.Message, n int) (Outcome, time.Duration, error)
-	// Concurrency is how many keys are retried at a time. Defaults to 1.
+	// Replay, if set, passes a dead message to h with ctx's values, and Run then runs the requested
+	// replays too. The message is as the inbox received it, so h is the inbox without its wrappers.
+	Replay func(ctx context.Context, h Handler, m *outbox.Message) (Outcome, error)
+	// Concurrency is how many keys are retried or replayed at a time. Defaults to 1.
 	Concurrency int
+	// Slots, if set, is a semaphore that deliveries share. A key holds one element while its
+	// handler runs.
+	Slots chan struct{}
 	// MaxMessages and MaxBytes limit the consumer's waiting messages and their payloads. Each
 	// further replica can exceed them by about 5%. They default to 200,000 and 256 MiB.
 	MaxMessages, MaxBytes int64
@@ -46,9 +52,11 @@ type holder interface {
 	canWait(*outbox.Message, *HandlerError) bool
 	canFollow(*outbox.Message) bool
 	survey(context.Context) (survey, error)
-	addWaiting(context.Context, []DeadMessage, time.Duration, error) error
+	addWaiting(context.Context, []DeadMessage, bool, time.Duration, error) (int, error)
 	listHolds(context.Context, int) ([]Hold, error)
-	retryHold(context.Context, Hold, attemptFunc) (bool, error)
+	retryHold(context.Context, Hold, RetryConfig) (bool, error)
+	findReplays(context.Context, *replaySearch, func(DeadMessage)) error
+	replayKey(context.Context, DeadMessage, RetryConfig, func() bool) error
 }
 
 func (i *Inbox[Tx]) holdState() *holds { return &i.holds }
@@ -107,15 +115,16 @@ func (r *Retrier) Store(
 	} else {
 		all[0].noteFailure(ctx, cause)
 	}
-	err = r.inbox.addWaiting(ctx, all[:g.messages], delay, g.refusal)
-	switch r.release(g, err == nil); {
-	case errors.Is(err, errNoChange):
+	n, err := r.inbox.addWaiting(ctx, all[:g.messages], errors.Is(cause, ErrBlocked), delay,
+		g.refusal)
+	switch r.release(g, err == nil && n > 0); {
+	case errors.Is(err, errNoChange), errors.Is(err, errRowChanged):
 		return 0, nil
 	case err != nil:
 		return 0, err
 	}
 	r.wake()
-	return int(g.messages), nil
+	return n, nil
 }
 
 func (r *Retrier) wake() {
@@ -133,7 +142,7 @@ func (r *Retrier) RunOnce(ctx context.Context) error {
 	all, err := r.inbox.listHolds(ctx, duePage)
 	for _, h := range all {
 		if h.Due && ctx.Err() == nil {
-			_, failure := r.inbox.retryHold(ctx, h, r.config.Attempt)
+			_, failure := r.inbox.retryHold(ctx, h, r.config)
 			err = cmp.Or(err, failure)
 		}
 	}
@@ -158,6 +167,9 @@ func (r *Retrier) Run(ctx context.Context) {
 	defer running.Wait()
 	var busy sync.Map // by Hold.ID, since an attempt can outlast its lease
 	slots := make(chan struct{}, r.config.Concurrency)
+	if r.config.Replay != nil {
+		running.Go(func() { r.runReplays(ctx, slots) })
+	}
 	for ctx.Err() == nil {
 		all, _ := r.inbox.listHolds(ctx, duePage+cap(slots)) // Upkeep reports an outage
 		started := false
@@ -165,7 +177,9 @@ func (r *Retrier) Run(ctx context.Context) {
 			if _, isBusy := busy.Load(h.ID); isBusy || !h.Due || ctx.Err() != nil {
 				continue
 			}
-			slots <- struct{}{}
+			if !take(ctx, slots) {
+				return
+			}
 			busy.Store(h.ID, true)
 			started = true
 			running.Go(func() {
@@ -183,13 +197,63 @@ func (r *Retrier) Run(ctx context.Context) {
 
 func (r *Retrier) retry(ctx context.Context, h Hold) {
 	began := time.Now()
-	stuck, err := r.inbox.retryHold(ctx, h, r.config.Attempt)
+	stuck, err := r.inbox.retryHold(ctx, h, r.config)
 	if err != nil && ctx.Err() == nil {
 		r.config.Logger.WarnContext(ctx, "retrying waiting messages failed",
 			"consumer", h.Consumer, "error", err)
 		pause(ctx, UpkeepInterval, nil)
 	} else if stuck {
 		pause(ctx, min(max(20*time.Since(began), minFailurePause), maxFailurePause), nil)
+	}
+}
+
+// runReplays starts the requested replays of each key until ctx is done, and waits for them.
+func (r *Retrier) runReplays(ctx context.Context, slots chan struct{}) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var busy sync.Map // by Hold.ID
+	start := func(d DeadMessage) {
+		id := r.inbox.holdOf(&d.Message).ID
+		if _, isBusy := busy.Load(id); isBusy || !take(ctx, slots) {
+			return
+		}
+		busy.Store(id, true)
+		running.Go(func() {
+			defer busy.Delete(id)
+			r.replay(ctx, d, slots)
+		})
+	}
+	for search := new(replaySearch); ctx.Err() == nil; pause(ctx, UpkeepInterval, nil) {
+		_ = r.inbox.findReplays(ctx, search, start) // Upkeep reports an outage
+	}
+}
+
+// replay runs the replays of a key, for which the caller has taken a slot.
+func (r *Retrier) replay(ctx context.Context, first DeadMessage, slots chan struct{}) {
+	hasSlot := true
+	defer func() {
+		if hasSlot {
+			<-slots
+		}
+	}()
+	err := r.inbox.replayKey(ctx, first, r.config, func() bool {
+		<-slots
+		hasSlot = take(ctx, slots)
+		return hasSlot
+	})
+	if err != nil && ctx.Err() == nil {
+		r.config.Logger.WarnContext(ctx, "replaying dead messages failed; retrying",
+			"consumer", first.Consumer, "error", err)
+	}
+}
+
+// take adds an element to a semaphore. It reports false if ctx ends first.
+func take(ctx context.Context, slots chan struct{}) bool {
+	select {
+	case slots <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 

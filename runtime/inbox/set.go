@@ -11,6 +11,7 @@ import (
 type member struct {
 	ctx      context.Context
 	message  *outbox.Message
+	pass     pass
 	run      *run
 	previous *member // in the run
 	// outcome stays OutcomeFailed while the member is pending. OutcomeParked means that the
@@ -21,8 +22,11 @@ type member struct {
 
 // fitsSet reports whether m may be passed to its handler with other events.
 func (i *Inbox[Tx]) fitsSet(ctx context.Context, m *outbox.Message) bool {
-	return i.sets != nil && i.sets.refused.Load() == nil && i.canShare(m) &&
-		!i.passesHold(ctx, m) && !i.sets.isSingled(m.ID)
+	if i.sets == nil || i.sets.refused.Load() != nil || !i.canShare(m) {
+		return false
+	}
+	p := i.passOf(ctx, m)
+	return !p.isAlone && !i.sets.isSingled(chanceOf(m, p))
 }
 
 // handleInSet is handle for a message that may share a call of its handler. The first message of a
@@ -30,7 +34,7 @@ func (i *Inbox[Tx]) fitsSet(ctx context.Context, m *outbox.Message) bool {
 func (i *Inbox[Tx]) handleInSet(
 	ctx context.Context, m *outbox.Message, p *place,
 ) (Outcome, error) {
-	d := &member{ctx: ctx, message: m}
+	d := &member{ctx: ctx, message: m, pass: i.passOf(ctx, m)}
 	if p != nil {
 		p.run.add(i.sets, d)
 		close(p.joined)
@@ -54,35 +58,35 @@ func (i *Inbox[Tx]) handleInSet(
 		return outcome, nil
 	}
 	if failed.Called {
-		i.sets.single(m.ID)
+		i.sets.single(chanceOf(m, d.pass))
 	}
 	return i.fail(ctx, m, failed)
 }
 
 // applySet applies members in one transaction, and bisects them if the handler fails. It leaves
-// those pending that must be handled singly, and their successors.
-func (i *Inbox[Tx]) applySet(members []*member) {
+// those pending that must be handled singly, and their successors. It calls release if it is slow.
+func (i *Inbox[Tx]) applySet(members []*member, release func()) {
 	if members = eligible(members); len(members) < 2 {
 		return
 	}
-	t := &setTx[Tx]{Inbox: i, members: members}
+	t := &setTx[Tx]{Inbox: i, members: members, release: release}
 	switch err := t.commit(); {
 	case err == nil:
 		t.settle()
 	case errors.Is(err, errExcluded):
-		i.applySet(t.admitted)
+		i.applySet(t.admitted, release)
 	case !t.called: // such as an outage, or a claim that waited for another delivery
 		if isDenied(err) {
 			i.sets.refused.Store(&err)
 		}
 	case t.settleCommitted(err):
-	case errors.Is(err, context.DeadlineExceeded): // each half could take as long again
+	case t.gaveUp.Load(), errors.Is(err, context.DeadlineExceeded): // each half could take as long again
 		for _, d := range t.fresh {
-			i.sets.single(d.message.ID)
+			i.sets.single(chanceOf(d.message, d.pass))
 		}
 	default:
-		i.applySet(members[:len(members)/2])
-		i.applySet(members[len(members)/2:])
+		i.applySet(members[:len(members)/2], release)
+		i.applySet(members[len(members)/2:], release)
 	}
 }
 

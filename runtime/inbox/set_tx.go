@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
@@ -16,6 +17,8 @@ var errExcluded = errors.New("inbox: the set must be claimed again without some 
 type setTx[Tx any] struct {
 	*Inbox[Tx]
 	members []*member
+	release func()      // lets another set start
+	gaveUp  atomic.Bool // it was cancelled because it kept several keys waiting
 
 	fresh, duplicates []*member
 	admitted          []*member // both, in order
@@ -33,18 +36,23 @@ func (t *setTx[Tx]) commit() (err error) {
 	ctx, cancel := untilAnyEnds(all[0], all)
 	defer cancel()
 	if deadline, ok := ctx.Deadline(); ok {
-		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
-		defer cancel()
+		var stop context.CancelFunc
+		ctx, stop = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer stop()
 	}
 	writes := (*wake.Bell)(t.store.Doorbell()).Hold()
 	defer func() { writes.End(err == nil) }()
 	options := t.txOptions(ctx)
-	options.Set = true
+	options.Set, options.Retry = true, false
 	_, err = t.store.InTx(ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
+		defer t.sets.patience.watch(len(t.members), func() { t.giveUp(cancel) })()
 		t.fresh, t.duplicates, t.admitted, t.due, t.called = nil, nil, nil, 0, false
 		claims, err := t.claimAll(ctx, tx)
 		if err == nil {
 			err = t.sort(tx, claims)
+		}
+		if err == nil {
+			err = t.checkStored(ctx, tx)
 		}
 		if err != nil || len(t.fresh) == 0 {
 			return err
@@ -54,6 +62,26 @@ func (t *setTx[Tx]) commit() (err error) {
 		return t.callSet(ctx, tx, t.fresh)
 	}})
 	return withDeadline(ctx, err)
+}
+
+// giveUp stops a slow set from delaying other keys. A set of one key may continue.
+func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
+	if t.members[0].run != t.members[len(t.members)-1].run {
+		t.gaveUp.Store(true)
+		cancel()
+	}
+	t.release()
+}
+
+// checkStored is checkRows for the fresh members.
+func (t *setTx[Tx]) checkStored(ctx context.Context, tx Tx) error {
+	var rows []*DeadMessage
+	for _, d := range t.fresh {
+		if d.pass.row != nil {
+			rows = append(rows, d.pass.row)
+		}
+	}
+	return t.checkRows(ctx, tx, rows...)
 }
 
 // claimAll returns each member's claim, or zero if it was not tried. It redispatches duplicates.

@@ -63,6 +63,9 @@ type Store[Tx any] interface {
 	ReadHeld(context.Context, Tx, ReadHeldParams) (ReadHeldResult, error)
 	// ChangeHeld changes the messages of a locked hold.
 	ChangeHeld(context.Context, Tx, ChangeHeldParams) (ChangeHeldResult, error)
+	// ReadStates returns the Number, Blocking and Replays of those messages that are still stored.
+	// It takes no locks.
+	ReadStates(context.Context, Tx, WaitingMessagesParams) (ReadHeldResult, error)
 	// ListHolds returns the ID and Due of a consumer's holds, earliest retry first.
 	ListHolds(context.Context, ListHoldsParams) (ListHoldsResult, error)
 	// ListResolvedHeads returns the heads that are parked or gone, of holds that are not due.

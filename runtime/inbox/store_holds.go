@@ -43,6 +43,7 @@ type ChangeHeldParams struct {
 	Add    []DeadMessage // stored as waiting, in order, unless they are in the dead inbox already
 	Failed []DeadMessage // their Attempts and Error are saved, if they are still waiting
 	Delete []int64       // by Number, unless they have been parked
+	Waited time.Duration // how long the first of Add has waited already, which its DiedAt includes
 }
 
 // ChangeHeldResult is the result of Store.ChangeHeld.
@@ -100,6 +101,14 @@ func (BaseStore[Tx]) ReadHeld(context.Context, Tx, ReadHeldParams) (ReadHeldResu
 // ChangeHeld returns storage.ErrUnsupported.
 func (BaseStore[Tx]) ChangeHeld(context.Context, Tx, ChangeHeldParams) (ChangeHeldResult, error) {
 	return ChangeHeldResult{}, storage.ErrUnsupported
+}
+
+// ReadStates returns storage.ErrUnsupported. The inbox then notices an operator's change when it
+// next reads the key's messages.
+func (BaseStore[Tx]) ReadStates(
+	context.Context, Tx, WaitingMessagesParams,
+) (ReadHeldResult, error) {
+	return ReadHeldResult{}, storage.ErrUnsupported
 }
 
 // ListHolds returns storage.ErrUnsupported.

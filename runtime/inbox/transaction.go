@@ -16,7 +16,7 @@ var brief = TxOptions{Idle: recordTimeout}
 func (i *Inbox[Tx]) txOptions(ctx context.Context) TxOptions {
 	return TxOptions{
 		Owner: i.consumer, Isolation: i.config.Isolation, Settings: i.settings, Repeatable: true,
-		Retry: i.isWaiting(ctx),
+		Retry: i.isStored(ctx),
 	}
 }
 
@@ -24,7 +24,7 @@ func (i *Inbox[Tx]) txOptions(ctx context.Context) TxOptions {
 // are handled singly.
 func (i *Inbox[Tx]) batchOptions(batch []*delivery) TxOptions {
 	o := i.txOptions(batch[0].ctx)
-	o.Repeatable = false
+	o.Repeatable, o.Retry = false, false
 	for _, d := range batch {
 		if deadline, ok := d.ctx.Deadline(); ok {
 			o.Idle = max(o.Idle, handlertx.IdleUntil(deadline))
@@ -54,7 +54,14 @@ func (i *Inbox[Tx]) parkCommitted(
 		Message: *m, Consumer: i.consumer, Error: storedError(ctx, m, failed.Err), Attempts: 1,
 	}
 	d.ReplayID = uuid.NewSHA1(m.RecordID(), []byte("committed"))
-	if _, err := i.record(ctx, 0, d); err != nil {
+	var err error
+	if p := i.passOf(ctx, m); p.isReplay { // the request must not carry over to the new row
+		err = i.resolve(context.WithoutCancel(ctx), p.row.Number)
+	}
+	if err == nil {
+		_, err = i.record(ctx, 0, d, nil)
+	}
+	if err != nil {
 		failed.Err = fmt.Errorf("%w (the failure could not be recorded: %v)", failed.Err, err)
 		return OutcomeFailed, failed
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -78,10 +79,10 @@ func maintain(ctx context.Context, logger *slog.Logger, m Maintained) {
 	}
 }
 
-// Upkeep implements Maintained. It tells other replicas which events this release handles, runs
-// requested replays, removes applied messages from the dead inbox, resumes their keys, measures
-// the rest, and forgets events whose retention has ended. If the inbox has no Retrier, it also
-// retries waiting messages. If it runs already, it does nothing.
+// Upkeep implements Maintained. It tells other replicas which events this release handles, removes
+// applied messages from the dead inbox, resumes their keys, measures the rest, and forgets events
+// whose retention has ended. It also runs requested replays unless a subscriber calls it, and
+// retries waiting messages if the inbox has no Retrier. If it runs already, it does nothing.
 func (i *Inbox[Tx]) Upkeep(ctx context.Context) error {
 	if !i.upkeep.TryLock() {
 		return nil
@@ -103,6 +104,20 @@ func (i *Inbox[Tx]) Upkeep(ctx context.Context) error {
 		}
 	}
 	return all
+}
+
+// upkeepRetries stands in for a subscriber's settings, for an inbox that has no subscriber.
+func (i *Inbox[Tx]) upkeepRetries() RetryConfig {
+	handle := func(ctx context.Context, h Handler, m *outbox.Message) (Outcome, error) {
+		ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
+		defer cancel()
+		return h.Handle(ctx, m)
+	}
+	try := func(ctx context.Context, m *outbox.Message, n int) (Outcome, time.Duration, error) {
+		outcome, err := handle(ctx, i, m)
+		return outcome, backoff.Delay(n, time.Second, time.Minute), err
+	}
+	return RetryConfig{Attempt: try, Replay: handle}
 }
 
 // sweepChunk is how many dead messages one call of sweep checks.

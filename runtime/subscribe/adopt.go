@@ -53,5 +53,8 @@ func (s *Subscriber) callHandler(ctx context.Context, d *Delivery) (inbox.Outcom
 	if d.Err != nil {
 		return s.handler.(unreadableHandler).HandleUnreadable(ctx, d.Message, d.Err)
 	}
+	if d.handler != nil {
+		return d.handler.Handle(ctx, d.Message)
+	}
 	return s.handler.Handle(ctx, d.Message)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -106,9 +107,10 @@ type Delivery struct {
 	// Receipt answers the broker.
 	Receipt
 
-	size  int // see budget.measure
-	route route
-	began time.Time // of its attempt
+	size    int // see budget.measure
+	route   route
+	began   time.Time     // of its attempt
+	handler inbox.Handler // if set, it replaces the subscriber's
 }
 
 // Receipt reports the outcome of a delivery to the broker. Exactly one of Ack, Nack, Release and

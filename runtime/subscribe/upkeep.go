@@ -41,7 +41,7 @@ func (u *upkeep) start(ctx context.Context, s *Subscriber) {
 	decoding := incoming.WithSubscriber(ctx, &s.reader)
 	running.Go(func() { inbox.Maintain(decoding, s.config.Logger, s.handler) })
 	if s.retrier != nil {
-		running.Go(func() { s.retrier.Run(ctx) })
+		running.Go(func() { s.retrier.Run(decoding) })
 	}
 	u.stop = func(drain context.Context) {
 		defer abort()

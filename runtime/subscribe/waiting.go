@@ -30,7 +30,8 @@ type TopicSource interface {
 func (s *Subscriber) newRetrier() *inbox.Retrier {
 	source, ok := s.source.(TopicSource)
 	return inbox.NewRetrier(s.handler, inbox.RetryConfig{
-		Attempt: s.retryStored, Concurrency: s.config.Concurrency / 2, Logger: s.config.Logger,
+		Attempt: s.retryStored, Replay: s.replay, Logger: s.config.Logger,
+		Concurrency: s.config.Concurrency / 2, Slots: s.slots,
 		MaxMessages: int64(s.config.MaxWaiting), MaxBytes: s.config.MaxWaitingBytes,
 		ByTopic: ok && source.OrdersByTopic(),
 	})
@@ -139,17 +140,8 @@ func (l *lanes) hasStored(d *Delivery) bool {
 func (s *Subscriber) retryStored(
 	ctx context.Context, m *outbox.Message, n int,
 ) (inbox.Outcome, time.Duration, error) {
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-ctx.Done():
-		return inbox.OutcomeFailed, 0, ctx.Err()
-	}
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(s.upkeep.work, cancel)()
 	d := &Delivery{Message: m, Topic: m.Topic, Attempt: n}
-	outcome, err := s.attempt(ctx, d)
+	outcome, err := s.attemptStored(ctx, d)
 	log := s.config.Logger.With("event", m.TypeName(), "id", m.ID)
 	if err == nil {
 		s.recordOutcome(ctx, log, d, outcome)
@@ -158,4 +150,20 @@ func (s *Subscriber) retryStored(
 	f := s.failureOf(d, err)
 	f.record(ctx, s.withOrigin(log, d.Message), d, err)
 	return outcome, f.delay, err
+}
+
+// replay implements inbox.RetryConfig.Replay.
+func (s *Subscriber) replay(
+	ctx context.Context, h inbox.Handler, m *outbox.Message,
+) (inbox.Outcome, error) {
+	return s.attemptStored(ctx, &Delivery{Message: m, Topic: m.Topic, Attempt: 1, handler: h})
+}
+
+// attemptStored is attempt for a message from the database. Like a delivery's handler, its handler
+// may finish within DrainTimeout after ctx has ended.
+func (s *Subscriber) attemptStored(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(s.upkeep.work, cancel)()
+	return s.attempt(ctx, d)
 }

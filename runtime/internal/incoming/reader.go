@@ -167,6 +167,9 @@ func WithSubscriber(ctx context.Context, r *Reader) context.Context {
 	return context.WithValue(ctx, subscriberKey{}, r)
 }
 
+// HasSubscriber reports whether ctx comes from WithSubscriber.
+func HasSubscriber(ctx context.Context) bool { return ctx.Value(subscriberKey{}) != nil }
+
 // useSubscriber copies the settings of the reader in ctx, if there is one.
 func (r *Reader) useSubscriber(ctx context.Context) {
 	r.Decoders = nil

@@ -1,0 +1,90 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// pass names a message that may be claimed although its key is held. It travels in the context,
+// because a user's wrappers stand between a Retrier and the inbox.
+type pass struct {
+	consumer string
+	event    outbox.ID
+	row      *DeadMessage // set if the message comes from the database, not from the broker
+	isReplay bool
+	isAlone  bool // it would probably fail the others in a set or batch
+}
+
+type passKey struct{}
+
+func (p pass) in(ctx context.Context) context.Context {
+	return context.WithValue(ctx, passKey{}, p)
+}
+
+func (i *Inbox[Tx]) passingHold(ctx context.Context, m *outbox.Message) context.Context {
+	return pass{consumer: i.consumer, event: m.ID}.in(ctx)
+}
+
+// passOf returns m's pass, or the zero value. A handler may give its context to another inbox.
+func (i *Inbox[Tx]) passOf(ctx context.Context, m *outbox.Message) pass {
+	if p, _ := ctx.Value(passKey{}).(pass); p.consumer == i.consumer && p.event == m.ID {
+		return p
+	}
+	return pass{}
+}
+
+// isStored reports whether the message comes from the database, so that the broker has no copy.
+func (i *Inbox[Tx]) isStored(ctx context.Context) bool {
+	p, _ := ctx.Value(passKey{}).(pass)
+	return p.consumer == i.consumer && p.row != nil
+}
+
+var errRowChanged = fmt.Errorf("the stored message has changed since it was read: %w", ErrInFlight)
+
+// checkRows returns errRowChanged if any of the rows has been parked, withdrawn or deleted since it
+// was read. It skips nil rows. It takes no lock, so that a slow handler cannot delay a command.
+func (i *Inbox[Tx]) checkRows(ctx context.Context, tx Tx, rows ...*DeadMessage) error {
+	var p WaitingMessagesParams
+	for _, row := range rows {
+		if row != nil {
+			p.Numbers = append(p.Numbers, row.Number)
+		}
+	}
+	if len(p.Numbers) == 0 {
+		return nil
+	}
+	r, err := i.store.ReadStates(ctx, tx, p)
+	if errors.Is(err, storage.ErrUnsupported) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	states := make(map[int64]*DeadMessage, len(r.Messages))
+	for n := range r.Messages {
+		states[r.Messages[n].Number] = &r.Messages[n]
+	}
+	if slices.ContainsFunc(rows, func(row *DeadMessage) bool {
+		return row != nil && row.differsFrom(states[row.Number])
+	}) {
+		return errRowChanged
+	}
+	return nil
+}
+
+// differsFrom reports whether now, the current state of d's row, rules out an attempt at d.
+func (d *DeadMessage) differsFrom(now *DeadMessage) bool {
+	return now == nil || now.Blocking != d.Blocking || !d.Blocking && now.Replays != d.Replays
+}
+
+// checkClaimed makes the checks between a fresh claim and its handler.
+func (i *Inbox[Tx]) checkClaimed(ctx context.Context, tx Tx, m *outbox.Message) error {
+	if err := i.checkHorizon(ctx, tx); err != nil {
+		return err
+	}
+	return i.checkRows(ctx, tx, i.passOf(ctx, m).row)
+}

@@ -1,0 +1,238 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/external"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// keyReplay runs the requested replays of one key, a page at a time. It marks only the first
+// message of each page as begun, because that one holds back other processes from the rest.
+type keyReplay[Tx any] struct {
+	*Inbox[Tx]
+	turn
+	first   DeadMessage
+	checked int64 // the number up to which no message holds back a replay
+	limit   int   // of the next page
+	// isCareful is set after a crash. Each message is then marked, so that the cause is found.
+	isCareful bool
+	unknown   []*DeadMessage // the page's versions in whose place another is replayed
+}
+
+// replayKey runs the replays of a key from first on, until one does not succeed. Between turns it
+// calls yield, which lets other keys run and reports whether to continue.
+func (i *Inbox[Tx]) replayKey(
+	ctx context.Context, first DeadMessage, c RetryConfig, yield func() bool,
+) error {
+	if common := shared.From(ctx); common != nil {
+		common.InboxBusy.Add(1)
+		defer common.InboxBusy.Add(-1)
+	}
+	k := &keyReplay[Tx]{Inbox: i, first: first, limit: minPage}
+	k.slots = c.Slots
+	k.try = func(ctx context.Context, m *outbox.Message, _ int) (Outcome, time.Duration, error) {
+		outcome, err := c.Replay(ctx, i, m)
+		return outcome, 0, err
+	}
+	for began := time.Now(); ; {
+		if more, err := k.replayPage(ctx); err != nil || !more || first.Key == "" {
+			return err
+		}
+		if time.Since(began) > turnLength {
+			if !yield() {
+				return nil
+			}
+			began = time.Now()
+		}
+	}
+}
+
+// replayPage reports whether the key may have more messages to replay now.
+func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
+	read, isLast, err := k.read(ctx)
+	if err != nil || len(read) == 0 {
+		return false, err
+	}
+	rows, isCut, err := k.runnable(ctx, read)
+	if err != nil || len(rows) == 0 {
+		k.first.Number = read[len(read)-1].Number + 1
+		return !isCut && !isLast, err
+	}
+	head := *rows[0]
+	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
+		return false, err
+	}
+	if k.isCareful = k.isCareful || head.replayStarts() > 0; k.isCareful {
+		rows, isLast = rows[:1], false
+	}
+	page, err := k.entries(ctx, rows)
+	if len(page) == 0 {
+		if !errors.Is(err, incoming.ErrUnavailable) {
+			_, err = k.markReplay(ctx, head, false, storedError(ctx, &head.Message, err))
+		}
+		return false, err
+	}
+	begun := interruptedText(head.replayStarts()%maxReplayStarts + 1)
+	if taken, err := k.markReplay(ctx, head, false, begun); err != nil || !taken {
+		return false, err // another process has it
+	}
+	tried := k.tryPage(ctx, &k.turn, page)
+	if len(tried) == 0 {
+		_, err := k.markReplay(ctx, head, true, head.Error)
+		return false, err
+	}
+	more, err = k.settle(ctx, tried)
+	k.first.Number, k.limit = tried[len(tried)-1].row.Number+1, k.pageSizeAfter(tried)
+	k.checked = k.first.Number - 1
+	return more && !(isLast && len(tried) == len(rows)), err
+}
+
+// read returns a page of the key's dead messages that starts with a requested replay, and whether
+// the key has no others. It passes over messages that were not requested without their payloads.
+func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
+	if k.first.Key == "" {
+		return []DeadMessage{k.first}, true, nil
+	}
+	p := k.ofKey(k.first.Key, k.first.Number-1)
+	for p.Limit, p.Payloads = k.limit, true; ; {
+		r, err := inTime(ctx, recordTimeout, k.store.ListDeadMessages, p)
+		at := slices.IndexFunc(r.Messages, func(d DeadMessage) bool { return d.Replaying })
+		switch isLast = len(r.Messages) < p.Limit; {
+		case err != nil, at < 0 && isLast:
+			return nil, true, err
+		case at < 0:
+			p.After, p.Limit, p.Payloads = r.Messages[len(r.Messages)-1].Number, sweepChunk, false
+		case !p.Payloads:
+			p.After, p.Limit, p.Payloads = r.Messages[at].Number-1, k.limit, true
+		default:
+			return r.Messages[at:], isLast, nil
+		}
+	}
+}
+
+// runnable returns the requested replays among rows. It stops at a message that holds back the
+// rest, and reports whether it did.
+func (k *keyReplay[Tx]) runnable(
+	ctx context.Context, rows []DeadMessage,
+) (requested []*DeadMessage, isCut bool, _ error) {
+	k.unknown = nil
+	for _, d := range rows {
+		if d = d.delivered(); !d.Replaying && !k.holdsBack(d) {
+			continue
+		}
+		switch known, err := k.knownVersion(ctx, &d); {
+		case err != nil:
+			return nil, true, err
+		case known != nil && d.Replaying && !known.Replaying && known.Replays < d.Replays:
+			_, err := inTime(ctx, recordTimeout, k.store.ReplayDeadMessages,
+				ReplayDeadMessagesParams{Numbers: []int64{known.Number}})
+			return requested, true, err // the next search finds it
+		case known != nil:
+			k.unknown = append(k.unknown, &d)
+		case !d.Replaying, !k.names[d.Type] && d.Type != external.Untyped:
+			return requested, true, nil // it has failed, or waits for another release
+		default:
+			requested = append(requested, &d)
+		}
+	}
+	return requested, false, nil
+}
+
+// entries reads the events in rows. It stops at the first that it cannot accept, with the reason.
+func (k *keyReplay[Tx]) entries(ctx context.Context, rows []*DeadMessage) (page []*entry, _ error) {
+	for _, d := range rows {
+		m, err := k.reread(ctx, *d)
+		if err == nil && !k.acceptsSource(m) {
+			err = ErrUnexpectedSource
+		}
+		if err != nil {
+			return page, err
+		}
+		e := k.newEntry(d, m)
+		e.isReplay, e.isAlone = true, k.isCareful
+		page = append(page, e)
+	}
+	return page, nil
+}
+
+// settle saves the results of a page, and reports whether later replays of the key may start.
+func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, all error) {
+	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	var applied []int64
+	var ignored []*DeadMessage
+	more = true
+	for n, e := range tried {
+		switch {
+		case e.isApplied():
+			applied = append(applied, e.row.Number)
+			for _, version := range k.versionsOf(e) {
+				applied = append(applied, version.Number)
+			}
+		case e.Outcome == OutcomeIgnored:
+			ignored = append(ignored, e.row)
+		case e.Err != nil:
+			mayPass, err := k.settleFailure(ctx, e, n == 0)
+			more, all = more && mayPass, errors.Join(all, err)
+		}
+	}
+	if len(applied) > 0 {
+		all = errors.Join(all, k.resolve(saving, applied...))
+	}
+	if len(ignored) > 0 {
+		_, err := k.store.InTx(saving, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
+			return k.removeParked(saving, tx, ignored...)
+		}})
+		all = errors.Join(all, err)
+	}
+	return more, all
+}
+
+// settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later
+// search or another process. It reports whether later replays of the key may start.
+func (k *keyReplay[Tx]) settleFailure(
+	ctx context.Context, e *entry, isMarked bool,
+) (mayPass bool, err error) {
+	d := *e.row
+	var failed *HandlerError
+	if !errors.As(e.Err, &failed) || !failed.isTheMessages(ctx) {
+		if isMarked {
+			_, err = k.markReplay(ctx, d, true, d.Error)
+		}
+		if errors.Is(e.Err, ErrInFlight) || errors.Is(e.Err, ErrUnknownVersion) {
+			return false, err
+		}
+		return false, errors.Join(e.Err, err)
+	}
+	text := storedError(ctx, e.message, failed.Err)
+	if !isMarked {
+		_, err = k.markReplay(ctx, d, false, text)
+	}
+	for _, version := range k.versionsOf(e) {
+		_, failure := k.markReplay(ctx, *version, false, errVersionParked.Error())
+		err = cmp.Or(err, failure)
+	}
+	d.Attempts++
+	d.Error = d.errorAfterReplay(text)
+	if _, failure := k.record(ctx, 0, d, e.row); !errors.Is(failure, errRowChanged) {
+		err = cmp.Or(err, failure)
+	}
+	return k.isOlder && !d.Blocking, err // see Inbox.mayPass
+}
+
+// versionsOf returns the unknown versions of e's event in the page.
+func (k *keyReplay[Tx]) versionsOf(e *entry) (all []*DeadMessage) {
+	for _, d := range k.unknown {
+		if d.RecordID() == e.row.RecordID() {
+			all = append(all, d)
+		}
+	}
+	return all
+}
