@@ -61,7 +61,7 @@ const maxFetchBytes = 2 << 20
 
 // clientOptions puts what a member needs around the user's options.
 func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []kgo.Opt {
-	return slices.Concat(impatient, []kgo.Opt{
+	return noticeNewPartitions(slices.Concat(impatient, []kgo.Opt{
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		kgo.FetchMaxBytes(maxFetchBytes),
 		kgo.FetchMaxWait(500 * time.Millisecond),
@@ -77,7 +77,23 @@ func (m *member) clientOptions(options []kgo.Opt, drainTimeout time.Duration) []
 		kgo.OnOffsetsFetched(m.assigned),
 		kgo.OnPartitionsRevoked(m.revoked),
 		kgo.OnPartitionsLost(m.lost),
-	})
+	}))
+}
+
+// metadataAge is how often a consumer asks for its topics' partitions. The client's default is five
+// minutes, and nothing else tells a group that partitions were added.
+const metadataAge = 10 * time.Second
+
+// noticeNewPartitions puts kgo.MetadataMaxAge before a consumer's options, which can override it.
+// The client refuses an age below kgo.MetadataMinAge, so the age is doubled until it is accepted.
+func noticeNewPartitions(options []kgo.Opt) []kgo.Opt {
+	for age := metadataAge; age < 5*time.Minute; age *= 2 {
+		all := slices.Concat([]kgo.Opt{kgo.MetadataMaxAge(age)}, options)
+		if kgo.ValidateOpts(all...) == nil {
+			return all
+		}
+	}
+	return options
 }
 
 // all returns the partitions that are assigned to the member.

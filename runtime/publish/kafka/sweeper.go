@@ -58,7 +58,7 @@ func NewSweeper(options []kgo.Opt, config SweeperConfig) (*Sweeper, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Sweeper{options: all, topics: topics, config: config}, nil
+	return &Sweeper{options: noticeNewPartitions(all), topics: topics, config: config}, nil
 }
 
 // Close closes the connections of CheckTopic, CheckLimits and MaxPayload.
