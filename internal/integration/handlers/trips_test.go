@@ -122,7 +122,6 @@ func unsendable(w *world) {
 		_ = inserts(make(chan int))(t)
 		return t.write()
 	}
-	w.want("the first try used an attempt", try(h) == failed, false)
-	w.want("second try", try(h), done)
+	w.want("first try", try(h), done)
 	w.effects(1)
 }

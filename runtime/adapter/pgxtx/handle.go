@@ -21,7 +21,7 @@ type handle struct {
 
 func (h *handle) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
 	return get(h, func() (tag pgconn.CommandTag, _ error) {
-		joined, err := h.t.route(ctx, sql, args)
+		joined, err := h.t.route(ctx, &pgx.QueuedQuery{SQL: sql, Arguments: args})
 		switch {
 		case err != nil:
 			return tag, err
@@ -35,7 +35,8 @@ func (h *handle) Exec(ctx context.Context, sql string, args ...any) (pgconn.Comm
 
 func (h *handle) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	return h.query(func(r *rows) (err error) {
-		switch r.joined, err = h.t.route(ctx, sql, args); {
+		r.joined, err = h.t.route(ctx, &pgx.QueuedQuery{SQL: sql, Arguments: args})
+		switch {
 		case r.joined != nil:
 			r.Rows, err = r.joined.Query()
 		case err == nil:
@@ -48,7 +49,8 @@ func (h *handle) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, 
 func (h *handle) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
 	r := &row{h: h}
 	r.err = h.do(func() (err error) {
-		switch r.joined, err = h.t.route(ctx, sql, args); {
+		r.joined, err = h.t.route(ctx, &pgx.QueuedQuery{SQL: sql, Arguments: args})
+		switch {
 		case r.joined != nil:
 			r.Row = r.joined.QueryRow()
 		case err == nil:
@@ -62,15 +64,8 @@ func (h *handle) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 func (h *handle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 	r := &results{h: h}
 	r.BatchResults, r.err = get(h, func() (pgx.BatchResults, error) {
-		joins := b.Len() > 0
-		for _, q := range b.QueuedQueries {
-			joins = h.t.joins(q.SQL, q.Arguments) && joins
-		}
-		if joins {
-			return h.t.send(ctx, b.QueuedQueries...)
-		}
-		if err := h.t.flush(ctx); err != nil {
-			return nil, err
+		if joined, err := h.t.route(ctx, b.QueuedQueries...); joined != nil || err != nil {
+			return joined, err
 		}
 		return h.Tx.SendBatch(ctx, b), nil
 	})
@@ -83,7 +78,7 @@ func (h *handle) SendBatch(ctx context.Context, b *pgx.Batch) pgx.BatchResults {
 // flushed is get for calls that cannot join the pending statements.
 func flushed[R any](ctx context.Context, h *handle, f func() (R, error)) (R, error) {
 	return get(h, func() (none R, _ error) {
-		if err := h.t.flush(ctx); err != nil {
+		if err := h.t.precede(ctx); err != nil {
 			return none, err
 		}
 		return f()

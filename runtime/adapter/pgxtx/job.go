@@ -2,7 +2,6 @@ package pgxtx
 
 import (
 	"context"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 
@@ -17,8 +16,8 @@ func (p *Pool) RunJob(
 ) error {
 	return p.runner.RunJob(ctx, h, handlertx.Job[*tx]{
 		Before: func(t *tx) error {
-			t.eager = t.Strict() || !p.pipelines || time.Now().Unix() < p.eagerUntil.Load()
-			t.last, t.isJob = handlertx.MustChange(complete), true
+			t.eager = t.Strict() || !p.pipelines
+			t.last = handlertx.MustChange(complete)
 			own := t.own()
 			return t.sql.Pin(ctx, h, in(own), func(sql string) error {
 				_, err := own.Exec(ctx, sql)
@@ -28,18 +27,6 @@ func (p *Pool) RunJob(
 		Handle:     func(t *tx) any { return t.lend() },
 		Statements: func(t *tx) jobstore.Statements { return completing{in(t.own()), t} },
 	})
-}
-
-// eagerTime is how long jobs send BEGIN on its own after a first statement could not be sent.
-const eagerTime = 10 * time.Minute
-
-// noteUnbegun handles a job whose first statement failed before BEGIN ran, for example because its
-// arguments cannot be encoded. The job runs again in a transaction that can survive the failure.
-func (t *tx) noteUnbegun() {
-	if t.isJob && !t.eager && t.ctx.Err() == nil {
-		t.pool.eagerUntil.Store(time.Now().Add(eagerTime).Unix())
-		t.again = true
-	}
 }
 
 // completing sends a job's completion together with COMMIT.

@@ -6,11 +6,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/pgsession"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
-// add holds a statement back. If it fails, the transaction accepts no more.
+// add holds a statement back. If it fails, the transaction accepts no more; but see mayRecover.
 func (t *tx) add(sql string, args ...any) *pgx.QueuedQuery {
 	q := &pgx.QueuedQuery{SQL: sql, Arguments: args}
 	t.pending = append(t.pending, q)
@@ -23,31 +22,9 @@ func (t *tx) queue(statements ...string) {
 	}
 }
 
-// joins notes a statement, and reports whether it can be sent together with the pending ones.
-func (t *tx) joins(sql string, args []any) bool {
-	plain := pgsession.KeepsTransaction(sql)
-	for _, arg := range args {
-		switch arg.(type) {
-		case pgx.NamedArgs, pgx.StrictNamedArgs:
-		case pgx.QueryRewriter, pgx.QueryExecMode, pgx.QueryResultFormats,
-			pgx.QueryResultFormatsByOID:
-			plain = false
-		}
-	}
-	if t.unchecked = t.unchecked || !plain; t.sql.Risky(sql, plain) {
-		t.distrust(sql)
-	}
-	if !plain || len(args) == 0 || len(t.pending) == 0 { // Exec prepares only with arguments
-		return false
-	}
-	if t.parsed != nil && !t.parsed[sql] {
-		t.parsed[sql] = true
-		return false
-	}
-	return true
-}
-
-// send sends the pending statements and then queries, whose results it returns.
+// send sends the pending statements and then queries, whose results it returns. If pgx refuses
+// queries before sending anything, send returns neither results nor an error, and the statements
+// stay pending.
 func (t *tx) send(ctx context.Context, queries ...*pgx.QueuedQuery) (pgx.BatchResults, error) {
 	if err := t.failure(); err != nil {
 		return nil, err
@@ -55,17 +32,32 @@ func (t *tx) send(ctx context.Context, queries ...*pgx.QueuedQuery) (pgx.BatchRe
 	if len(queries) == 1 {
 		t.prepareOpener(ctx, queries[0].SQL)
 	}
-	pending, first := t.pending, !t.begun
+	pending, begun := t.pending, t.begun
 	t.pending, t.begun = nil, true
-	results := t.sendBatch(ctx, append(pending, queries...), queries)
-	if err := readResults(results, pending, len(queries)); err != nil {
-		if t.err = err; first && len(queries) > 0 && ctx.Err() == nil {
-			t.noteUnbegun()
-		}
-		return nil, t.err
+	results := t.sendBatch(ctx, append(pending, copies(queries)...), queries)
+	sent := t.conn.PgConn().IsBusy() // a batch that was sent holds the connection until Close
+	err := readResults(results, pending, len(queries))
+	if err == nil {
+		return results, nil
 	}
-	return results, nil
+	if len(queries) > 0 && !t.conn.IsClosed() {
+		switch aborted := t.status() == statusAborted; {
+		case !aborted && !sent:
+			t.pending, t.begun = copies(pending), begun
+			return nil, nil
+		case aborted && t.mayRecover():
+			return nil, err
+		}
+	}
+	t.err = err
+	return nil, err
 }
+
+// mayRecover reports whether an aborted transaction can do without the statements that were
+// pending. The caller can continue only by rolling back to a savepoint. A savepoint is never held
+// back, so it precedes those statements, and the rollback would have undone them anyway. A
+// handler's guard must not be lost, but the guard is sent before the handler's first savepoint.
+func (t *tx) mayRecover() bool { return !t.guarded || t.unchecked && !t.left }
 
 // readResults reads the results of queries, which are followed by a number of others. After an
 // error it closes results.
@@ -101,20 +93,20 @@ func (t *tx) flush(ctx context.Context) error {
 	return t.err
 }
 
-// expose is flush for callers whose statements t cannot inspect.
-func (t *tx) expose(ctx context.Context) error {
-	t.unchecked, t.exposed = true, true
-	t.distrust("")
+// precede is flush before a statement of the caller. If ctx has ended, the pending statements wait
+// for the next one, because pgx refuses such a statement without harming the transaction.
+func (t *tx) precede(ctx context.Context) error {
+	if ctx.Err() != nil && len(t.pending) > 0 && t.failure() == nil {
+		return t.conn.PgConn().Exec(ctx, "").Close() // sends nothing, and returns pgx's own error
+	}
 	return t.flush(ctx)
 }
 
-// route sends a statement with the pending ones and returns its results. If it cannot join them,
-// route sends only those, and returns nil.
-func (t *tx) route(ctx context.Context, sql string, args []any) (pgx.BatchResults, error) {
-	if t.joins(sql, args) {
-		return t.send(ctx, &pgx.QueuedQuery{SQL: sql, Arguments: args})
-	}
-	return nil, t.flush(ctx)
+// expose is precede for callers whose statements t cannot inspect.
+func (t *tx) expose(ctx context.Context) error {
+	t.unchecked, t.exposed = true, true
+	t.distrust("")
+	return t.precede(ctx)
 }
 
 // note remembers an error that matters to Diagnose, and returns it.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -17,15 +18,15 @@ import (
 
 // Pool shares a pgx pool between the handlers of one store. It is safe for concurrent use.
 type Pool struct {
-	pool       *pgxpool.Pool
-	runner     handlertx.Runner[*tx]
-	slots      *handlertx.Slots
-	eagerUntil atomic.Int64 // see tx.noteUnbegun
-	wary       atomic.Bool  // see tx.distrust
-	hooks      bool         // the pool may change its sessions
-	prepares   bool         // it uses prepared statements
-	chains     bool         // see handover
-	pipelines  bool         // a repeated statement is parsed and traced alike in a pgx.Batch
+	pool      *pgxpool.Pool
+	runner    handlertx.Runner[*tx]
+	slots     *handlertx.Slots
+	wary      atomic.Bool // see tx.distrust
+	hooks     bool        // the pool may change its sessions
+	prepares  bool        // it uses prepared statements
+	describes bool        // it encodes arguments as the types that the server reports
+	chains    bool        // see handover
+	pipelines bool        // a repeated statement is parsed and traced alike in a pgx.Batch
 }
 
 // New returns a Pool for a number of owners: one per consumer, one for jobs and one for endpoints.
@@ -35,9 +36,10 @@ func New(pool *pgxpool.Pool, owners int) *Pool {
 	mode, tracer := c.ConnConfig.DefaultQueryExecMode, c.ConnConfig.Tracer
 	_, tracesBatches := tracer.(pgx.BatchTracer)
 	p := &Pool{
-		pool:     pool,
-		hooks:    pgsession.HasHooks(*c) || c.ConnConfig.AfterConnect != nil,
-		prepares: mode == pgx.QueryExecModeCacheStatement,
+		pool:      pool,
+		hooks:     pgsession.HasHooks(*c) || c.ConnConfig.AfterConnect != nil,
+		prepares:  mode == pgx.QueryExecModeCacheStatement,
+		describes: mode != pgx.QueryExecModeExec && mode != pgx.QueryExecModeSimpleProtocol,
 		pipelines: (tracesBatches || tracer == nil) && mode != pgx.QueryExecModeDescribeExec &&
 			mode != pgx.QueryExecModeSimpleProtocol,
 	}
@@ -82,9 +84,10 @@ const stateKey = "outboxgen.handlertx"
 
 // connState is kept with each connection.
 type connState struct {
-	sessions handlertx.Sessions
-	current  *tx
-	openers  map[string]bool // see tx.prepareOpener
+	sessions   handlertx.Sessions
+	current    *tx
+	openers    map[string]bool                         // see tx.prepareOpener
+	parameters map[string]*pgconn.StatementDescription // by SQL; see tx.checkArguments
 	// pgx creates a pgx.Tx only by sending a statement, so these two are reused. Statements run on
 	// open, and closed refuses them all without touching the connection.
 	open, closed pgx.Tx
@@ -93,7 +96,9 @@ type connState struct {
 func stateOf(ctx context.Context, conn *pgx.Conn) (s *connState, err error) {
 	data := conn.PgConn().CustomData()
 	if s, _ = data[stateKey].(*connState); s == nil {
-		s = &connState{openers: map[string]bool{}}
+		s = &connState{
+			openers: map[string]bool{}, parameters: map[string]*pgconn.StatementDescription{},
+		}
 		s.sessions.PID = conn.PgConn().PID()
 		data[stateKey] = s
 	}

@@ -30,7 +30,6 @@ type tx struct {
 	chained   int       // transactions that have passed the connection on
 	passed    bool      // the connection is no longer this transaction's
 
-	isJob bool
 	eager bool   // Guard sends its statements at once, and includes the savepoint
 	last  string // the store's statement that will follow the handler
 
@@ -213,8 +212,6 @@ func (t *tx) Diagnose(ctx context.Context, cause error) handlertx.State {
 		return handlertx.Failed
 	case t.failure() == handlertx.ErrEnded:
 		return handlertx.Ended
-	case t.again && t.err != nil && t.isJob:
-		return handlertx.Conflicted
 	case t.unencodable:
 		return handlertx.Failed
 	case t.conn.IsClosed():

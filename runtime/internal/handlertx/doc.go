@@ -33,8 +33,13 @@
 //
 // Messages share a round trip only at READ COMMITTED, on a pool that has no hooks and a free
 // connection. They wait for a connection when the subscriber's Concurrency is at least the pool's
-// size. If a job's first statement cannot be prepared or encoded, the job is retried without using
-// an attempt, and jobs send BEGIN separately for ten minutes.
+// size.
+//
+// pgx prepares and encodes a whole batch before it sends any of it, so a faulty statement would
+// take the store's statements with it. A statement therefore joins them only once its arguments
+// have been encoded on trial. That needs the types of its parameters, which each connection asks
+// for when it first meets the statement. If pgx still refuses the batch, the store's statements are
+// sent on their own.
 //
 // # Sharing the pool
 //
