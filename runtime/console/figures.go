@@ -30,7 +30,7 @@ func (a amount) String() string {
 // tally holds the figures of a topic, a consumer or a queue.
 type tally struct {
 	Pending, Delayed, Dead amount
-	Held                   int
+	Held, Refused          int // keys
 	Oldest                 time.Duration
 	Unreachable            bool
 }
@@ -110,13 +110,15 @@ func (h *Handler) measureTopics(ctx context.Context, f *figures, limit int) erro
 	for _, state := range []storage.State{
 		storage.StatePending, storage.StateDelayed, storage.StateDead,
 	} {
-		r, err := h.store.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: limit})
+		counts, err := survey.CountEvents(ctx, h.store, state, limit)
 		if err != nil {
 			return err
 		}
-		for _, c := range r.Counts {
+		for _, c := range counts {
 			t := f.Topics.of(c.Topic)
-			switch t.Held += c.Holding; state {
+			t.Held += c.Holding
+			t.Refused += c.Refused
+			switch state {
 			case storage.StatePending:
 				t.Pending.N, t.Oldest = t.Pending.N+c.Events, max(t.Oldest, f.At.Sub(c.Oldest))
 			case storage.StateDelayed:
@@ -157,6 +159,7 @@ func (h *Handler) measureHandlers(ctx context.Context, f *figures, limit int) (e
 	}
 	for i := range f.Survey.Processes {
 		f.Survey.Processes[i].Failures = nil // too large to keep with each sample
+		f.Survey.Processes[i].SlowFailures = nil
 	}
 	var rates survey.Rates
 	for _, p := range f.Survey.Live() {
@@ -171,7 +174,7 @@ func (h *Handler) measureHandlers(ctx context.Context, f *figures, limit int) (e
 	}
 	for _, c := range f.Survey.Consumers {
 		t := f.Consumers.of(c.Name)
-		t.Pending.N, t.Oldest = c.Waiting.Count, c.Waiting.Oldest
+		t.Pending.N, t.Oldest = c.Waiting.Count, c.LongestWait()
 		if t.Dead.N = c.Dead.Count; c.Lag != nil {
 			f.Lag += *c.Lag
 		}
@@ -195,8 +198,8 @@ func (f *figures) topics() (all []survey.Topic) {
 	for _, name := range slices.Sorted(maps.Keys(f.Topics.By)) {
 		t := f.Topics.By[name]
 		all = append(all, survey.Topic{
-			Name: name, Pending: t.Pending.N, Held: t.Held, Dead: t.Dead.N, Oldest: t.Oldest,
-			NoRelay: f.Relays == 0, Unreachable: t.Unreachable,
+			Name: name, Pending: t.Pending.N, Refused: t.Refused, Dead: t.Dead.N,
+			Oldest: t.Oldest, NoRelay: f.Relays == 0, Unreachable: t.Unreachable,
 		})
 	}
 	return all

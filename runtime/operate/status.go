@@ -26,7 +26,7 @@ type tally struct {
 	Dead      int    `json:"dead"`
 }
 
-func (t *tally) add(e storage.EventCount, now time.Time) {
+func (t *tally) add(e survey.EventCount, now time.Time) {
 	t.HeldKeys += e.Holding
 	switch e.State {
 	case storage.StatePending:
@@ -76,19 +76,19 @@ func runStatus(ctx context.Context, c *call) error {
 	if *all {
 		limit = 0
 	}
-	var counts []storage.EventCount
+	var counts []survey.EventCount
 	cut := false
 	// Published events are left out: there may be many, and nobody has to do anything about them.
 	for _, s := range []storage.State{
 		storage.StatePending, storage.StateDelayed, storage.StateDead,
 	} {
-		r, err := c.Store.CountEvents(ctx, storage.CountEventsParams{State: s, Limit: limit})
+		found, err := survey.CountEvents(ctx, c.Store, s, limit)
 		if err != nil {
 			return err
 		}
-		counts = append(counts, r.Counts...)
+		counts = append(counts, found...)
 		n := 0
-		for _, group := range r.Counts {
+		for _, group := range found {
 			n += group.Events
 		}
 		cut = cut || limit > 0 && n >= limit
@@ -137,7 +137,7 @@ func runStatus(ctx context.Context, c *call) error {
 	return err
 }
 
-func (c *call) printTypes(counts []storage.EventCount, now time.Time) error {
+func (c *call) printTypes(counts []survey.EventCount, now time.Time) error {
 	types := map[[2]string]*tally{}
 	for _, e := range counts {
 		key := [2]string{e.Topic, storage.TypeName(e.Type, int(e.Version))}
@@ -158,7 +158,7 @@ func (c *call) printTypes(counts []storage.EventCount, now time.Time) error {
 }
 
 func (c *call) printShards(
-	counts []storage.EventCount, shards []storage.ShardStatus, now time.Time,
+	counts []survey.EventCount, shards []storage.ShardStatus, now time.Time,
 ) error {
 	byNumber := map[int32]*tally{}
 	for _, s := range shards {

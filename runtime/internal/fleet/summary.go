@@ -134,13 +134,13 @@ func (st *Store) CheckServiceMigrations(ctx context.Context) (err error) {
 func readTopics(
 	ctx context.Context, store storage.Operator, now time.Time, limit int,
 ) (_ []survey.Topic, relaying bool, _ error) {
-	var counts []storage.EventCount
+	var counts []survey.EventCount
 	for _, state := range []storage.State{storage.StatePending, storage.StateDead} {
-		r, err := store.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: limit})
+		found, err := survey.CountEvents(ctx, store, state, limit)
 		if err != nil {
 			return nil, false, err
 		}
-		counts = append(counts, r.Counts...)
+		counts = append(counts, found...)
 	}
 	shards, err := store.ListShards(ctx, storage.ListShardsParams{})
 	if err != nil {

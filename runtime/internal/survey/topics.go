@@ -14,20 +14,22 @@ import (
 // Topic is the state of a topic's unpublished events.
 type Topic struct {
 	Name                 string
-	Pending, Held, Dead  int
+	Pending, Dead        int
+	Refused              int // the keys that a refused event holds
 	Oldest               time.Duration
 	NoRelay, Unreachable bool
 }
 
 // TopicsOf adds up the counts of each topic.
 func TopicsOf(
-	counts []storage.EventCount, unreachable []storage.UnreachableTopic, relaying bool,
+	counts []EventCount, unreachable []storage.UnreachableTopic, relaying bool,
 	now time.Time,
 ) (all []Topic) {
 	topics := map[string]Topic{}
 	for _, e := range counts {
 		t := topics[e.Topic]
-		switch t.Held += e.Holding; e.State {
+		t.Refused += e.Refused
+		switch e.State {
 		case storage.StatePending:
 			t.Pending += e.Events
 			t.Oldest = max(t.Oldest, now.Sub(e.Oldest).Truncate(time.Second))
@@ -62,8 +64,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		add("no relay publishes it", "relay", "pending", true)
 	case t.Unreachable:
 		add("the relay cannot reach it", "verify", "pending", true)
-	case t.Held > 0:
-		add(fmt.Sprint("keys held by a refused event: ", t.Held), list, "pending", false)
+	case t.Refused > 0:
+		add(fmt.Sprint("keys held by a refused event: ", t.Refused), list, "pending", false)
 	case t.Oldest > patience:
 		add("events have been pending for up to "+operation.Age(t.Oldest), list, "pending", true)
 	}

@@ -1,0 +1,83 @@
+package survey
+
+import (
+	"context"
+	"regexp"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// EventCount counts the events of one state, shard, topic and type. Its Holding is the number of
+// keys that these events hold.
+type EventCount struct {
+	storage.EventCount
+	Refused int // the held keys whose event has failed, and is not merely delayed
+}
+
+// CountEvents counts up to limit events in one state, or all if limit is 0.
+func CountEvents(
+	ctx context.Context, store storage.Operator, state storage.State, limit int,
+) ([]EventCount, error) {
+	r, err := store.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: limit})
+	if err != nil {
+		return nil, err
+	}
+	counts := make([]EventCount, len(r.Counts))
+	for i, c := range r.Counts {
+		counts[i] = EventCount{c, c.Holding}
+	}
+	if state == storage.StatePending {
+		err = countHeldKeys(ctx, store, counts, limit)
+	}
+	return counts, err
+}
+
+// attemptBegun matches the text that a relay stores as an event's error when it counts an attempt
+// in advance, as it does for each event that a vanished relay may have had in flight.
+var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
+
+// countHeldKeys corrects the counts of pending events. A store counts as holding every ordered
+// event that is not due. That includes events that are being published after a crash, of which a
+// key can have many, so this function reads the events in question.
+func countHeldKeys(
+	ctx context.Context, store storage.Operator, counts []EventCount, limit int,
+) error {
+	type group struct {
+		shard, version int32
+		topic, event   string
+	}
+	groups, notDue := map[group]*EventCount{}, 0
+	for i, c := range counts {
+		if c.Holding > 0 {
+			groups[group{c.Shard, c.Version, c.Topic, c.Type}] = &counts[i]
+			notDue += c.Holding
+			counts[i].Holding, counts[i].Refused = 0, 0
+		}
+	}
+	if notDue == 0 {
+		return nil
+	}
+	held, read := map[[2]string]bool{}, 0
+	p := storage.FindEventsParams{State: storage.StatePending, Limit: 1000}
+	return operation.EachPage(ctx, store, p, func(page []storage.EventStatus) (bool, error) {
+		for _, e := range page {
+			c := groups[group{e.Shard, int32(e.Version), e.Topic, e.Type}]
+			if c == nil || e.NextAt.IsZero() || e.Key == "" {
+				continue
+			}
+			notDue--
+			key := [2]string{e.Topic, e.Key}
+			if held[key] || attemptBegun.MatchString(e.Error) {
+				continue
+			}
+			held[key] = true
+			c.Holding++
+			if operation.AwaitsRetry(&e) {
+				c.Refused++
+			}
+		}
+		read += len(page)
+		return notDue > 0 && (limit == 0 || read < limit), nil
+	})
+}
