@@ -1,0 +1,85 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+var (
+	discardAndRelease = releasingKeys(discardMessages)
+	parkAndRelease    = releasingKeys(parkMessages)
+)
+
+// applyFunc is the type of Change.Apply.
+type applyFunc = func(context.Context, storage.Operator, []Row) (int, error)
+
+// holdDeleter is implemented by inbox.Inbox.
+type holdDeleter interface {
+	DeleteEmptyHolds(context.Context, []inbox.DeadMessage) error
+}
+
+// releasingKeys extends a change that takes messages out of their holds, so that it deletes the
+// holds that it empties. A running consumer would do that too, but the messages' consumer may have
+// been stopped or removed.
+func releasingKeys(apply applyFunc) applyFunc {
+	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+		deleter := holdDeleterOf(o)
+		if deleter == nil {
+			return apply(ctx, o, rows)
+		}
+		held, err := heldAmong(ctx, o.(inbox.Operator), rows)
+		if err != nil {
+			return 0, err
+		}
+		n, err := apply(ctx, o, rows)
+		if n > 0 {
+			// Once the messages have left, repeating an interrupted command would not find them.
+			err = errors.Join(err, deleter.DeleteEmptyHolds(context.WithoutCancel(ctx), held))
+		}
+		return n, err
+	}
+}
+
+// holdDeleterOf returns any inbox of a generated store, or nil if the store declares none.
+func holdDeleterOf(o storage.Operator) holdDeleter {
+	if store, ok := o.(interface{ DeclaredHandlers() binding.Set }); ok {
+		for _, c := range store.DeclaredHandlers().Consumers {
+			if deleter, ok := c.Inbox.(holdDeleter); ok {
+				return deleter
+			}
+		}
+	}
+	return nil
+}
+
+// heldAmong returns the messages of those rows that wait or block their keys.
+func heldAmong(
+	ctx context.Context, o inbox.Operator, rows []Row,
+) (held []inbox.DeadMessage, _ error) {
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	numbers := column(rows, number)
+	slices.Sort(numbers)
+	p := inbox.ListDeadMessagesParams{
+		Filter: inbox.Filter{Filter: storage.Filter{IDs: column(rows, id)}, State: inbox.StateAny},
+		After:  numbers[0] - 1, Limit: len(rows),
+	}
+	for {
+		page, err := o.ListDeadMessages(ctx, p)
+		for _, m := range page.Messages {
+			p.After = m.Number
+			if _, selected := slices.BinarySearch(numbers, m.Number); selected && m.Blocking {
+				held = append(held, m)
+			}
+		}
+		if err != nil || len(page.Messages) < p.Limit || p.After >= numbers[len(numbers)-1] {
+			return held, err
+		}
+	}
+}
