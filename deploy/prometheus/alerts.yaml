@@ -211,6 +211,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a message of consumer {{ $labels.consumer }} has waited for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxwaitingmessages
+      # The threshold is below the default timeout of a handler, and the range spans the delay between two attempts.
+      - alert: OutboxSlowHandler
+        expr: max by (namespace, job, consumer) (max_over_time(outboxgen_oldest_running_seconds[10m])) > 240
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a handler of consumer {{ $labels.consumer }} has run for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxslowhandler
       - alert: OutboxUnsafeBroker
         expr: max by (namespace, job) (outboxgen_broker_problems) > 0
         for: 6m

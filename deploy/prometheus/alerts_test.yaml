@@ -403,6 +403,22 @@ tests:
             exp_annotations:
               summary: "shop: a message of consumer stock has waited for 15m 0s."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxwaitingmessages
+  - name: a handler that hangs until its timeout fires, also between attempts, but a slow one does not
+    interval: 30s
+    input_series:
+      - {series: 'outboxgen_oldest_running_seconds{job="shop",consumer="stock"}', values: 0+30x9 0x10 30+30x8}
+      - {series: 'outboxgen_oldest_running_seconds{job="shop",consumer="slow"}', values: 0+30x6 0+30x6 0+30x6 0+30x6}
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: OutboxSlowHandler
+        exp_alerts: &slowHandler
+          - exp_labels: {job: shop, consumer: stock, severity: warning}
+            exp_annotations:
+              summary: "shop: a handler of consumer stock has run for 4m 30s."
+              runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxslowhandler
+      - eval_time: 13m
+        alertname: OutboxSlowHandler
+        exp_alerts: *slowHandler
   - name: an unsafe setting of the broker fires until it is corrected
     interval: 1m
     input_series:

@@ -129,5 +129,6 @@ func All() []*Metric {
 		MonitorUp, ConsumerSeen, ConsumerConnected, ConsumerPaused, QueueSeen, QueuePaused,
 		RetryingJobs, OldestRetryingJob, LastTick, ScheduleOverdue, SchedulePaused, PruningUp,
 		WaitingMessages, OldestWaiting, OldestFailing, BrokerProblems, Stores, StoreFailing,
+		OldestRunning,
 	}
 }

@@ -32,6 +32,8 @@ var (
 		"Age of the oldest waiting message."}
 	OldestFailing = &Metric{"outboxgen_oldest_failing_seconds", Gauge, []string{"consumer"},
 		"Longest wait of a failing message that this process has left with the broker."}
+	OldestRunning = &Metric{"outboxgen_oldest_running_seconds", Gauge, []string{"consumer"},
+		"Time for which this process's longest current attempt at a message has been running."}
 	BrokerProblems = &Metric{"outboxgen_broker_problems", Gauge, nil,
 		"Settings of the broker that can lose, reorder or stall events."}
 )

@@ -36,7 +36,7 @@ func (c *call) printProgress(
 		s.Store = c.member.Name
 	}
 	return cmp.Or(c.printHandlers(s), c.printIgnored(s), c.printProcesses(s),
-		c.printProblems(s.Problems()))
+		c.printSlowHandlers(s), c.printProblems(s.Problems()))
 }
 
 func (c *call) printHandlers(s *survey.Survey) (err error) {
@@ -68,7 +68,7 @@ func (c *call) printHandlers(s *survey.Survey) (err error) {
 	}
 	for _, v := range s.Consumers {
 		row("consumer", v.Name, v.Seen, v.Lag,
-			survey.Rows{Count: v.Retrying, Oldest: v.Waiting.Oldest}, v.Waiting.Count-v.Retrying)
+			survey.Rows{Count: v.Retrying, Oldest: v.LongestWait()}, v.Waiting.Count-v.Retrying)
 	}
 	for _, q := range s.Queues {
 		due := q.Ready + q.Blocked
@@ -121,6 +121,38 @@ func (c *call) printProcesses(s *survey.Survey) (err error) {
 	return err
 }
 
+// slowHandlerJSON is how --json prints a handler that has been running for long.
+type slowHandlerJSON struct {
+	Kind     string `json:"kind"`
+	Consumer string `json:"consumer"`
+	Type     string `json:"type"`
+	ID       string `json:"id,omitzero"`
+	Process  string `json:"process"`
+	Running  int64  `json:"running_seconds"`
+	Timeout  int64  `json:"timeout_seconds,omitzero"`
+}
+
+func (c *call) printSlowHandlers(s *survey.Survey) (err error) {
+	t := newTable(c.Stdout)
+	defer t.flush()
+	for i, h := range s.SlowHandlers() {
+		if c.json {
+			err = cmp.Or(err, c.printJSON(slowHandlerJSON{
+				Kind: "slow_handler", Consumer: h.Consumer, Type: h.Type, ID: h.ID,
+				Process: h.Process, Running: int64(h.Age / time.Second),
+				Timeout: int64(h.Timeout / time.Second),
+			}))
+			continue
+		}
+		if i == 0 {
+			fmt.Fprintln(c.Stdout)
+			t.row("SLOW HANDLER", "TYPE", "ID", "PROCESS", "RUNNING FOR")
+		}
+		t.row(h.Consumer, h.Type, cmp.Or(h.ID, "-"), h.Process, age(h.Age))
+	}
+	return err
+}
+
 func (c *call) printProblems(all []survey.Problem) (err error) {
 	for i, p := range all {
 		if c.json {
@@ -130,7 +162,7 @@ func (c *call) printProblems(all []survey.Problem) (err error) {
 		if i == 0 {
 			fmt.Fprintln(c.Stdout, "\nNeeds attention:")
 		}
-		fmt.Fprintf(c.Stdout, "  %s: %s\n", oneLine(p.Subject), p.Reason)
+		fmt.Fprintf(c.Stdout, "  %s: %s\n", oneLine(p.Subject), oneLine(p.Reason))
 		if p.Error != "" {
 			fmt.Fprintf(c.Stdout, "    error: %s\n", oneLine(shorten(p.Error, 300)))
 		}

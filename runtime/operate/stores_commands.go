@@ -47,6 +47,7 @@ func (t *tour) status(ctx context.Context) error {
 	})
 	service := &survey.Survey{Now: time.Now(), Processes: t.processes()}
 	err := cmp.Or(t.printSummaries(rows, errs), t.printIgnored(service), t.printProcesses(service),
+		t.printSlowHandlers(service),
 		t.printProblems(append(t.problemsOf(rows), service.ProcessProblems()...)))
 	if slices.ContainsFunc(rows, func(s fleet.Summary) bool { return s.Capped }) {
 		fmt.Fprintf(t.Stderr, "Only %d rows of each kind were counted; use --all to count "+

@@ -28,7 +28,21 @@ func (s *Service) startMonitor(ctx context.Context) {
 			measure = s.newMonitor(s.config.RelayStore, s.exporter).measure
 		}
 		s.background.Go(func() { s.repeat(ctx, "measuring the service", measure) })
+		// This has its own loop, because a hanging handler can keep the database from answering.
+		s.background.Go(func() { s.repeat(ctx, "measuring the handlers", s.measureAttempts) })
 	}
+}
+
+// measureAttempts sets the gauge of each consumer's longest running attempt.
+func (s *Service) measureAttempts(context.Context) error {
+	longest := map[string]time.Duration{}
+	for _, a := range s.attempts.Slow() {
+		longest[a.Consumer] = max(longest[a.Consumer], a.Age)
+	}
+	for _, name := range s.config.handledConsumers() {
+		s.exporter.Observe(metrics.OldestRunning.With(longest[name].Seconds(), name))
+	}
+	return nil
 }
 
 // repeat runs a task periodically until ctx ends, and logs when it starts to fail.

@@ -46,6 +46,7 @@ type Service struct {
 	routes        http.Handler
 	exporter      metrics.Observer // Config.Metrics and Config.Telemetry; nil for none
 	reporter      *survey.Reporter // nil if the store keeps no reports
+	attempts      ambient.Running
 	observer      metrics.Observer // both
 	ofStores      metrics.Observer // those and the roles' own, for Config.Stores
 	relaying      atomic.Bool      // the relay has started

@@ -47,12 +47,14 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 	}
 	if ok {
 		s.reporter = survey.NewReporter(store, s.config.Roles)
+		s.reporter.SetAttempts(&s.attempts)
 		s.ofStores = joinObservers(append(ofRoles, s.reporter)...)
 		s.observer = joinObservers(s.exporter, s.reporter)
 		s.config.Jobs.Observer = joinObservers(s.config.Jobs.Observer, s.reporter)
 		ctx = ambient.WithFailures(ctx, s.reporter.Failed)
 		ctx = ambient.WithIgnored(ctx, s.reporter.Ignored)
 	}
+	ctx = ambient.WithRunning(ctx, &s.attempts)
 	return ambient.WithObserver(ctx, s.observer), flush, nil
 }
 

@@ -106,7 +106,7 @@ func (s *Subscriber) answer(
 	}
 	if err != nil {
 		f := s.failureOf(d, err)
-		wait := s.failing.in(ctx).Add(failureKey(d), f.delay)
+		wait := s.failing.in(ctx).AddAttempt(failureKey(d), d.began, f.delay)
 		if cancelled || !s.shouldStore(l, d, err, wait) || !s.store(ctx, l, d, err, f.delay) {
 			return s.nack(ctx, log, l, d, f, err)
 		}
@@ -127,7 +127,7 @@ func (s *Subscriber) answer(
 }
 
 // attempt calls the handler within HandleTimeout.
-func (s *Subscriber) attempt(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
+func (s *Subscriber) attempt(ctx context.Context, d *Delivery) (outcome inbox.Outcome, err error) {
 	if d.began.IsZero() {
 		d.began = time.Now()
 	}
@@ -148,9 +148,19 @@ func (s *Subscriber) attempt(ctx context.Context, d *Delivery) (inbox.Outcome, e
 	// A message in a batch also waits for the others, whose timeouts may have started later.
 	limit := max(s.config.HandleTimeout, 2*s.config.HandleTimeout) // in case of overflow
 	delivery := health.Watch(ctx, "subscriber delivery", limit)
-	outcome, err := s.callHandler(handling, d)
+	running := s.beginAttempt(handling, d.Message)
+	defer func() { running.End(err) }() // also if the handler calls runtime.Goexit
+	outcome, err = s.callHandler(handling, d)
 	delivery.Done()
 	return outcome, err
+}
+
+// beginAttempt lets the process report the attempt if it takes long.
+func (s *Subscriber) beginAttempt(ctx context.Context, m *outbox.Message) *ambient.Attempt {
+	if h, ok := s.handler.(interface{ Consumer() string }); ok {
+		return ambient.BeginAttempt(ctx, h.Consumer(), m)
+	}
+	return nil
 }
 
 // recordOutcome counts and logs a delivery that can be acknowledged.

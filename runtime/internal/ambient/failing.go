@@ -1,6 +1,7 @@
 package ambient
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -23,8 +24,14 @@ type Failing struct {
 
 type failingSpan struct{ first, retry time.Time }
 
-// Add records a failure, and returns the time from the message's first failure until its retry.
+// Add is AddAttempt for a failure that took no time.
 func (f *Failing) Add(message any, delay time.Duration) time.Duration {
+	return f.AddAttempt(message, time.Now(), delay)
+}
+
+// AddAttempt records the failure of an attempt that started at began. It returns the time from the
+// start of the message's first attempt until its retry.
+func (f *Failing) AddAttempt(message any, began time.Time, delay time.Duration) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	now := time.Now()
@@ -33,11 +40,22 @@ func (f *Failing) Add(message any, delay time.Duration) time.Duration {
 		if f.messages == nil || len(f.messages) >= maxFailing {
 			f.reset()
 		}
-		s.first = now
+		s.first = cmp.Or(began, now)
 	}
 	s.retry = now.Add(delay)
 	f.messages[message] = s
 	return s.retry.Sub(s.first)
+}
+
+// Waited returns the time since the start of a failing message's first attempt, or 0 if no failure
+// of the message is recorded.
+func (f *Failing) Waited(message any) time.Duration {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s, found := f.messages[message]; found {
+		return time.Since(s.first)
+	}
+	return 0
 }
 
 // reset forgets all messages but the oldest, which an alert reports.

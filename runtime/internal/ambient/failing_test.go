@@ -42,3 +42,20 @@ func TestLongestWaitOutlastsMoreFailuresThanAreRemembered(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitCountsFromTheStartOfTheFirstAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var f Failing
+		for n := range time.Duration(2) {
+			began := time.Now()
+			time.Sleep(time.Minute)
+			want := (n + 1) * time.Minute
+			if got := f.AddAttempt("hanging", began, time.Second); got != want+time.Second {
+				t.Errorf("AddAttempt = %v, want %v", got, want+time.Second)
+			}
+			if got := f.Waited("hanging"); got != want {
+				t.Errorf("Waited = %v, want %v", got, want)
+			}
+		}
+	})
+}

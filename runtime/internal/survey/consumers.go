@@ -23,6 +23,10 @@ type Consumer struct {
 	Retrying      int // the waiting messages that have failed
 	Blocking      int
 	Replays       []PendingReplay
+
+	running time.Duration // the age of the longest slow attempt
+	silent  string        // the name of a process that ran the consumer and has stopped reporting
+	removed bool          // this release lacks the consumer, and no process runs it
 }
 
 func (r *Reader) readConsumers(
@@ -53,12 +57,17 @@ func (r *Reader) readConsumers(
 		if err == nil && len(stored.Counts) > 0 {
 			err = c.readMessages(ctx, store, s.Now, limit)
 		}
+		if err == nil && c.Waiting.Count > 0 {
+			err = c.addFirstAttempts(ctx, store, s.Processes)
+		}
 		if err != nil {
 			return err
 		}
 		if c.addReports(s.Processes); !c.Paused {
 			c.addPauses(PausesOf(ctx))
 		}
+		_, known := r.consumers[name]
+		c.removed = r.declares && !known && c.Replicas == 0
 		s.Consumers = append(s.Consumers, c)
 	}
 	return nil
@@ -113,8 +122,17 @@ func (c *Consumer) addReports(all []Process) {
 		if s == nil {
 			continue
 		}
-		if c.Seen.saw(p.Ago); p.State() != "running" {
+		c.Seen.saw(p.Ago)
+		if p.State() == "silent" && p.Ago <= c.Seen.Ago+patience {
+			c.silent = p.Name
+		}
+		if p.State() != "running" {
 			continue
+		}
+		for _, a := range p.Running {
+			if a.Consumer == c.Name && isSlow(a) {
+				c.running = max(c.running, a.Age)
+			}
 		}
 		c.Unstored = max(c.Unstored, s.Unstored)
 		c.Undecoded, c.Pushed = c.Undecoded || s.Undecoded, c.Pushed || s.Pushed

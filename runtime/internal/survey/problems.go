@@ -46,7 +46,7 @@ func (s *Survey) Problems() []Problem {
 
 // ProcessProblems lists the problems that the processes report about the whole service.
 func (s *Survey) ProcessProblems() []Problem {
-	return append(s.brokerProblems(), s.upkeepProblems()...)
+	return slices.Concat(s.slowHandlerProblems(), s.brokerProblems(), s.upkeepProblems())
 }
 
 // StoreProblems lists the other problems.
@@ -120,10 +120,12 @@ func (c Consumer) stalls() (all []Problem) {
 		}
 		all = append(all, Problem{Reason: reason, Command: "inbox resume " + c.Name})
 	case c.Seen.Absent():
-		all = append(all, Problem{
-			Reason:  "no process runs it; last seen: " + c.Seen.String(),
-			Command: "consume " + c.Name,
-		})
+		reason := "no process runs it; last seen: " + c.Seen.String()
+		if c.silent != "" {
+			reason += "; process " + c.silent + " has died or cannot write its report, " +
+				"as when a hanging handler holds SQLite's write lock"
+		}
+		all = append(all, Problem{Reason: reason, Command: "consume " + c.Name})
 	case c.Unpaused > 0 && !c.Connected:
 		all = append(all,
 			Problem{Reason: "no replica is connected to the broker", Command: "verify"})
@@ -152,22 +154,28 @@ func (c Consumer) stalls() (all []Problem) {
 }
 
 func (c Consumer) problems() []Problem {
-	all := c.stalls()
+	all, replays := c.stalls(), c.replayProblems()
+	forWaiting, forDead, note := "inbox retry-now", "inbox replay", ""
+	if c.removed { // no process would carry out a retry or a replay
+		all, replays = nil, nil
+		forWaiting, forDead = "inbox discard --waiting", "inbox discard"
+		note = "; this release does not have the consumer, so deploy one that does or discard them"
+	}
 	if c.Waiting.Count > 0 {
 		all = append(all, Problem{
-			Reason: c.Waiting.describe("waiting messages"), Error: c.Waiting.Error,
-			Command: "inbox retry-now --consumer " + c.Name,
+			Reason: c.Waiting.describe("waiting messages") + note, Error: c.Waiting.Error,
+			Command: forWaiting + " --consumer " + c.Name,
 			Page:    "waiting?consumer=" + url.QueryEscape(c.Name),
 		})
 	}
 	if c.Dead.Count > 0 {
 		all = append(all, Problem{
-			Reason: c.Dead.describe("parked or blocking messages"), Error: c.Dead.Error,
-			Command: "inbox replay --consumer " + c.Name,
+			Reason: c.Dead.describe("parked or blocking messages") + note, Error: c.Dead.Error,
+			Command: forDead + " --consumer " + c.Name,
 			Page:    "parked?consumer=" + url.QueryEscape(c.Name),
 		})
 	}
-	return append(all, c.replayProblems()...)
+	return append(all, replays...)
 }
 
 func (q Queue) problems() (all []Problem) {

@@ -27,6 +27,9 @@ type Process struct {
 	Broker    []string                 `json:"broker,omitempty"`  // problems of its settings
 	Failures  []ambient.Failure        `json:"failures,omitempty"`
 	Ignored   []IgnoredCount           `json:"ignored,omitempty"` // since it started
+
+	Running      []ambient.SlowAttempt `json:"running,omitempty"`
+	SlowFailures []ambient.SlowAttempt `json:"slow_failures,omitempty"`
 }
 
 // Rates are the events published, messages applied and jobs done per second.

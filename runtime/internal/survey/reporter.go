@@ -26,7 +26,8 @@ type Reporter struct {
 
 	mu      sync.Mutex
 	process Process
-	counts  Rates // totals since counted
+	running *ambient.Running // may be nil
+	counts  Rates            // totals since counted
 	counted time.Time
 }
 
@@ -49,6 +50,13 @@ func (r *Reporter) SetQueues(names []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.process.Queues = names
+}
+
+// SetAttempts makes each report list the slow attempts in running.
+func (r *Reporter) SetAttempts(running *ambient.Running) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.running = running
 }
 
 // Observe implements metrics.Observer.
@@ -158,6 +166,9 @@ func (r *Reporter) report(stopped bool) string {
 	n, seconds := r.counts, max(1, time.Since(r.counted).Seconds())
 	r.counts, r.counted, r.process.Stopped = Rates{}, time.Now(), stopped
 	r.process.Rates = Rates{n.Events / seconds, n.Messages / seconds, n.Jobs / seconds}
+	if r.running != nil {
+		r.process.Running, r.process.SlowFailures = r.running.Slow(), r.running.Failed()
+	}
 	text, _ := json.Marshal(r.process) // cannot fail on these values
 	return string(text)
 }

@@ -38,6 +38,7 @@ type Survey struct {
 type Reader struct {
 	store     storage.Operator
 	consumers map[string]witness // the value is nil if the store does not declare the consumer
+	declares  bool               // the store declares all consumers of its catalogue
 }
 
 // witness is implemented by inbox.Inbox.
@@ -53,6 +54,7 @@ func NewReader(store storage.Operator, consumers []string) *Reader {
 		r.consumers[name] = nil
 	}
 	if store, ok := store.(interface{ DeclaredHandlers() binding.Set }); ok {
+		r.declares = true
 		for _, c := range store.DeclaredHandlers().Consumers {
 			r.consumers[c.Name], _ = c.Inbox.(witness)
 		}

@@ -1,0 +1,172 @@
+package simulate_test
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/runtime/console"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
+)
+
+// slowInbox does slow work before the handler's transaction, and so leaves SQLite's write lock free
+// for the process's reports. If the work fails, slowInbox reports that as the handler's failure.
+type slowInbox struct {
+	*inbox.Inbox[*sql.Tx]
+	work func(context.Context) error
+}
+
+type workFailedKey struct{}
+
+func (i slowInbox) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, error) {
+	if err := i.work(ctx); err != nil {
+		ctx = context.WithValue(context.WithoutCancel(ctx), workFailedKey{}, err)
+	}
+	return i.Inbox.Handle(ctx, m)
+}
+
+// slowWork makes the consumer of a single store call work at the start of each attempt.
+func slowWork(w *simulate.World, work func(context.Context) error) simulate.Change {
+	w.Before = func(ctx context.Context, _, _ string) error {
+		err, _ := ctx.Value(workFailedKey{}).(error)
+		return err
+	}
+	return func(c *service.Config) {
+		consumer := &c.Handlers.Consumers[0]
+		consumer.Inbox = slowInbox{consumer.Inbox.(*inbox.Inbox[*sql.Tx]), work}
+	}
+}
+
+// watchGauge returns a change that records a gauge of the consumer, and a function that reads it.
+func watchGauge(m *metrics.Metric) (simulate.Change, func() time.Duration) {
+	g := &watchedGauge{metric: m}
+	return func(c *service.Config) {
+		c.Telemetry = func(context.Context) (metrics.Observer, func(context.Context) error, error) {
+			return g, func(context.Context) error { return nil }, nil
+		}
+	}, func() time.Duration { return time.Duration(g.seconds.Load()) * time.Second }
+}
+
+type watchedGauge struct {
+	metric  *metrics.Metric
+	seconds atomic.Int64
+}
+
+func (g *watchedGauge) Observe(m metrics.Measurement) {
+	if m.Metric == g.metric {
+		g.seconds.Store(int64(m.Value))
+	}
+}
+
+const waitingRows = "SELECT count(*) FROM inbox_dead WHERE blocking"
+
+func TestHangingHandlerIsReportedFromItsFirstDelivery(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store, id := w.Single(), uuid.New()
+		var starts atomic.Int32
+		var repaired atomic.Bool
+		watch, oldestWait := watchGauge(metrics.OldestWaiting)
+		r := w.Start(watch, slowWork(w, func(ctx context.Context) error {
+			starts.Add(1)
+			for !repaired.Load() && ctx.Err() == nil {
+				_ = simulate.Sleep(ctx, time.Second)
+			}
+			return ctx.Err()
+		}))
+		event := store.Event(outbox.WithID(id))
+		key := strings.TrimPrefix(event, "event ")
+		eventually.Equal(w, "attempts", starts.Load, 1)
+		simulate.Pass(45 * time.Second)
+		w.Status().Lacks(`SLOW HANDLER`, `attention`)
+
+		simulate.Pass(105 * time.Second)
+		row := fmt.Sprintf(`^capturer charge.created@1 %s \S+ `, id)
+		w.Status().Has(row+`2m$`, `^consumer capturer .* 2m$`,
+			`consumer capturer: a handler of charge.created@1 has been running for 2m.*After 5m`,
+			`command: inbox list --waiting --consumer capturer`).Lacks(key)
+		w.Status("--json").Has(fmt.Sprintf(`^{"kind":"slow_handler","consumer":"capturer",`+
+			`"type":"charge.created@1","id":"%s","process":".+","running_seconds":1\d\d,`+
+			`"timeout_seconds":300}`, id)).Lacks(key)
+		w.Console(console.Config{})("/?all=1", "").
+			Has(`has been running for 2m`, `(?s)id="slow".*`+id.String()).Lacks(key)
+
+		// The first attempt ends after five minutes, and the retry of the stored message hangs too.
+		simulate.Pass(5 * time.Minute)
+		w.Want("waiting messages", store.Int(waitingRows), 1)
+		w.Status().Has(row+`2m$`, `waiting messages: 1, the oldest for 7m`)
+		w.Command(0, "inbox list --waiting --consumer capturer").Has(id.String())
+		w.Want("minutes in the gauge", int(oldestWait().Minutes()), 7)
+
+		repaired.Store(true)
+		store.Await(event)
+		r.AwaitGauge(metrics.OldestRunning, 0, "capturer")
+		simulate.Pass(30 * time.Second)
+		w.Status().Has(`^consumer capturer .* 0s$`).Lacks(`SLOW HANDLER`, `attention`)
+	})
+}
+
+func TestHandlerThatIgnoresItsTimeoutNeedsARestart(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		watch, running := watchGauge(metrics.OldestRunning)
+		var starts atomic.Int32
+		w.Start(watch, slowWork(w, func(context.Context) error {
+			starts.Add(1)
+			return simulate.Sleep(w.Context(), time.Hour)
+		}))
+		store.Event()
+		eventually.Equal(w, "attempts", starts.Load, 1)
+		simulate.Pass(6*time.Minute + 30*time.Second)
+		w.Status().Has(`ignores its timeout of 5m; restart that process\n command: consume capt`)
+		w.Want("minutes in the gauge", int(running().Minutes()), 6)
+	})
+}
+
+// A handler that hangs in its transaction keeps a process on SQLite from writing its reports.
+func TestHandlerThatHoldsTheWriteLockIsReported(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var starts atomic.Int32
+		w.Before = func(ctx context.Context, _, label string) error {
+			if !strings.HasPrefix(label, "event") {
+				return nil
+			}
+			starts.Add(1)
+			return simulate.Sleep(ctx, time.Hour)
+		}
+		watch, running := watchGauge(metrics.OldestRunning)
+		w.Start(watch)
+		simulate.Pass(15 * time.Second)
+		store.Event()
+		eventually.Equal(w, "attempts", starts.Load, 1)
+		simulate.Pass(4*time.Minute + 30*time.Second)
+		w.Want("minutes in the gauge", int(running().Minutes()), 4)
+		w.Status().Has(`consumer capturer: .*a hanging handler holds SQLite's write lock`)
+	})
+}
+
+func TestHandlerThatHangsWithoutABrokerIsReported(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		store := w.Single()
+		watch, oldestPending := watchGauge(metrics.Oldest)
+		w.Start(watch, slowWork(w,
+			func(context.Context) error { return simulate.Sleep(w.Context(), time.Hour) }))
+		store.Event()
+		simulate.Pass(6*time.Minute + 30*time.Second)
+		w.Status().Has(`topic charges: `)
+		w.Want("above the alert's threshold", oldestPending() > 5*time.Minute, true)
+	})
+}
