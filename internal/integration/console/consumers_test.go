@@ -1,6 +1,7 @@
 package console_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
@@ -34,5 +35,25 @@ func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {
 		w.must(consumer.Upkeep(w.Context()))
 		w.printStatus().lacks("wait for message", "replays are pending")
 		w.command("inbox list --consumer " + name).has(first).lacks(second)
+	})
+}
+
+func TestCommandsDeleteTheHoldThatTheyEmpty(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		const write = " --write --reason test"
+		holds := func() int {
+			r, err := w.Store.(interface {
+				ListHolds(context.Context, inbox.ListHoldsParams) (inbox.ListHoldsResult, error)
+			}).ListHolds(w.Context(), inbox.ListHoldsParams{Consumer: "shipping", Limit: 10})
+			w.must(err)
+			return len(r.Holds)
+		}
+		for _, command := range []string{"inbox discard ", "inbox park "} {
+			ids, _ := w.hold()
+			w.command(command + ids[0] + write).is(0)
+			w.want("holds while a message waits", holds(), 1)
+			w.command(command + ids[1] + write).is(0)
+			w.want("holds after "+command, holds(), 0)
+		}
 	})
 }

@@ -26,7 +26,7 @@ type Consumer struct {
 
 	running time.Duration // the age of the longest slow attempt
 	silent  string        // the name of a process that ran the consumer and has stopped reporting
-	removed bool          // this release lacks the consumer, and no process runs it
+	removed bool          // this release lacks the consumer, and no process reports that it runs it
 }
 
 func (r *Reader) readConsumers(

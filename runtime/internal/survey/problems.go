@@ -154,12 +154,12 @@ func (c Consumer) stalls() (all []Problem) {
 }
 
 func (c Consumer) problems() []Problem {
-	all, replays := c.stalls(), c.replayProblems()
+	all := c.stalls()
 	forWaiting, forDead, note := "inbox retry-now", "inbox replay", ""
-	if c.removed { // no process would carry out a retry or a replay
-		all, replays = nil, nil
+	if c.removed { // this release would not carry out a retry or a replay
+		all = nil
 		forWaiting, forDead = "inbox discard --waiting", "inbox discard"
-		note = "; this release does not have the consumer, so deploy one that does or discard them"
+		note = "; this release does not have the consumer; discard them unless another runs it"
 	}
 	if c.Waiting.Count > 0 {
 		all = append(all, Problem{
@@ -175,7 +175,7 @@ func (c Consumer) problems() []Problem {
 			Page:    "parked?consumer=" + url.QueryEscape(c.Name),
 		})
 	}
-	return append(all, replays...)
+	return append(all, c.replayProblems()...)
 }
 
 func (q Queue) problems() (all []Problem) {
