@@ -81,6 +81,9 @@ var faults = map[string]func(context.Context, pgx.Tx, call) error{
 
 const insertDropped = `INSERT INTO dropped VALUES ($1) RETURNING n`
 
+// places are the points of a transaction at which outcome sends a faulty statement.
+var places = []string{"first", "after an enqueue", "under a savepoint"}
+
 // errorClass describes an error without the text that pgx adds in a batch.
 func errorClass(err error) string {
 	var server *pgconn.PgError
@@ -149,7 +152,7 @@ func TestFaultyStatementFailsAsInAnOrdinaryTransaction(t *testing.T) {
 			}
 			for method, send := range calls {
 				for name, fault := range faults {
-					for _, place := range []string{"first", "after an enqueue", "under a savepoint"} {
+					for _, place := range places {
 						try := func(tx pgx.Tx) error { return fault(t.Context(), tx, send) }
 						if name == "a dropped table" {
 							w.forgetTable(ordinary)
@@ -220,4 +223,27 @@ func (w *world) outcome(
 	o.rows = fmt.Sprint(query[[]int](w, `WITH gone AS (DELETE FROM business RETURNING n)
 		SELECT array_agg(n ORDER BY n) FROM gone WHERE n > 0`))
 	return o
+}
+
+func TestRefusedEnqueueCommitsOnlyAfterARollbackToASavepoint(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t), t.Context()
+	w.exec(`CREATE TABLE business (n integer);
+		ALTER TABLE outbox ADD CONSTRAINT no CHECK (key <> 'b')`)
+	w.store = events.NewStore(connect(t, w.url, func(c *pgxpool.Config) { c.MaxConns = 1 }))
+	for last, want := range map[string]string{
+		"ROLLBACK TO s": "ok [1]", "RELEASE s": "rolled back []",
+	} {
+		err := w.store.Transact(ctx, func(tx pgx.Tx) error {
+			w.must(byExec(ctx, tx, insertNumber, 1))
+			w.add(tx, 1)
+			w.must(byExec(ctx, tx, "SAVEPOINT s"))
+			_, err := w.store.Enqueue(ctx, tx, thing("b", 9))
+			w.must(err)
+			w.equal("the next statement", errorClass(byExec(ctx, tx, insertNumber, 2)), "23514")
+			_ = byExec(ctx, tx, last)
+			return nil
+		})
+		w.equal(last, fmt.Sprint(errorClass(err), " ", w.takeNumbers()), want)
+	}
 }

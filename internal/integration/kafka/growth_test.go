@@ -79,12 +79,13 @@ func (g *growing) unread(ids []outbox.ID) (n int) {
 
 func TestAddedPartitionsAreReadFromTheirStart(t *testing.T) {
 	t.Parallel()
+	atEnd := kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())
 	for name, c := range map[string]struct {
 		option            kgo.Opt
 		notBefore, within time.Duration
 	}{
 		"by default":           {kgo.ClientID("default"), 0, 20 * time.Second},
-		"from a later start":   {kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()), 0, 20 * time.Second},
+		"from a later start":   {atEnd, 0, 20 * time.Second},
 		"with a maximum age":   {kgo.MetadataMaxAge(2 * time.Minute), time.Minute, time.Minute},
 		"with a large minimum": {kgo.MetadataMinAge(15 * time.Second), 0, time.Minute},
 	} {

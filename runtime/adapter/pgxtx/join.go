@@ -60,6 +60,9 @@ func (t *tx) inspect(q *pgx.QueuedQuery) bool {
 // checkArguments reports whether pgx is known to encode the arguments of queries. In the modes that
 // describe statements, pgx closes the connection if it cannot encode a batch's later statement. The
 // check may send the pending statements, and then reports false.
+//
+// If a parameter's type has changed since describe, an argument that fits only the old type passes
+// the check. The transaction is then lost with its connection, and the next one has the new type.
 func (t *tx) checkArguments(ctx context.Context, queries []*pgx.QueuedQuery) (bool, error) {
 	if !t.pool.describes {
 		return true, nil
