@@ -500,10 +500,10 @@ DELETE i FROM (
 
 -- name: ForgetAttempts :exec
 -- Deletes the stale counts of events that were applied or never redelivered. A blocking message that crashed its process
--- keeps its count.
+-- keeps its count, and a pause never expires.
 DELETE a FROM (
     SELECT o.consumer, o.event_id, o.version FROM `inbox_attempt` o FORCE INDEX (inbox_attempt_failed)
-    WHERE o.failed_at < (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - 7 * 86400000000
+    WHERE o.failed_at < (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - 7 * 86400000000 AND o.consumer NOT LIKE 'pauses:%'
       AND (o.begun = 0 OR NOT EXISTS (SELECT 1 FROM `inbox_dead` d
           WHERE d.consumer = o.consumer AND d.waiting = 1 AND COALESCE(d.replay_id, d.event_id) = o.event_id))
     LIMIT 1000 FOR UPDATE SKIP LOCKED
@@ -644,6 +644,13 @@ VALUES (sqlc.arg(consumer), sqlc.arg(event_id), sqlc.arg(type), sqlc.arg(version
     sqlc.arg(causation_id), sqlc.arg(created_at), sqlc.arg(attempts), sqlc.arg(last_error), sqlc.arg(blocking), sqlc.arg(replay_id), 1)
 ON DUPLICATE KEY UPDATE attempts = attempts;
 
+-- name: BackdateWaitingMessage :exec
+UPDATE `inbox_dead` SET died_at = LEAST(died_at, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - CAST(sqlc.arg(waited_us) AS SIGNED))
+WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND version = sqlc.arg(version) AND (blocking AND replaying AND replays = 0);
+
+-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM `inbox_dead` d WHERE d.number IN (sqlc.slice(numbers));
+
 -- name: FailWaitingMessage :exec
 UPDATE `inbox_dead` SET attempts = sqlc.arg(attempts), last_error = sqlc.arg(last_error) WHERE number = sqlc.arg(number) AND (blocking AND replaying AND replays = 0);
 
@@ -651,11 +658,12 @@ UPDATE `inbox_dead` SET attempts = sqlc.arg(attempts), last_error = sqlc.arg(las
 DELETE FROM `inbox_dead` WHERE number IN (sqlc.slice(numbers)) AND blocking;
 
 -- name: ParkHeldMessages :execrows
--- A blocked message without a hold is still with the broker, so it cannot be parked.
+-- A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 -- Without its count of replays, a message holds back no later replay.
-UPDATE `inbox_dead` SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
-WHERE number IN (sqlc.slice(numbers)) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM `inbox_hold` h));
+UPDATE `inbox_dead` d SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
+WHERE d.number IN (sqlc.slice(numbers)) AND ((d.blocking AND d.replaying AND d.replays = 0) OR d.blocking = 0 AND d.replays > 0
+    OR d.blocking AND (d.consumer, d.event_id) IN (SELECT g.consumer, g.event_id FROM (
+        SELECT DISTINCT f.consumer, f.event_id FROM `inbox_hold` h JOIN `inbox_dead` f ON f.number = h.head) AS g));
 
 -- name: SetAttempts :exec
 UPDATE `inbox_attempt` SET attempts = sqlc.arg(attempts) WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND version = 0;

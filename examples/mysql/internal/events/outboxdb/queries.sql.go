@@ -154,6 +154,28 @@ func (q *Queries) AskForRetention(ctx context.Context, retention int64) error {
 	return err
 }
 
+const backdateWaitingMessage = `-- name: BackdateWaitingMessage :exec
+UPDATE ` + "`" + `inbox_dead` + "`" + ` SET died_at = LEAST(died_at, (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - CAST(? AS SIGNED))
+WHERE consumer = ? AND event_id = ? AND version = ? AND (blocking AND replaying AND replays = 0)
+`
+
+type BackdateWaitingMessageParams struct {
+	WaitedUs int64
+	Consumer string
+	EventID  []byte
+	Version  int64
+}
+
+func (q *Queries) BackdateWaitingMessage(ctx context.Context, arg BackdateWaitingMessageParams) error {
+	_, err := q.db.ExecContext(ctx, backdateWaitingMessage,
+		arg.WaitedUs,
+		arg.Consumer,
+		arg.EventID,
+		arg.Version,
+	)
+	return err
+}
+
 const beginAttempt = `-- name: BeginAttempt :execrows
 UPDATE ` + "`" + `inbox_attempt` + "`" + ` SET attempts = attempts + 1, begun = 1, failed_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
 WHERE consumer = ? AND event_id = ? AND version = ? AND (begun = 0 OR attempts < ?)
@@ -1776,7 +1798,7 @@ func (q *Queries) FlushLog(ctx context.Context) error {
 const forgetAttempts = `-- name: ForgetAttempts :exec
 DELETE a FROM (
     SELECT o.consumer, o.event_id, o.version FROM ` + "`" + `inbox_attempt` + "`" + ` o FORCE INDEX (inbox_attempt_failed)
-    WHERE o.failed_at < (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - 7 * 86400000000
+    WHERE o.failed_at < (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - 7 * 86400000000 AND o.consumer NOT LIKE 'pauses:%'
       AND (o.begun = 0 OR NOT EXISTS (SELECT 1 FROM ` + "`" + `inbox_dead` + "`" + ` d
           WHERE d.consumer = o.consumer AND d.waiting = 1 AND COALESCE(d.replay_id, d.event_id) = o.event_id))
     LIMIT 1000 FOR UPDATE SKIP LOCKED
@@ -1785,7 +1807,7 @@ DELETE a FROM (
 `
 
 // Deletes the stale counts of events that were applied or never redelivered. A blocking message that crashed its process
-// keeps its count.
+// keeps its count, and a pause never expires.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, forgetAttempts)
 	return err
@@ -3311,12 +3333,13 @@ func (q *Queries) OwningService(ctx context.Context) (string, error) {
 }
 
 const parkHeldMessages = `-- name: ParkHeldMessages :execrows
-UPDATE ` + "`" + `inbox_dead` + "`" + ` SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
-WHERE number IN (/*SLICE:numbers*/?) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM ` + "`" + `inbox_hold` + "`" + ` h))
+UPDATE ` + "`" + `inbox_dead` + "`" + ` d SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
+WHERE d.number IN (/*SLICE:numbers*/?) AND ((d.blocking AND d.replaying AND d.replays = 0) OR d.blocking = 0 AND d.replays > 0
+    OR d.blocking AND (d.consumer, d.event_id) IN (SELECT g.consumer, g.event_id FROM (
+        SELECT DISTINCT f.consumer, f.event_id FROM ` + "`" + `inbox_hold` + "`" + ` h JOIN ` + "`" + `inbox_dead` + "`" + ` f ON f.number = h.head) AS g))
 `
 
-// A blocked message without a hold is still with the broker, so it cannot be parked.
+// A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 // Without its count of replays, a message holds back no later replay.
 func (q *Queries) ParkHeldMessages(ctx context.Context, numbers []int64) (int64, error) {
 	query := parkHeldMessages
@@ -3867,6 +3890,49 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const readMessageStates = `-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM ` + "`" + `inbox_dead` + "`" + ` d WHERE d.number IN (/*SLICE:numbers*/?)
+`
+
+type ReadMessageStatesRow struct {
+	Number   int64
+	Blocking int64
+	Replays  int64
+}
+
+func (q *Queries) ReadMessageStates(ctx context.Context, numbers []int64) ([]*ReadMessageStatesRow, error) {
+	query := readMessageStates
+	var queryParams []interface{}
+	if len(numbers) > 0 {
+		for _, v := range numbers {
+			queryParams = append(queryParams, v)
+		}
+		query = strings.Replace(query, "/*SLICE:numbers*/?", strings.Repeat(",?", len(numbers))[1:], 1)
+	} else {
+		query = strings.Replace(query, "/*SLICE:numbers*/?", "NULL", 1)
+	}
+	rows, err := q.db.QueryContext(ctx, query, queryParams...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessageStatesRow
+	for rows.Next() {
+		var i ReadMessageStatesRow
+		if err := rows.Scan(&i.Number, &i.Blocking, &i.Replays); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)

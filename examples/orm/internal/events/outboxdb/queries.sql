@@ -840,10 +840,10 @@ WHERE i.ctid >= (@first_row::text)::tid AND i.ctid < (@end_row::text)::tid AND (
 
 -- name: ForgetAttempts :exec
 -- Deletes the stale counts of events that were applied or never redelivered. A blocking message
--- that crashed its process keeps its count.
+-- that crashed its process keeps its count, and a pause never expires.
 DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
-    WHERE o.failed_at < now() - interval '7 days'
+    WHERE o.failed_at < now() - interval '7 days' AND o.consumer NOT LIKE 'pauses:%'
       AND NOT (o.begun AND o.event_id IN (SELECT COALESCE(d.replay_id, d.event_id) FROM "inbox_dead" d
           WHERE d.consumer = o.consumer AND d.blocking))
     ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);
@@ -998,6 +998,13 @@ VALUES (@consumer, @event_id, @type, @version, @source, @topic,
     @causation_id, @created_at, @attempts, @last_error, @blocking, @replay_id, true)
 ON CONFLICT (consumer, event_id, version) DO NOTHING;
 
+-- name: BackdateWaitingMessage :exec
+UPDATE "inbox_dead" SET died_at = least(died_at, now() - (@waited_us::bigint) * interval '1 microsecond')
+WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND (blocking AND replaying AND replays = 0);
+
+-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = ANY (@numbers::bigint[]);
+
 -- name: FailWaitingMessage :exec
 UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE number = @number AND (blocking AND replaying AND replays = 0);
 
@@ -1005,11 +1012,11 @@ UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE num
 DELETE FROM "inbox_dead" WHERE number = ANY (@numbers::bigint[]) AND blocking;
 
 -- name: ParkHeldMessages :execrows
--- A blocked message without a hold is still with the broker, so it cannot be parked.
+-- A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 -- Without its count of replays, a message holds back no later replay.
 UPDATE "inbox_dead" SET blocking = false, replaying = false, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number = ANY (@numbers::bigint[]) AND ((blocking AND replaying AND replays = 0) OR NOT blocking AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM "inbox_hold" h));
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head));
 
 -- name: SetAttempts :exec
 UPDATE "inbox_attempt" SET attempts = @attempts WHERE consumer = @consumer AND event_id = @event_id AND version = 0;

@@ -585,13 +585,13 @@ WHERE consumer = @consumer AND event_id > @after AND event_id <= @up_to AND hand
 
 -- name: ForgetAttempts :exec
 -- Deletes the stale counts of events that were applied or never redelivered. A blocking message
--- that crashed its process keeps its count.
+-- that crashed its process keeps its count, and a pause never expires.
 DELETE FROM "inbox_attempt"
-WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
+WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000 AND consumer NOT LIKE 'pauses:%'
   AND NOT (begun AND EXISTS (SELECT 1 FROM "inbox_dead" d
       WHERE d.consumer = "inbox_attempt".consumer AND (d.replaying OR d.blocking)
         AND coalesce(d.replay_id, d.event_id) = "inbox_attempt".event_id))
-  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
+  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun AND o.consumer NOT LIKE 'pauses:%' ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
 
 -- name: AddDeadMessage :exec
 -- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
@@ -789,6 +789,13 @@ VALUES (@consumer, @event_id, @type, @version, @source, @topic,
     @causation_id, @created_at, @attempts, @last_error, @blocking, @replay_id, 1)
 ON CONFLICT (consumer, event_id, version) DO NOTHING;
 
+-- name: BackdateWaitingMessage :exec
+UPDATE "inbox_dead" SET died_at = min(died_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(@waited_us AS INTEGER))
+WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND (blocking AND replaying AND replays = 0);
+
+-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
+
 -- name: FailWaitingMessage :exec
 UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE number = @number AND (blocking AND replaying AND replays = 0);
 
@@ -797,11 +804,11 @@ UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE num
 DELETE FROM "inbox_dead" WHERE number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND blocking + 0;
 
 -- name: ParkHeldMessages :execrows
--- A blocked message without a hold is still with the broker, so it cannot be parked.
+-- A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 -- Without its count of replays, a message holds back no later replay.
 UPDATE "inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM "inbox_hold" h));
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head));
 
 -- name: SetAttempts :exec
 UPDATE "inbox_attempt" SET attempts = @attempts WHERE consumer = @consumer AND event_id = @event_id AND version = 0;

@@ -152,6 +152,28 @@ func (q *Queries) AskForRetention(ctx context.Context, retention int64) error {
 	return err
 }
 
+const backdateWaitingMessage = `-- name: BackdateWaitingMessage :exec
+UPDATE "inbox_dead" SET died_at = min(died_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER) - CAST(?1 AS INTEGER))
+WHERE consumer = ?2 AND event_id = ?3 AND version = ?4 AND (blocking AND replaying AND replays = 0)
+`
+
+type BackdateWaitingMessageParams struct {
+	WaitedUs int64
+	Consumer string
+	EventID  []byte
+	Version  int64
+}
+
+func (q *Queries) BackdateWaitingMessage(ctx context.Context, arg BackdateWaitingMessageParams) error {
+	_, err := q.db.ExecContext(ctx, backdateWaitingMessage,
+		arg.WaitedUs,
+		arg.Consumer,
+		arg.EventID,
+		arg.Version,
+	)
+	return err
+}
+
 const beginAttempt = `-- name: BeginAttempt :execrows
 INSERT INTO "inbox_attempt" (consumer, event_id, version, begun)
 SELECT CAST(?1 AS TEXT), CAST(?2 AS BLOB), CAST(?3 AS INTEGER), 1
@@ -1424,15 +1446,15 @@ func (q *Queries) FindNewestExpired(ctx context.Context, arg FindNewestExpiredPa
 
 const forgetAttempts = `-- name: ForgetAttempts :exec
 DELETE FROM "inbox_attempt"
-WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000
+WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 86400000000 AND consumer NOT LIKE 'pauses:%'
   AND NOT (begun AND EXISTS (SELECT 1 FROM "inbox_dead" d
       WHERE d.consumer = "inbox_attempt".consumer AND (d.replaying OR d.blocking)
         AND coalesce(d.replay_id, d.event_id) = "inbox_attempt".event_id))
-  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER))
+  AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun AND o.consumer NOT LIKE 'pauses:%' ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER))
 `
 
 // Deletes the stale counts of events that were applied or never redelivered. A blocking message
-// that crashed its process keeps its count.
+// that crashed its process keeps its count, and a pause never expires.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, forgetAttempts)
 	return err
@@ -2722,10 +2744,10 @@ func (q *Queries) OwningService(ctx context.Context) (string, error) {
 const parkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE "inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM "inbox_hold" h))
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head))
 `
 
-// A blocked message without a hold is still with the broker, so it cannot be parked.
+// A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 // Without its count of replays, a message holds back no later replay.
 func (q *Queries) ParkHeldMessages(ctx context.Context, numbers string) (int64, error) {
 	result, err := q.db.ExecContext(ctx, parkHeldMessages, numbers)
@@ -3254,6 +3276,39 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const readMessageStates = `-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m)
+`
+
+type ReadMessageStatesRow struct {
+	Number   int64
+	Blocking int64
+	Replays  int64
+}
+
+func (q *Queries) ReadMessageStates(ctx context.Context, numbers string) ([]*ReadMessageStatesRow, error) {
+	rows, err := q.db.QueryContext(ctx, readMessageStates, numbers)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessageStatesRow
+	for rows.Next() {
+		var i ReadMessageStatesRow
+		if err := rows.Scan(&i.Number, &i.Blocking, &i.Replays); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)

@@ -72,6 +72,15 @@ func (s *Store) ChangeHeld(
 			return result, failed("inbox: add a waiting message", err)
 		}
 	}
+	if p.Waited > 0 && len(p.Add) > 0 {
+		first := &p.Add[0]
+		if err := db.BackdateWaitingMessage(ctx, outboxdb.BackdateWaitingMessageParams{
+			Consumer: first.Consumer, EventID: toID(first.ID), Version: toInt(first.Version),
+			WaitedUs: p.Waited.Microseconds(),
+		}); err != nil {
+			return result, failed("inbox: record how long a message has waited", err)
+		}
+	}
 	for _, d := range p.Failed {
 		if err := db.FailWaitingMessage(ctx, outboxdb.FailWaitingMessageParams{
 			Number: d.Number, Attempts: toInt(d.Attempts), LastError: d.Error,
@@ -83,6 +92,19 @@ func (s *Store) ChangeHeld(
 		err = db.DeleteHeldMessages(ctx, toList(p.Delete))
 	}
 	return result, failed("inbox: delete waiting messages", err)
+}
+
+// ReadStates implements inbox.Store.
+func (s *Store) ReadStates(
+	ctx context.Context, tx Tx, p inbox.WaitingMessagesParams,
+) (inbox.ReadHeldResult, error) {
+	rows, err := queriesOn(tx).ReadMessageStates(ctx, toList(p.Numbers))
+	states := adapter.Map(rows, func(r *outboxdb.ReadMessageStatesRow) inbox.DeadMessage {
+		return inbox.DeadMessage{
+			Number: r.Number, Blocking: fromBool(r.Blocking), Replays: int32(r.Replays),
+		}
+	})
+	return inbox.ReadHeldResult{Messages: states}, failed("inbox: check stored messages", err)
 }
 
 // ListHolds implements inbox.Store.

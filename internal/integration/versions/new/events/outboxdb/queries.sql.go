@@ -127,6 +127,28 @@ func (q *Queries) AdvanceHorizon(ctx context.Context, arg AdvanceHorizonParams) 
 	return err
 }
 
+const BackdateWaitingMessage = `-- name: BackdateWaitingMessage :exec
+UPDATE "inbox_dead" SET died_at = least(died_at, now() - ($1::bigint) * interval '1 microsecond')
+WHERE consumer = $2 AND event_id = $3 AND version = $4 AND (blocking AND replaying AND replays = 0)
+`
+
+type BackdateWaitingMessageParams struct {
+	WaitedUs int64
+	Consumer string
+	EventID  pgtype.UUID
+	Version  int32
+}
+
+func (q *Queries) BackdateWaitingMessage(ctx context.Context, arg BackdateWaitingMessageParams) error {
+	_, err := q.db.Exec(ctx, BackdateWaitingMessage,
+		arg.WaitedUs,
+		arg.Consumer,
+		arg.EventID,
+		arg.Version,
+	)
+	return err
+}
+
 const BackendPID = `-- name: BackendPID :one
 SELECT pg_backend_pid()::integer AS pid
 `
@@ -1471,14 +1493,14 @@ func (q *Queries) FindNewestExpired(ctx context.Context, arg FindNewestExpiredPa
 const ForgetAttempts = `-- name: ForgetAttempts :exec
 DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
     SELECT o.consumer, o.event_id, o.version FROM "inbox_attempt" o
-    WHERE o.failed_at < now() - interval '7 days'
+    WHERE o.failed_at < now() - interval '7 days' AND o.consumer NOT LIKE 'pauses:%'
       AND NOT (o.begun AND o.event_id IN (SELECT COALESCE(d.replay_id, d.event_id) FROM "inbox_dead" d
           WHERE d.consumer = o.consumer AND d.blocking))
     ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED)
 `
 
 // Deletes the stale counts of events that were applied or never redelivered. A blocking message
-// that crashed its process keeps its count.
+// that crashed its process keeps its count, and a pause never expires.
 func (q *Queries) ForgetAttempts(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, ForgetAttempts)
 	return err
@@ -2806,10 +2828,10 @@ func (q *Queries) NameStore(ctx context.Context, arg NameStoreParams) error {
 const ParkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE "inbox_dead" SET blocking = false, replaying = false, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number = ANY ($1::bigint[]) AND ((blocking AND replaying AND replays = 0) OR NOT blocking AND replays > 0
-    OR blocking AND number IN (SELECT h.head FROM "inbox_hold" h))
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head))
 `
 
-// A blocked message without a hold is still with the broker, so it cannot be parked.
+// A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
 // Without its count of replays, a message holds back no later replay.
 func (q *Queries) ParkHeldMessages(ctx context.Context, numbers []int64) (int64, error) {
 	result, err := q.db.Exec(ctx, ParkHeldMessages, numbers)
@@ -3268,6 +3290,36 @@ func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLa
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ReadMessageStates = `-- name: ReadMessageStates :many
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = ANY ($1::bigint[])
+`
+
+type ReadMessageStatesRow struct {
+	Number   int64
+	Blocking bool
+	Replays  int32
+}
+
+func (q *Queries) ReadMessageStates(ctx context.Context, numbers []int64) ([]*ReadMessageStatesRow, error) {
+	rows, err := q.db.Query(ctx, ReadMessageStates, numbers)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessageStatesRow
+	for rows.Next() {
+		var i ReadMessageStatesRow
+		if err := rows.Scan(&i.Number, &i.Blocking, &i.Replays); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
