@@ -169,7 +169,7 @@ func (i *Inbox[Tx]) addWaiting(
 			return err
 		}
 		i.holds.streak.Add(1)
-		h.Failures = ambient.Attempts(ctx)
+		h.Failures = ambient.History(ctx).Attempts
 		_, err = i.advance(ctx, tx, &h, 1, delay)
 		return err
 	})

@@ -52,6 +52,10 @@ type turn struct {
 // its event may pass a message that failed. If that version is applied, the failed one is a
 // duplicate.
 func (i *Inbox[Tx]) tryPage(ctx context.Context, t *turn, page []*entry) (tried []*entry) {
+	if i.isReserved(ctx, page[0].row) {
+		page[0].Err, page[0].delay = errReserved, UpkeepInterval
+		return page[:1]
+	}
 	var failed []*entry // versions of one event
 	for began := time.Now(); len(tried) < len(page); {
 		next := page[len(tried):]

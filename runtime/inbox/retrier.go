@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -97,7 +98,7 @@ func (r *Retrier) Store(
 	if !errors.As(cause, &failed) || !r.inbox.canWait(m, failed) {
 		return 0, nil
 	}
-	all := []DeadMessage{{Message: *m}}
+	all := []DeadMessage{{Message: *m, DiedAt: ambient.History(ctx).Since}}
 	for _, later := range next {
 		if m.Key == "" || r.inbox.holdOf(later) != r.inbox.holdOf(m) || !r.inbox.canFollow(later) {
 			break

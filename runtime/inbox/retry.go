@@ -40,7 +40,7 @@ func (i *Inbox[Tx]) retryHold(ctx context.Context, h Hold, c RetryConfig) (bool,
 	if errors.Is(err, errNoChange) {
 		err = nil
 	}
-	return stuck != nil, err
+	return stuck != nil && stuck.Err != errReserved, err
 }
 
 func (i *Inbox[Tx]) takeHold(ctx context.Context, h *Hold) (rows []DeadMessage, err error) {

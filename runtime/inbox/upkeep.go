@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -108,9 +109,11 @@ func (i *Inbox[Tx]) Upkeep(ctx context.Context) error {
 
 // upkeepRetries stands in for a subscriber's settings, for an inbox that has no subscriber.
 func (i *Inbox[Tx]) upkeepRetries() RetryConfig {
-	handle := func(ctx context.Context, h Handler, m *outbox.Message) (Outcome, error) {
+	handle := func(ctx context.Context, h Handler, m *outbox.Message) (_ Outcome, err error) {
 		ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
 		defer cancel()
+		running := ambient.BeginAttempt(ctx, i.consumer, m)
+		defer func() { running.End(err) }()
 		return h.Handle(ctx, m)
 	}
 	try := func(ctx context.Context, m *outbox.Message, n int) (Outcome, time.Duration, error) {

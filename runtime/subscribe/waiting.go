@@ -69,7 +69,8 @@ func (s *Subscriber) store(
 		return false
 	}
 	next := l.successors(d)
-	n, err := s.retrier.Store(ambient.WithAttempts(ctx, d.Attempt), d.Message, cause, delay,
+	tries := ambient.Tries{Attempts: d.Attempt, Since: s.failing.in(ctx).Since(failureKey(d))}
+	n, err := s.retrier.Store(ambient.WithHistory(ctx, tries), d.Message, cause, delay,
 		messagesOf(next)...)
 	// An outage is the one failure that holds up every key anyway, so it stays within the limit.
 	if n > 0 || err != nil || !missedHandler(cause) {

@@ -47,15 +47,12 @@ func (f *Failing) AddAttempt(message any, began time.Time, delay time.Duration) 
 	return s.retry.Sub(s.first)
 }
 
-// Waited returns the time since the start of a failing message's first attempt, or 0 if no failure
-// of the message is recorded.
-func (f *Failing) Waited(message any) time.Duration {
+// Since returns the start of a failing message's first attempt, or the zero time if no failure of
+// the message is recorded.
+func (f *Failing) Since(message any) time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if s, found := f.messages[message]; found {
-		return time.Since(s.first)
-	}
-	return 0
+	return f.messages[message].first
 }
 
 // reset forgets all messages but the oldest, which an alert reports.
@@ -124,16 +121,23 @@ func FailingOf(ctx context.Context) *Failing {
 	return f
 }
 
-type attemptsKey struct{}
-
-// WithAttempts tells a retrier how often the message that it stores has been tried, so that its
-// attempt numbers and backoff continue from there.
-func WithAttempts(ctx context.Context, n int) context.Context {
-	return context.WithValue(ctx, attemptsKey{}, n)
+// Tries is the history of a failing message.
+type Tries struct {
+	Attempts int
+	Since    time.Time // the start of the first attempt, if it is known
 }
 
-// Attempts returns the value set by WithAttempts, and at least 1.
-func Attempts(ctx context.Context) int {
-	n, _ := ctx.Value(attemptsKey{}).(int)
-	return max(1, n)
+type triesKey struct{}
+
+// WithHistory tells a retrier about the message that it stores, so that the message's attempt
+// numbers, backoff and wait continue from there.
+func WithHistory(ctx context.Context, t Tries) context.Context {
+	return context.WithValue(ctx, triesKey{}, t)
+}
+
+// History returns the value set by WithHistory, with at least one attempt.
+func History(ctx context.Context) Tries {
+	t, _ := ctx.Value(triesKey{}).(Tries)
+	t.Attempts = max(1, t.Attempts)
+	return t
 }

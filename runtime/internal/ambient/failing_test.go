@@ -53,8 +53,8 @@ func TestWaitCountsFromTheStartOfTheFirstAttempt(t *testing.T) {
 			if got := f.AddAttempt("hanging", began, time.Second); got != want+time.Second {
 				t.Errorf("AddAttempt = %v, want %v", got, want+time.Second)
 			}
-			if got := f.Waited("hanging"); got != want {
-				t.Errorf("Waited = %v, want %v", got, want)
+			if got := time.Since(f.Since("hanging")); got != want {
+				t.Errorf("time since the first attempt = %v, want %v", got, want)
 			}
 		}
 	})

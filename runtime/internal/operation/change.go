@@ -24,6 +24,8 @@ type Row struct {
 	storage.Position
 	// Revision changes if the row is replayed and fails again.
 	Revision int64
+
+	key messageKey // set if changing the row could let later messages of its key run
 }
 
 // sortRows puts rows in the order in which to change them. The store lists dead letters by time
@@ -49,9 +51,9 @@ var Changes = map[string]Change{
 	"events retry-now": {"failed event", "made due", pendingEvents(AwaitsRetry), retryEvents},
 	"events park":      {"failed event", "parked", pendingEvents(hasFailed), parkEvents},
 	"events resend":    {"pending event", "resent", pendingEvents(anyEvent), resendEvents},
-	"inbox replay":     {"dead message", "marked for replay", deadMessages, replayMessages},
+	"inbox replay":     {"dead message", "marked for replay", unkeyed(deadMessages), replayMessages},
 	"inbox discard":    {"dead message", "discarded", deadMessages, discardAndRelease},
-	"inbox retry-now":  {"failing message", "made due", heldMessages(failing), retryMessages},
+	"inbox retry-now":  {"failing message", "made due", unkeyed(heldMessages(failing)), retryMessages},
 	"inbox park":       {"message", "parked", heldMessages(parkable), parkAndRelease},
 	"jobs cancel":      {"job", "cancelled", jobsWhere(unfinished), onJobs(jobs.Cancel)},
 	"jobs run-now":     {"waiting job", "made due", waitingJobs, onJobs(jobs.RunNow)},
@@ -73,7 +75,7 @@ func id(r Row) outbox.ID              { return r.Event }
 
 func deadLetters(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
 	err = EachEvent(ctx, o, storage.StateDead, s.Filter, func(e *storage.EventStatus) {
-		rows = append(rows, Row{e.Position, int64(e.Replays)})
+		rows = append(rows, Row{Position: e.Position, Revision: int64(e.Replays)})
 	})
 	return rows, err
 }
@@ -91,6 +93,20 @@ func discardLetters(ctx context.Context, o storage.Operator, rows []Row) (int, e
 
 func deadMessages(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
 	return messagesWhere(ctx, o, s, func(inbox.DeadMessage) bool { return true })
+}
+
+// selectFunc is the type of Change.Select.
+type selectFunc = func(context.Context, storage.Operator, Selection) ([]Row, error)
+
+// unkeyed selects for a change that takes no message out of its key's order, and so reserves none.
+func unkeyed(selectRows selectFunc) selectFunc {
+	return func(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+		rows, err := selectRows(ctx, o, s)
+		for n := range rows {
+			rows[n].key = messageKey{}
+		}
+		return rows, err
+	}
 }
 
 func failing(m inbox.DeadMessage) bool  { return m.Blocking && m.Error != "" }
@@ -118,7 +134,10 @@ func messagesWhere(
 			if !eligible(m) || s.MessageState == inbox.StateWaiting && !m.Waiting() {
 				continue
 			}
-			rows = append(rows, Row{storage.Position{Seq: m.Number, Event: m.ID}, int64(m.Replays)})
+			rows = append(rows, Row{
+				Position: storage.Position{Seq: m.Number, Event: m.ID}, Revision: int64(m.Replays),
+				key: keyOf(&m),
+			})
 		}
 		if err != nil || len(page.Messages) < p.Limit {
 			return rows, err

@@ -18,9 +18,10 @@ var (
 // applyFunc is the type of Change.Apply.
 type applyFunc = func(context.Context, storage.Operator, []Row) (int, error)
 
-// holdDeleter is implemented by inbox.Inbox.
-type holdDeleter interface {
+// keeper is implemented by inbox.Inbox.
+type keeper interface {
 	DeleteEmptyHolds(context.Context, []inbox.DeadMessage) error
+	ReserveKeys(ctx context.Context, messages []inbox.DeadMessage, reserved bool) error
 }
 
 // releasingKeys extends a change that takes messages out of their holds, so that it deletes the
@@ -28,8 +29,8 @@ type holdDeleter interface {
 // been stopped or removed.
 func releasingKeys(apply applyFunc) applyFunc {
 	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-		deleter := holdDeleterOf(o)
-		if deleter == nil {
+		keys := keeperOf(o)
+		if keys == nil {
 			return apply(ctx, o, rows)
 		}
 		held, err := heldAmong(ctx, o.(inbox.Operator), rows)
@@ -39,18 +40,18 @@ func releasingKeys(apply applyFunc) applyFunc {
 		n, err := apply(ctx, o, rows)
 		if n > 0 {
 			// Once the messages have left, repeating an interrupted command would not find them.
-			err = errors.Join(err, deleter.DeleteEmptyHolds(context.WithoutCancel(ctx), held))
+			err = errors.Join(err, keys.DeleteEmptyHolds(context.WithoutCancel(ctx), held))
 		}
 		return n, err
 	}
 }
 
-// holdDeleterOf returns any inbox of a generated store, or nil if the store declares none.
-func holdDeleterOf(o storage.Operator) holdDeleter {
+// keeperOf returns any inbox of a generated store, or nil if the store declares none.
+func keeperOf(o storage.Operator) keeper {
 	if store, ok := o.(interface{ DeclaredHandlers() binding.Set }); ok {
 		for _, c := range store.DeclaredHandlers().Consumers {
-			if deleter, ok := c.Inbox.(holdDeleter); ok {
-				return deleter
+			if keys, ok := c.Inbox.(keeper); ok {
+				return keys
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func pendingEvents(
 	return func(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
 		err = EachEvent(ctx, o, storage.StatePending, s.Filter, func(e *storage.EventStatus) {
 			if eligible(e) {
-				rows = append(rows, Row{e.Position, int64(e.Replays)})
+				rows = append(rows, Row{Position: e.Position, Revision: int64(e.Replays)})
 			}
 		})
 		return rows, err

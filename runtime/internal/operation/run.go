@@ -58,11 +58,13 @@ func InBatches[T any](
 
 // Step returns a Step that applies the change to the rows that selectAll returns.
 func (c Change) Step(o storage.Operator, selectAll func(context.Context) ([]Row, error)) Step {
-	return InBatches(func(ctx context.Context) ([]Row, error) {
-		rows, err := selectAll(ctx)
-		sortRows(rows)
-		return rows, err
-	}, func(ctx context.Context, rows []Row) (int, error) { return c.Apply(ctx, o, rows) })
+	k := &keyedChange{Change: c, store: o}
+	return InBatches(func(ctx context.Context) (_ []Row, err error) {
+		k.rest, err = selectAll(ctx)
+		sortRows(k.rest)
+		sortByKey(k.rest)
+		return k.rest, err
+	}, k.apply)
 }
 
 // Run calls next until no rows remain, changing at most rate rows a second unless rate is 0. After

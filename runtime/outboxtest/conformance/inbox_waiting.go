@@ -328,7 +328,8 @@ func (c *consuming[Tx]) testAttemptNumbers() {
 		next = n
 		return inbox.OutcomeFailed, time.Hour, cause
 	}})
-	_, err := r.Store(ambient.WithAttempts(c.Context(), 4), m, cause, time.Hour)
+	tries := ambient.Tries{Attempts: 4, Since: time.Now().Add(-24 * time.Hour)}
+	_, err := r.Store(ambient.WithHistory(c.Context(), tries), m, cause, time.Hour)
 	c.must(err)
 	c.retryNow()
 	c.must(r.RunOnce(c.Context()))

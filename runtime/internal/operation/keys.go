@@ -1,0 +1,118 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Parking or discarding a message lets its key continue. A command that needs several batches must
+// not let the consumer apply the messages that it has yet to change. It therefore reserves their
+// keys, and changes each key's messages from the last to the first, which also protects them from
+// releases that know no reservations.
+
+const (
+	// maxReserved is how many keys a command reserves ahead of those that it has changed.
+	maxReserved = 2000
+	// reserveInterval is a third of the time for which an inbox respects a reservation.
+	reserveInterval = 20 * time.Second
+)
+
+// messageKey identifies messages that a consumer handles in order. Only a message without a key has
+// an event.
+type messageKey struct {
+	consumer, key string
+	event         outbox.ID
+}
+
+// keyOf returns the zero value for a parked message, which no consumer runs or waits for.
+func keyOf(m *inbox.DeadMessage) messageKey {
+	switch {
+	case !parkable(*m):
+		return messageKey{}
+	case m.Key == "":
+		return messageKey{consumer: m.Consumer, event: m.ID}
+	default:
+		return messageKey{consumer: m.Consumer, key: m.Key}
+	}
+}
+
+func (k messageKey) message() inbox.DeadMessage {
+	return inbox.DeadMessage{Consumer: k.consumer, Message: outbox.Message{ID: k.event, Key: k.key}}
+}
+
+// sortByKey takes rows in ascending order. It puts the rows of each key together, last first.
+func sortByKey(rows []Row) {
+	first := map[messageKey]int64{}
+	for _, row := range slices.Backward(rows) {
+		first[row.key] = row.Seq
+	}
+	place := func(r Row) int64 {
+		if r.key == (messageKey{}) {
+			return r.Seq
+		}
+		return first[r.key]
+	}
+	slices.SortFunc(rows, func(a, b Row) int {
+		return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(b.Seq, a.Seq))
+	})
+}
+
+// keyedChange is a change to messages that is under way.
+type keyedChange struct {
+	Change
+	store    storage.Operator
+	rest     []Row
+	reserved map[messageKey]bool
+	renewed  time.Time
+}
+
+// apply changes the next batch of rest.
+func (k *keyedChange) apply(ctx context.Context, batch []Row) (int, error) {
+	if len(batch) < len(k.rest) && time.Since(k.renewed) > reserveInterval {
+		k.renewed = time.Now()
+		if err := k.reserve(ctx, k.nextKeys(), true); err != nil {
+			return 0, err
+		}
+	}
+	n, err := k.Apply(ctx, k.store, batch)
+	k.rest = k.rest[len(batch):]
+	var finished []inbox.DeadMessage
+	for _, row := range batch {
+		if k.reserved[row.key] && (len(k.rest) == 0 || k.rest[0].key != row.key) {
+			finished = append(finished, row.key.message())
+			delete(k.reserved, row.key)
+		}
+	}
+	if err != nil {
+		return n, err
+	}
+	return n, k.reserve(ctx, finished, false)
+}
+
+func (k *keyedChange) reserve(ctx context.Context, all []inbox.DeadMessage, reserved bool) error {
+	if len(all) == 0 {
+		return nil
+	}
+	if keys := keeperOf(k.store); keys != nil {
+		return keys.ReserveKeys(ctx, all, reserved)
+	}
+	return nil
+}
+
+// nextKeys records the first keys of rest as reserved, and returns a message for each.
+func (k *keyedChange) nextKeys() (messages []inbox.DeadMessage) {
+	k.reserved = map[messageKey]bool{}
+	for _, row := range k.rest {
+		if row.key != (messageKey{}) && !k.reserved[row.key] && len(messages) < maxReserved {
+			k.reserved[row.key] = true
+			messages = append(messages, row.key.message())
+		}
+	}
+	return messages
+}
