@@ -73,7 +73,7 @@ func (i *Inbox[Tx]) removeParked(ctx context.Context, tx Tx, rows ...*DeadMessag
 	}
 	var change ChangeHeldParams
 	for _, row := range rows {
-		d := row.delivered()
+		d := *row
 		d.Blocking = true
 		_, err := i.store.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: d.stored()})
 		if err != nil {

@@ -59,7 +59,7 @@ func (i *Inbox[Tx]) findReplays(
 		bytes := 0
 		for _, d := range r.Messages {
 			p.After, bytes = d.Number, bytes+len(d.Payload)
-			switch d = d.delivered(); {
+			switch {
 			case !d.Replaying:
 				first = cmp.Or(first, i.resolveIfHandled(ctx, d))
 			case d.Key != "" && seen[d.Key]:

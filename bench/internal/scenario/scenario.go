@@ -65,6 +65,8 @@ var All = []Scenario{
 	{"inbox", deduplication},
 	{"clean-up", cleanUp},
 	{"batches", batches},
+	{"stored", storedMessages},
+	{"released", againstRelease},
 	{"failing-nats", failingOnNATS},
 	{"failing-kafka", failingOnKafka},
 	{"failing-rabbitmq", failingOnRabbitMQ},

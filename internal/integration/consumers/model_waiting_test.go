@@ -27,7 +27,7 @@ func (m *model[Tx]) newRetrier(i *inbox.Inbox[Tx]) *inbox.Retrier {
 }
 
 func (m *model[Tx]) noteOutcome(f *fact, outcome inbox.Outcome) {
-	if outcome != inbox.OutcomeParked {
+	if outcome != inbox.OutcomeParked || f.parked.Load() { // its versions are parked together
 		return
 	}
 	committed := slices.Contains(column(m.T, m.db, "SELECT n FROM effect"), f.n)

@@ -1,0 +1,166 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/bench/internal/lab"
+	"github.com/outboxgen/outboxgen/bench/internal/report"
+	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
+)
+
+// release is the commit against which healthy delivery is measured.
+const release = "14fe432e"
+
+// backlogShape is a kind of consumer, and the backlog that it drains.
+type backlogShape struct {
+	name         string
+	sets         bool
+	keys, events int
+}
+
+func backlogShapes(l *lab.Lab) []backlogShape {
+	return []backlogShape{
+		{"single messages", false, 100, lab.Pick(l, 20_000, 5000)},
+		{"sets", true, 100, lab.Pick(l, 60_000, 20_000)},
+	}
+}
+
+// storedMessages compares draining waiting messages and replays with a drain from the broker.
+func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
+	shapes := append(backlogShapes(l), backlogShape{"one message per key", false, 900, 900})
+	err = withDrainers(l, func(d drainers) error {
+		program, err := d.build(ctx, ".")
+		if err != nil {
+			return err
+		}
+		for _, shape := range shapes {
+			rates, err := interleave(lab.Pick(l, 3, 1), d.variant(ctx, program, shape, "broker"),
+				d.variant(ctx, program, shape, "waiting"),
+				d.variant(ctx, program, shape, "replays"))
+			if err != nil {
+				return err
+			}
+			for n, kind := range []string{"waiting messages", "replays"} {
+				r.Claims = append(r.Claims, report.Claim{
+					What:   fmt.Sprintf("drain %s against the broker's: %s", kind, shape.name),
+					Values: rates[n+1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.7),
+					Detail: perSecond(rates[n+1]) + " against " + perSecond(rates[0]),
+				})
+			}
+		}
+		return nil
+	})
+	return r, err
+}
+
+// againstRelease compares healthy delivery with that of a release, which it takes from git.
+func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
+	err = withDrainers(l, func(d drainers) error {
+		today, err := d.build(ctx, ".")
+		if err != nil {
+			return err
+		}
+		released, err := d.buildRelease(ctx)
+		if err != nil {
+			return err
+		}
+		for _, shape := range backlogShapes(l) {
+			rates, err := interleave(lab.Pick(l, 9, 3),
+				d.variant(ctx, released, shape, "broker"), d.variant(ctx, today, shape, "broker"))
+			if err != nil {
+				return err
+			}
+			r.Claims = append(r.Claims, report.Claim{
+				What:   fmt.Sprintf("healthy delivery against %s: %s", release, shape.name),
+				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.97),
+				Detail: perSecond(rates[1]) + " against " + perSecond(rates[0]),
+			})
+		}
+		return nil
+	})
+	return r, err
+}
+
+// drainers builds and runs the command drainer.
+type drainers struct {
+	lab       *lab.Lab
+	dir, nats string
+}
+
+func withDrainers(l *lab.Lab, f func(drainers) error) (err error) {
+	dir, err := os.MkdirTemp("", "drainer")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	server, err := natsenv.Start(natsenv.Config{})
+	if err != nil {
+		return err
+	}
+	return errors.Join(f(drainers{l, dir, server.URL()}), server.Close())
+}
+
+// outputOf runs a command in a directory.
+func outputOf(ctx context.Context, dir string, args ...string) (string, error) {
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Dir, cmd.Stderr = dir, os.Stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("bench: %s: %w", filepath.Base(args[0]), err)
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+const drainerPackage = "github.com/outboxgen/outboxgen/bench/internal/drainer"
+
+// build builds the command in the module that contains dir.
+func (d drainers) build(ctx context.Context, dir string) (program string, err error) {
+	program = filepath.Join(d.dir, "drainer"+filepath.Base(dir))
+	_, err = outputOf(ctx, dir, "go", "build", "-o", program, drainerPackage)
+	return program, err
+}
+
+func (d drainers) buildRelease(ctx context.Context) (string, error) {
+	source, err := outputOf(ctx, ".", "go", "list", "-f", "{{.Dir}}", drainerPackage)
+	if err != nil {
+		return "", err
+	}
+	_, err = outputOf(ctx, filepath.Join(source, "../../.."),
+		"git", "archive", "-o", filepath.Join(d.dir, "release.tar"), release)
+	if err == nil {
+		_, err = outputOf(ctx, d.dir, "tar", "-xf", "release.tar")
+	}
+	if err == nil {
+		err = os.CopyFS(filepath.Join(d.dir, "bench/internal/drainer"), os.DirFS(source))
+	}
+	if err != nil {
+		return "", err
+	}
+	return d.build(ctx, filepath.Join(d.dir, "bench"))
+}
+
+func (d drainers) variant(
+	ctx context.Context, program string, shape backlogShape, from string,
+) func() (float64, error) {
+	return func() (float64, error) {
+		db, err := d.lab.Database(ctx, 1)
+		if err != nil {
+			return 0, err
+		}
+		defer db.Drop()
+		out, err := outputOf(ctx, ".", program, "-database", db.URL, "-nats", d.nats, "-from", from,
+			fmt.Sprint("-sets=", shape.sets), fmt.Sprint("-keys=", shape.keys),
+			fmt.Sprint("-events=", shape.events))
+		if err != nil {
+			return 0, err
+		}
+		return strconv.ParseFloat(out, 64)
+	}
+}
