@@ -227,6 +227,9 @@ func (i *Inbox[Tx]) deliverUnhandled(ctx context.Context, m *outbox.Message) (Ou
 		if i.isNew(m) {
 			return i.handle(ctx, m)
 		}
+		if isDenied(err) {
+			i.warnOfRights(ctx, m)
+		}
 	case err != nil:
 		return i.fail(ctx, m, i.failure(m, false, err))
 	case wanted:

@@ -31,5 +31,8 @@ func (i *Inbox[Tx]) Member() roster.Member {
 	if len(i.wireNames()) > 0 {
 		events = slices.Insert(events, 0, roster.Foreign)
 	}
-	return roster.Member{Name: i.consumer, Events: events, Store: i.store, Poll: i.poll}
+	return roster.Member{
+		Name: i.consumer, Events: events, Store: i.store, Poll: i.poll,
+		ProbeNotices: i.probeNotices,
+	}
 }

@@ -118,6 +118,7 @@ func runVerify(ctx context.Context, c *call) error {
 		func(context.Context) error { return v.report("tables", state.Problems...) },
 		func(context.Context) error { return v.clock(state.Now) },
 		v.notifications,
+		v.rights,
 		v.reconciliations,
 		v.debezium,
 	}, service, []func(context.Context) error{

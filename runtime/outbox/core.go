@@ -15,6 +15,7 @@ import (
 type core struct {
 	id        ID
 	store     storage.Store
+	discards  discards
 	identity  storage.Identity // set by membership.join
 	publisher Publisher
 	config    Config

@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // batchSize is how many messages a BatchPublisher is given at once, at most.
@@ -54,8 +55,7 @@ func (w worker) run(ctx context.Context) {
 // attempt publishes events. One that may have ended a relay has its attempt charged before.
 func (w worker) attempt(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
 	for _, e := range a.Events {
-		e.OnlyFor, e.ReplayID, e.Wire = e.Policy.OnlyFor, e.Policy.ReplayID, e.Policy.Wire
-		e.Schema = e.Policy.Schema
+		applyPolicy(e.Item)
 	}
 	if a.Charge && w.mayPublish(ctx) {
 		e := a.Events[0]
@@ -75,6 +75,12 @@ func (w worker) attempt(ctx context.Context, a *ledger.Attempt) []ledger.Outcome
 		}
 	}
 	return w.publishSingly(ctx, a)
+}
+
+// applyPolicy sets the fields of a row's message that its policy stores.
+func applyPolicy(i *storage.Item) {
+	i.OnlyFor, i.ReplayID = i.Policy.OnlyFor, i.Policy.ReplayID
+	i.Wire, i.Schema = i.Policy.Wire, i.Policy.Schema
 }
 
 // publishSingly publishes one event after the other. If one gets no answer, the rest is not tried:

@@ -162,11 +162,15 @@ func (s *settler) recordPart(ctx context.Context, part []*ledger.Event) error {
 		return err
 	}
 	again := 0
+	var discarded []*storage.Item
 	for _, e := range part {
 		if isRepublished(e) {
 			again++
+		} else if e.Verdict == ledger.Discarded {
+			discarded = append(discarded, e.Item)
 		}
 	}
+	s.discards.add(discarded)
 	s.counters.published.Add(int64(changed.Published + min(again, changed.Discarded)))
 	s.counters.retried.Add(int64(changed.Retries))
 	s.counters.dead.Add(int64(changed.DeadLetters + changed.Blocking))

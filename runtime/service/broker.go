@@ -8,6 +8,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/roster"
+	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -47,10 +50,45 @@ func (s *Service) ensureTopology(ctx context.Context) error {
 	if s.config.Codec != nil {
 		s.background.Go(func() { w.watch(ctx, "a schema", s.config.Codec.Check) })
 	}
+	if rights := s.consumersRights(); rights != nil {
+		s.background.Go(func() { w.watch(ctx, "the database", findMissingGrants(rights)) })
+	}
 	return nil
 }
 
-// watcher repeats the checks of the broker and the schemas, which share one gauge.
+// consumersRights returns the check of the consumers' grants, or nil if this process calls no
+// consumer. A relay cannot run without rights on outbox_relay, so only receivers need that checked.
+func (s *Service) consumersRights() *roster.Rights {
+	_, direct := s.config.Transport.(broker.Brokerless)
+	_, receives := s.config.Transport.(broker.Receiving)
+	if !s.runs("consume") && (!direct || receives) {
+		return nil
+	}
+	for _, c := range s.topology.Consumers {
+		rights := roster.NewRights(c.Handler, receives)
+		if rights == nil && s.stores == nil { // the program has wrapped or wired the inbox by hand
+			declared := survey.NewReader(s.config.Store, nil).Pauser(c.Name)
+			rights = roster.NewRights(declared, receives)
+		}
+		if rights != nil {
+			return rights
+		}
+	}
+	return nil
+}
+
+func findMissingGrants(rights *roster.Rights) func(context.Context) ([]transport.Finding, error) {
+	return func(ctx context.Context) (findings []transport.Finding, _ error) {
+		missing, err := rights.Check(ctx)
+		for _, g := range missing {
+			findings = append(findings,
+				transport.Finding{Severity: transport.Problem, Message: g.Risk, Fix: g.Fix})
+		}
+		return findings, err
+	}
+}
+
+// watcher repeats the checks of the broker, the schemas and the grants, which share one gauge.
 type watcher struct {
 	*Service
 	mu       sync.Mutex

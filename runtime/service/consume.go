@@ -112,8 +112,7 @@ func (s *Service) subscribe(
 		return s.runSubscriber(ctx, c.Name, subscriber, joined)
 	}
 	if _, pushed := subscriber.(broker.Pushed); pushed {
-		s.reporter.Update(c.Name, func(r *survey.Subscription) { r.Pushed = true })
-		return run, nil
+		return s.reportingPauses(c.Name, subscriber, run), nil
 	}
 	return func(ctx context.Context) error { return s.unlessPaused(ctx, c.Name, run, joined) }, nil
 }

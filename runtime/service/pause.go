@@ -3,8 +3,10 @@ package service
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -62,6 +64,34 @@ func (s *Service) unlessPaused(
 	return nil
 }
 
+// reportingPauses wraps the run function of a subscriber without a broker. Such a subscriber keeps
+// running during a pause, which its transport follows, so the service only reports the pause.
+func (s *Service) reportingPauses(
+	name string, subscriber any, run func(context.Context) error,
+) func(context.Context) error {
+	own, ok := subscriber.(broker.SelfPausing)
+	if !ok || !own.CanPause() {
+		s.reporter.Update(name, func(r *survey.Subscription) { r.Pushed = true })
+		return run
+	}
+	return func(ctx context.Context) error {
+		var reporting sync.WaitGroup
+		defer reporting.Wait()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		reporting.Go(func() {
+			for paused := false; sleep(ctx, time.Second); {
+				if own.Stopped() != paused {
+					paused = !paused
+					s.reporter.Update(name, func(r *survey.Subscription) { r.Paused = paused })
+					s.logPause(ctx, name, paused)
+				}
+			}
+		})
+		return run(ctx)
+	}
+}
+
 // startsPaused waits out an outage of the database, during which the consumer could not work
 // either. The subscriber reports other failures, such as a missing migration.
 func (s *Service) startsPaused(ctx context.Context, pauser pauser) bool {
@@ -106,6 +136,10 @@ func (s *Service) reportPause(ctx context.Context, name string, paused bool) {
 	s.observe(metrics.OldestFailing.With(0, name))
 	s.reporter.Update(name,
 		func(r *survey.Subscription) { *r = survey.Subscription{Paused: paused} })
+	s.logPause(ctx, name, paused)
+}
+
+func (s *Service) logPause(ctx context.Context, name string, paused bool) {
 	if paused {
 		s.log().WarnContext(ctx, "the consumer is paused", "consumer", name)
 	} else {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -17,8 +18,11 @@ var ErrStopped = errors.New("subscribe: stopped before the message was handled")
 
 // Pushed is a subscriber for transports whose sender waits for each result, such as webhooks. The
 // sender keeps key order and retries failures, so there is no Source or Receipt.
+//
+// While the consumer is paused, Pushed refuses the consumer's events and stops its replays.
 type Pushed struct {
 	s               *Subscriber
+	gate            *pausing.Gate
 	accepting, work context.Context
 	stop, abort     context.CancelCauseFunc
 
@@ -33,7 +37,7 @@ func NewPushed(handler inbox.Handler, config Config) (*Pushed, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Pushed{s: s, values: context.Background()}
+	p := &Pushed{s: s, gate: pausing.New(handler), values: context.Background()}
 	p.accepting, p.stop = context.WithCancelCause(context.Background())
 	p.work, p.abort = context.WithCancelCause(context.Background())
 	return p, nil
@@ -42,10 +46,15 @@ func NewPushed(handler inbox.Handler, config Config) (*Pushed, error) {
 // Stats returns the delivery counts so far.
 func (p *Pushed) Stats() Stats { return p.s.Stats() }
 
+// Paused reports whether the consumer is paused, and its running handlers have returned.
+func (p *Pushed) Paused() bool { return p.gate.Stopped() }
+
 // Run maintains the inbox until ctx is done or the inbox reports outbox.ErrUnusable, which it
 // returns. It then refuses deliveries for good, and waits for the running ones.
 func (p *Pushed) Run(ctx context.Context) error {
-	endUpkeep := p.s.upkeep.begin(ctx, p.s)
+	maintaining, endUpkeep := context.WithCancel(context.WithoutCancel(ctx))
+	var upkeep sync.WaitGroup
+	upkeep.Go(func() { p.gate.Run(maintaining, p.maintain) })
 	p.mu.Lock()
 	p.values = ctx
 	p.mu.Unlock()
@@ -58,11 +67,21 @@ func (p *Pushed) Run(ctx context.Context) error {
 	p.mu.Unlock()
 	defer time.AfterFunc(p.s.config.DrainTimeout, func() { p.abort(nil) }).Stop()
 	p.running.Wait()
-	endUpkeep(p.work)
+	endUpkeep()
+	upkeep.Wait()
 	if cause := context.Cause(p.accepting); errors.Is(cause, outbox.ErrUnusable) {
 		return cause
 	}
 	return nil
+}
+
+// maintain runs the inbox's background work until ctx ends, and then lets running retries finish.
+func (p *Pushed) maintain(ctx context.Context) {
+	end := p.s.upkeep.begin(ctx, p.s)
+	<-ctx.Done()
+	drain, cancel := context.WithTimeout(p.work, p.s.config.DrainTimeout)
+	defer cancel()
+	end(drain)
 }
 
 // Deliver handles d, and returns nil if it may be acknowledged. Otherwise it suggests a delay.
@@ -93,7 +112,15 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		p.s.recordUnreadable(ctx, d)
 		return p.s.config.MaxRetryDelay, d.Err
 	}
-	outcome, err := p.s.attempt(ctx, d)
+	admitted, leave, err := p.gate.Enter(ctx, d.Message)
+	if errors.Is(err, pausing.ErrIgnored) {
+		p.s.counts.ignored.Add(1)
+		return 0, nil
+	} else if err != nil {
+		return pausing.RetryDelay, err
+	}
+	defer leave()
+	outcome, err := p.s.attempt(admitted, d)
 	log := p.s.config.Logger.With("event", d.Message.TypeName(), "id", d.Message.ID)
 	switch {
 	case err == nil:

@@ -11,6 +11,20 @@ import (
 // behind it, and the consumer may know one of them.
 var ErrUnknownVersion = errors.New("no known version of the event has arrived")
 
+// ErrConsumerFailed reports that a consumer failed on a version that it knows, or is blocked by it.
+var ErrConsumerFailed = errors.New("a consumer failed on the event")
+
+// ErrPaused reports that an event waits for a paused consumer. The relay never gives up on it.
+var ErrPaused = errors.New("the consumer is paused")
+
+// Mark returns an error with the text of err that also matches mark.
+func Mark(err, mark error) error { return &marked{err, mark} }
+
+type marked struct{ err, mark error }
+
+func (e *marked) Error() string   { return e.err.Error() }
+func (e *marked) Unwrap() []error { return []error{e.err, e.mark} }
+
 // ErrNoStore reports that a message's store is unknown or unavailable, while other stores work. The
 // event and its key wait, without using an attempt or delaying the topic.
 var ErrNoStore = errors.New("other stores are available")

@@ -21,7 +21,8 @@ const keep = time.Hour
 
 // report is stored among the process reports, once for each distinct set of consumers.
 type report struct {
-	Events map[string][]string `json:"roster"` // by consumer
+	Events   map[string][]string `json:"roster"`            // by consumer
+	Receiver string              `json:"receiver,omitzero"` // see NewNamed
 }
 
 // sighting is the announcement of a release with other consumers.
@@ -149,7 +150,7 @@ func (b *board) announce(ctx context.Context, reports storage.ProcessStore) erro
 	if since < interval {
 		return nil
 	}
-	if err := unlessDenied(reports.SaveProcess(ctx, b.roster.row)); err != nil {
+	if err := b.roster.warnIfDenied(ctx, reports.SaveProcess(ctx, b.roster.row)); err != nil {
 		return err
 	}
 	if b.announced = time.Now(); since > lease/2 {
@@ -175,12 +176,15 @@ func (b *board) list(ctx context.Context, reports storage.ProcessStore, began ti
 	}
 	maps.DeleteFunc(b.releases,
 		func(_ storage.ID, s sighting) bool { return time.Since(s.renewed) >= shared.Patience })
-	return unlessDenied(err)
+	return b.roster.warnIfDenied(ctx, err)
 }
 
-// compare returns the differences from another list of consumers. Lists that share no consumer
-// belong to different receivers.
+// compare returns the differences from another list of consumers. Lists with different names, or
+// without a common consumer, belong to different receivers.
 func (b *board) compare(other report) (_ sighting, differs bool) {
+	if name := b.roster.own.Receiver; name != "" && other.Receiver != "" && name != other.Receiver {
+		return sighting{}, false
+	}
 	own, s := b.roster.own.Events, sighting{further: maps.Clone(other.Events), board: b}
 	for name := range own {
 		delete(s.further, name)

@@ -11,10 +11,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -24,6 +26,8 @@ const (
 	lease    = time.Minute      // for which an announcement counts without a poll
 	interval = 10 * time.Second // between announcements, and the timeout of each
 	viewAge  = time.Second      // for which a replica relies on its last read
+
+	warnInterval = time.Hour // between warnings of a missing grant
 
 	// Foreign stands for the messages of other producers, whose type only a format can tell.
 	Foreign = "*"
@@ -40,6 +44,8 @@ type Member struct {
 	// Poll asks the processes that use an idle store to renew an announcement of the given age. It
 	// reports whether they may still do so.
 	Poll func(ctx context.Context, id storage.ID, age time.Duration) (bool, error)
+	// ProbeNotices returns the error that the inbox would get from leaving a notice.
+	ProbeNotices func(context.Context) error
 }
 
 // Stores is the Member.Store of a service with several stores.
@@ -71,16 +77,23 @@ type Roster struct {
 	row    storage.Process
 	stores Stores
 	ready  func() // see DelayReadiness
+	log    *slog.Logger
 
 	mu       sync.Mutex
+	warned   time.Time               // see warnIfDenied
 	read     time.Time               // when any store was last read
 	releases map[storage.ID]sighting // the latest of each release with other consumers
 }
 
 // New returns nil unless all handlers are inboxes, and the first one's store keeps reports.
-func New[H any](handlers []H) *Roster {
+func New[H any](handlers []H) *Roster { return NewNamed("", handlers) }
+
+// NewNamed is like New for a receiver with a name. Replicas with different names disregard each
+// other. A replica without a name is compared with all, since it may precede the naming.
+func NewNamed[H any](name string, handlers []H) *Roster {
 	r := &Roster{
-		own: report{map[string][]string{}}, releases: map[storage.ID]sighting{}, ready: func() {},
+		own:      report{Events: map[string][]string{}, Receiver: name},
+		releases: map[storage.ID]sighting{}, ready: func() {}, log: slog.Default(),
 	}
 	for i, h := range handlers {
 		inbox, ok := any(h).(interface{ Member() Member })
@@ -98,6 +111,31 @@ func New[H any](handlers []H) *Roster {
 	text, _ := json.Marshal(r.own) // cannot fail on these values
 	r.row = storage.Process{ID: uuid.NewSHA1(uuid.Nil, text), Report: string(text)}
 	return r
+}
+
+// LogTo sets the logger. Call it before the roster is used.
+func (r *Roster) LogTo(log *slog.Logger) {
+	if r != nil {
+		r.log = log
+	}
+}
+
+// warnIfDenied logs a missing grant, at most once in warnInterval. It returns err unless the store
+// can never keep announcements, in which case the replica works unprotected.
+func (r *Roster) warnIfDenied(ctx context.Context, err error) error {
+	if !handlertx.IsDenied(err) {
+		return unlessDenied(err)
+	}
+	r.mu.Lock()
+	due := time.Since(r.warned) >= warnInterval
+	if due {
+		r.warned = time.Now()
+	}
+	r.mu.Unlock()
+	if due {
+		r.log.WarnContext(ctx, AnnouncementsDenied.Risk, "fix", AnnouncementsDenied.Fix)
+	}
+	return nil
 }
 
 // Run renews the announcements until ctx ends. They then last for their lease, which covers a

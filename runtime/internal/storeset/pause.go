@@ -9,7 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 const (
@@ -49,6 +51,27 @@ func (s *Set) Pause(consumer string) *Pause {
 		set: s, consumer: consumer, holders: map[string]bool{},
 		readings: map[*Store]reading{}, refused: map[*Store]bool{},
 	}
+}
+
+// KeepPause, GuardPause and Ignores let package pausing pause a consumer that has no broker.
+func (r *Router) KeepPause(ctx context.Context) (bool, error) { return r.pause.KeepPause(ctx) }
+
+// GuardPause calls Pause.Guard.
+func (r *Router) GuardPause(ctx context.Context) context.Context { return r.pause.Guard(ctx) }
+
+// Ignores is like inbox.Inbox.Ignores. It asks the message's store if that is available, because
+// another release may have left its notices only there.
+func (r *Router) Ignores(ctx context.Context, m *outbox.Message) bool {
+	st, name, err := r.find(ctx, m)
+	if err != nil {
+		return name == "" && r.ignores(ctx, m)
+	}
+	inStore, done, err := st.Use(ctx)
+	if err != nil {
+		return r.ignores(ctx, m)
+	}
+	defer done()
+	return r.inboxOf(st).Ignores(inStore, m) && roster.Admit(inStore) == nil
 }
 
 type pauseKey struct{}

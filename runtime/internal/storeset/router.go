@@ -32,11 +32,14 @@ type Consumer interface {
 type Router struct {
 	set     *Set
 	model   Consumer // without a database
+	pause   *Pause
 	prepare atomic.Pointer[func(inbox.Maintained)]
 }
 
 // Router returns the handler for a consumer, which model describes.
-func (s *Set) Router(model Consumer) *Router { return &Router{set: s, model: model} }
+func (s *Set) Router(model Consumer) *Router {
+	return &Router{set: s, model: model, pause: s.Pause(model.Consumer())}
+}
 
 // Config implements inbox.Maintained.
 func (r *Router) Config() inbox.Config { return r.model.Config() }

@@ -27,8 +27,9 @@ func (r *Reader) CheckPause(ctx context.Context, consumer string, paused bool) e
 	processes, _ := Processes(ctx, r.store) // reports are optional
 	for _, p := range processes {
 		if s := p.Consumers[consumer]; paused && s != nil && s.Pushed && p.State() == "running" {
-			return fmt.Errorf("consumer %s cannot be paused, because no broker keeps its events",
-				consumer)
+			return fmt.Errorf("consumer %s cannot be paused, because process %s would ignore "+
+				"that; upgrade it, and embed the inbox in any handler that wraps it",
+				consumer, p.Name)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ type Subscription struct {
 	// Undecoded reports that a message waits for a decoder or a schema registry.
 	Undecoded bool `json:"undecoded,omitzero"`
 	Paused    bool `json:"paused,omitzero"` // the process has stopped its subscriber
-	Pushed    bool `json:"pushed,omitzero"` // there is no broker, so it cannot be paused
+	Pushed    bool `json:"pushed,omitzero"` // it has no broker, and ignores a pause
 
 	progressed time.Time
 }

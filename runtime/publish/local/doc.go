@@ -19,7 +19,8 @@
 // retry-now.
 //
 // A program that passes NewPublisher to a relay itself must also run inbox.Maintain, which replays
-// dead messages and applies the inbox's retention.
+// dead messages and applies the inbox's retention. The publisher follows a consumer's pause, but
+// inbox.Maintain does not, so stop it while the inbox's KeepPause returns true.
 //
 // # Independent consumers
 //

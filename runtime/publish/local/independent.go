@@ -2,7 +2,6 @@ package outboxlocal
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"unicode"
@@ -37,7 +36,7 @@ func requireNames(handlers []inbox.Handler) {
 func (p *Publisher) fanOut(ctx context.Context, row relayed.Event, m *outbox.Message) error {
 	var names []string
 	for _, h := range p.handlers {
-		c := h.(consumer)
+		c := h.Handler.(consumer)
 		if m.OnlyFor != "" && m.OnlyFor != c.Consumer() {
 			continue
 		}
@@ -54,19 +53,14 @@ func (p *Publisher) fanOut(ctx context.Context, row relayed.Event, m *outbox.Mes
 
 // deliverCopy passes a copy to its consumer, which may be any of the handlers without a name.
 func (p *Publisher) deliverCopy(ctx context.Context, m *outbox.Message) error {
-	var handlers []inbox.Handler
+	var handlers []gated
 	for _, h := range p.handlers {
-		if c, ok := h.(consumer); !ok || c.Consumer() == m.OnlyFor {
+		if c, ok := h.Handler.(consumer); !ok || c.Consumer() == m.OnlyFor {
 			handlers = append(handlers, h)
 		}
 	}
 	if handlers == nil {
 		return fmt.Errorf("outboxlocal: this process has no consumer %s", m.OnlyFor)
 	}
-	errs := p.handleAll(ctx, m, handlers)
-	err := p.result(ctx, m, errs)
-	if errors.Is(errors.Join(errs...), inbox.ErrUnknownVersion) {
-		return fmt.Errorf("%w: %w", err, relayed.ErrUnknownVersion)
-	}
-	return err
+	return p.result(ctx, m, p.handleAll(ctx, m, handlers))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
+	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -29,9 +30,15 @@ type PublisherConfig struct {
 // Publisher is an outbox.Publisher that calls handlers.
 type Publisher struct {
 	log         *slog.Logger
-	handlers    []inbox.Handler
+	handlers    []gated
 	independent bool
 	roster      *roster.Roster // set by Transport, which renews it
+}
+
+// gated is a handler with the gate that pauses it.
+type gated struct {
+	inbox.Handler
+	gate *pausing.Gate
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -46,15 +53,17 @@ func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher 
 	if config.Independent {
 		requireNames(handlers)
 	}
-	return &Publisher{
-		log: logs.Limit(config.Logger), handlers: handlers, independent: config.Independent,
+	p := &Publisher{log: logs.Limit(config.Logger), independent: config.Independent}
+	for _, h := range handlers {
+		p.handlers = append(p.handlers, gated{h, pausing.New(h)})
 	}
+	return p
 }
 
 // Publish implements outbox.Publisher. It calls the handlers in turn, continuing after a failure. A
 // handler error, including a timeout or an unknown version, costs the event an attempt. An
-// unreachable database does not, nor does inbox.ErrBlocked, which holds the key for an operator.
-// Errors are logged and stored with the event.
+// unreachable database does not, nor do a paused consumer and inbox.ErrBlocked, which hold the key
+// for an operator. Errors are logged and stored with the event.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if err := p.roster.Check(ctx, m); errors.Is(err, roster.ErrIncomplete) {
 		p.log.WarnContext(ctx, "leaving an event to another replica",
@@ -79,7 +88,7 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 }
 
 func (p *Publisher) handleAll(
-	ctx context.Context, m *outbox.Message, handlers []inbox.Handler,
+	ctx context.Context, m *outbox.Message, handlers []gated,
 ) (errs []error) {
 	ctx = relayed.With(ctx, nil) // a handler may call a publisher with another message
 	for i, h := range handlers {
@@ -98,37 +107,60 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	// Without what it wraps: the time-out of a handler's client is not the broker's.
 	all := errors.Join(errs...)
 	err := errors.New(all.Error())
-	if ctx.Err() == context.Canceled || !slices.ContainsFunc(errs, isEventsFault) {
+	paused, failed := errors.Is(all, relayed.ErrPaused), slices.ContainsFunc(errs, isFailure)
+	if ctx.Err() == context.Canceled || !paused && !slices.ContainsFunc(errs, isEventsFault) {
 		if errors.Is(all, relayed.ErrNoStore) {
 			return outbox.RetryAfter(outbox.Held(err), 4*time.Second)
 		}
 		return outbox.Unreachable(err)
 	}
 	p.logFailure(ctx, m, errs)
-	if slices.ContainsFunc(errs, isBlocked) {
+	if errors.Is(all, inbox.ErrUnknownVersion) {
+		err = relayed.Mark(err, relayed.ErrUnknownVersion)
+	}
+	if failed {
+		err = relayed.Mark(err, relayed.ErrConsumerFailed)
+	}
+	if paused {
+		err = relayed.Mark(err, relayed.ErrPaused)
+	}
+	switch {
+	case errors.Is(all, inbox.ErrBlocked):
 		return outbox.Held(err)
+	case paused && failed:
+		return outbox.RetryAfter(outbox.Held(err), pausing.FailingRetryDelay)
+	case paused:
+		return outbox.RetryAfter(outbox.Held(err), pausing.RetryDelay)
 	}
 	return err
 }
 
-func isBlocked(err error) bool { return errors.Is(err, inbox.ErrBlocked) }
+// isFailure reports whether a consumer failed on a version that it knows.
+func isFailure(err error) bool {
+	return isEventsFault(err) && !errors.Is(err, inbox.ErrUnknownVersion)
+}
 
 // handle calls the first of the handlers that are left. It has its share of the time that is left,
 // so that one that hangs takes nothing from the others. A tenth remains for the relay to get the
 // answer in time.
-func (p *Publisher) handle(
-	ctx context.Context, h inbox.Handler, m *outbox.Message, left int,
-) error {
+func (p *Publisher) handle(ctx context.Context, h gated, m *outbox.Message, left int) error {
 	if end, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
 		share := time.Until(end) * 9 / 10 / time.Duration(left)
 		ctx, cancel = context.WithTimeout(ctx, share)
 		defer cancel()
 	}
+	ctx, leave, err := h.gate.Enter(ctx, m)
+	if errors.Is(err, pausing.ErrIgnored) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer leave()
 	outcome, err := h.Handle(ctx, m)
 	if outcome == inbox.OutcomeParked {
 		log := p.log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)
-		if c, ok := h.(consumer); ok {
+		if c, ok := h.Handler.(consumer); ok {
 			log = log.With("consumer", c.Consumer())
 		}
 		log.ErrorContext(ctx, "the consumer gave up on an event, which is in the dead inbox now",
@@ -145,6 +177,9 @@ func isEventsFault(err error) bool {
 
 func (p *Publisher) logFailure(ctx context.Context, m *outbox.Message, errs []error) {
 	for _, err := range errs {
+		if errors.Is(err, relayed.ErrPaused) {
+			continue
+		}
 		log := p.log.With("event", m.TypeName(), "id", m.ID, "error", err)
 		log = log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)
 		if failed := new(inbox.HandlerError); errors.As(err, &failed) {

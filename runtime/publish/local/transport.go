@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
+	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -30,6 +31,7 @@ type Transport struct {
 	direct
 	config TransportConfig
 	opened broker.Closers
+	gates  sync.Map // from a consumer's name to its *pausing.Gate
 }
 
 type direct = broker.Direct
@@ -76,7 +78,11 @@ func (t *Transport) Publisher(
 		handlers = append(handlers, c.Handler)
 	}
 	p := NewPublisher(t.config.Publisher, handlers...)
+	for i, c := range topology.Consumers {
+		p.handlers[i].gate = t.gateOf(c)
+	}
 	p.roster = roster.New(handlers)
+	p.roster.LogTo(p.log)
 	p.roster.DelayReadiness(ctx)
 	ctx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
@@ -85,16 +91,28 @@ func (t *Transport) Publisher(
 	return p, nil
 }
 
+// gateOf returns a consumer's gate. The publisher and the subscriber share it, so that a pause is
+// reported only once the relay's calls of the handler have returned.
+func (t *Transport) gateOf(c transport.Consumer) *pausing.Gate {
+	named, ok := c.Handler.(consumer)
+	if !ok {
+		return nil
+	}
+	gate, _ := t.gates.LoadOrStore(named.Consumer(), pausing.New(c.Handler))
+	return gate.(*pausing.Gate)
+}
+
 // Subscriber implements transport.Transport. The relay delivers the events, so the subscriber only
-// runs inbox.Maintain.
+// runs inbox.Maintain, while the consumer is not paused.
 func (t *Transport) Subscriber(
 	_ context.Context, _ transport.Topology, c transport.Consumer, config subscribe.Config,
 ) (transport.Subscriber, error) {
-	return &maintainer{handler: c.Handler, log: config.Logger}, nil
+	return &maintainer{handler: c.Handler, gate: t.gateOf(c), log: config.Logger}, nil
 }
 
 type maintainer struct {
 	handler inbox.Handler
+	gate    *pausing.Gate
 	log     *slog.Logger
 	joined  broker.Signal
 }
@@ -105,10 +123,15 @@ func (m *maintainer) Lag(context.Context) (int64, error) { return 0, errors.ErrU
 // Pushed implements broker.Pushed.
 func (*maintainer) Pushed() {}
 
+// CanPause implements broker.SelfPausing.
+func (m *maintainer) CanPause() bool { return m.gate != nil }
+
+// Stopped implements broker.SelfPausing.
+func (m *maintainer) Stopped() bool { return m.gate.Stopped() }
+
 func (m *maintainer) Run(ctx context.Context) error {
 	m.joined.Fire()
-	inbox.Maintain(ctx, m.log, m.handler)
-	<-ctx.Done()
+	m.gate.Run(ctx, func(ctx context.Context) { inbox.Maintain(ctx, m.log, m.handler) })
 	return nil
 }
 

@@ -17,6 +17,8 @@
 //
 // A 429 with the header Outbox-Wait, which a Receiver sends, delays the event and its key without
 // using an attempt. If the cause is an unknown version, the relay tries the event's other versions.
+// It also tries them if the response has the header Outbox-Unknown-Version, which means that the
+// status describes one consumer, and another does not know the version.
 //
 // If an endpoint accepts some requests and answers 429 without Retry-After to at least five in a
 // second, the publisher paces the topic to just above the accepted rate, and measures it again

@@ -98,11 +98,31 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 		return outbox.Unreachable(err)
 	case reason == waitUnknownVersion:
 		err = outbox.Held(fmt.Errorf("%w: %w", err, relayed.ErrUnknownVersion))
+	case reason == waitPaused:
+		err = outbox.Held(fmt.Errorf("%w: %w", err, relayed.ErrPaused))
+	case reason == waitOtherReplica:
+		err = outbox.Held(fmt.Errorf("%w: the replica lacks a consumer that another one has; "+
+			"if that one serves another URL, give the receivers different names", err))
 	case reason != "":
 		err = outbox.Held(fmt.Errorf("%w: the event is blocked or still being handled, "+
-			"or the replica lacks a consumer or the event's store", err))
+			"or the replica lacks the event's store", err))
 	}
-	return outbox.RetryAfter(err, delay)
+	return outbox.RetryAfter(markConsumers(err, r), delay)
+}
+
+// markConsumers adds what a Receiver has said about its consumers, which the relay needs to treat
+// the versions of an event as one.
+func markConsumers(err error, r *http.Response) error {
+	if r.Header.Get(headerMaxBytes) == "" {
+		return err
+	}
+	if r.StatusCode == http.StatusInternalServerError || r.Header.Get(headerWait) == waitBlocked {
+		err = relayed.Mark(err, relayed.ErrConsumerFailed)
+	}
+	if r.Header.Get(headerUnknownVersion) != "" {
+		err = relayed.Mark(err, relayed.ErrUnknownVersion)
+	}
+	return err
 }
 
 // retryAfter parses seconds or a date (RFC 9110, 10.2.3). It returns 0 for anything else.

@@ -16,8 +16,14 @@ import (
 const (
 	headerWait     = "Outbox-Wait" // the reason for a 429 that concerns only one event
 	headerMaxBytes = "Outbox-Max-Bytes"
+	// headerUnknownVersion is set if a consumer does not know the event's version, and the status
+	// describes another consumer.
+	headerUnknownVersion = "Outbox-Unknown-Version"
 
 	waitUnknownVersion = "unknown-version"
+	waitBlocked        = "blocked"
+	waitPaused         = "paused"
+	waitOtherReplica   = "missing-consumer"
 )
 
 var binding = cloudevents.Binding{Prefix: "ce-", ContentType: "Content-Type"}

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -29,6 +30,10 @@ type ReceiverConfig struct {
 	// Senders holds the verifiers of other systems, by the topic of their external events. The
 	// verifier that accepts a request determines its topic, so each needs its own secret.
 	Senders map[string]Verifier
+	// Name distinguishes receivers at different URLs that share a database and a consumer. Unless
+	// both have a name and the names differ, they count as replicas in a rolling deploy, and one
+	// refuses the events of the consumers that only the other has.
+	Name string
 	// MaxBytes limits the body of a request. Defaults to 2 MiB.
 	MaxBytes int
 	// Config applies to each handler. The sender schedules retries, so MaxRetryDelay only sets how
@@ -39,7 +44,7 @@ type ReceiverConfig struct {
 // Receiver is an http.Handler that passes signed events to inboxes. It answers 204 only after all
 // of them have committed, parked or ignored the event. It holds no events, so any number of
 // replicas can share a URL. It answers 429 while another replica has a consumer for the event that
-// this one lacks, as in a rolling deploy.
+// this one lacks, as in a rolling deploy, and while one of the event's consumers is paused.
 //
 // A handler continues if the sender stops waiting; the sender's retry then finds a duplicate.
 type Receiver struct {
@@ -49,7 +54,8 @@ type Receiver struct {
 	maxBytes  int64
 	consumers []*subscribe.Pushed
 	roster    *roster.Roster
-	names     []string // of the consumers whose handlers are inboxes
+	names     []string                     // of the consumers whose handlers are inboxes
+	byName    map[string]*subscribe.Pushed // the same consumers
 }
 
 // NewReceiver returns a receiver for handlers, which are usually generated inboxes.
@@ -68,8 +74,10 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 	}
 	r := &Receiver{
 		keys: keys, senders: maps.Clone(config.Senders), log: cmp.Or(config.Logger, slog.Default()),
-		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)), roster: roster.New(handlers),
+		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)), roster: roster.NewNamed(config.Name, handlers),
+		byName: map[string]*subscribe.Pushed{},
 	}
+	r.roster.LogTo(r.log)
 	for _, h := range handlers {
 		c, err := subscribe.NewPushed(h, config.Config)
 		if err != nil {
@@ -78,6 +86,7 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 		r.consumers = append(r.consumers, c)
 		if named, ok := h.(interface{ Consumer() string }); ok {
 			r.names = append(r.names, named.Consumer())
+			r.byName[named.Consumer()] = c
 		}
 	}
 	return r, nil
@@ -127,13 +136,50 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(refuse(w.Header(), 0, err))
 		return
 	}
+	var refusals []refusal
 	for _, c := range r.consumers {
-		delay, err := c.Deliver(ctx, delivery())
-		if err != nil && status == http.StatusNoContent {
-			status = refuse(w.Header(), delay, err)
+		if delay, err := c.Deliver(ctx, delivery()); err != nil {
+			refusals = append(refusals, refusal{err, delay})
 		}
 	}
-	w.WriteHeader(status)
+	w.WriteHeader(answer(w.Header(), refusals))
+}
+
+// refusal is the result of a consumer that has not accepted an event.
+type refusal struct {
+	err   error
+	delay time.Duration
+}
+
+// answer sets the headers and returns the status for the refusals of all consumers. A pause comes
+// first, because the event must not become a dead letter before the paused consumer has had it. An
+// unknown version comes last, because it would hide a failure that should cost an attempt.
+func answer(h http.Header, refusals []refusal) (status int) {
+	var paused, failed, unknown *refusal
+	for _, r := range refusals {
+		switch {
+		case errors.Is(r.err, relayed.ErrPaused):
+			paused = &r
+		case errors.Is(r.err, inbox.ErrUnknownVersion):
+			unknown = &r
+		case failed == nil:
+			failed = &r
+		}
+	}
+	chosen := cmp.Or(paused, failed, unknown)
+	if chosen == nil {
+		return http.StatusNoContent
+	}
+	if paused != nil && failed != nil {
+		paused.delay = max(failed.delay, pausing.FailingRetryDelay)
+	}
+	status = refuse(h, chosen.delay, chosen.err)
+	isLasting := paused != nil || status == http.StatusInternalServerError ||
+		h.Get(headerWait) == waitBlocked
+	if unknown != nil && isLasting {
+		h.Set(headerUnknownVersion, "true")
+	}
+	return status
 }
 
 // checkRoster returns an error if the event must not be acknowledged by this replica. Otherwise it
@@ -181,8 +227,10 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 	case errors.Is(err, inbox.ErrUnknownVersion):
 		h.Set(headerWait, waitUnknownVersion)
 		delay = 4 * time.Second // a deployment takes a while
+	case errors.Is(err, relayed.ErrPaused):
+		h.Set(headerWait, waitPaused)
 	case errors.Is(err, roster.ErrIncomplete):
-		h.Set(headerWait, "missing-consumer")
+		h.Set(headerWait, waitOtherReplica)
 		h.Set("Connection", "close") // so that a load balancer can choose another replica
 	case errors.Is(err, relayed.ErrNoStore): // a 503 would delay the events of all stores
 		h.Set(headerWait, "store-unavailable")
@@ -190,7 +238,7 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 	case errors.Is(err, inbox.ErrInFlight):
 		h.Set(headerWait, "in-flight")
 	case errors.Is(err, inbox.ErrBlocked):
-		h.Set(headerWait, "blocked")
+		h.Set(headerWait, waitBlocked)
 	case errors.Is(err, subscribe.ErrStopped), errors.Is(err, inbox.ErrConnectionLost),
 		errors.As(err, &failed) && !failed.Called:
 		return http.StatusServiceUnavailable

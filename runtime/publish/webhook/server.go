@@ -8,9 +8,11 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
 // sharedServer is the HTTP server that a transport's subscribers share.
@@ -20,14 +22,18 @@ type sharedServer struct {
 	stop  context.CancelFunc
 	ended chan struct{}
 	err   error // valid once ended is closed
+
+	// running maps the names of the running receiver's consumers to their subscribers.
+	running atomic.Pointer[map[string]*subscribe.Pushed]
 }
 
 // serverUser keeps the server running.
 type serverUser struct {
 	*sharedServer
-	address string
-	open    func() (*Receiver, error)
-	joined  broker.Signal
+	consumer string // empty unless it can be paused
+	address  string
+	open     func() (*Receiver, error)
+	joined   broker.Signal
 }
 
 func (s *serverUser) Joined() <-chan struct{}            { return s.joined.Done() }
@@ -35,6 +41,19 @@ func (s *serverUser) Lag(context.Context) (int64, error) { return 0, errors.ErrU
 
 // Pushed implements broker.Pushed.
 func (*serverUser) Pushed() {}
+
+// CanPause implements broker.SelfPausing.
+func (s *serverUser) CanPause() bool { return s.consumer != "" }
+
+// Stopped implements broker.SelfPausing.
+func (s *serverUser) Stopped() bool {
+	running := s.running.Load()
+	if running == nil {
+		return false
+	}
+	c := (*running)[s.consumer]
+	return c != nil && c.Paused()
+}
 
 func (s *serverUser) Run(ctx context.Context) error {
 	if err := s.enter(ctx); err != nil {
@@ -64,6 +83,7 @@ func (s *serverUser) enter(ctx context.Context) error {
 			return fmt.Errorf("outboxwebhook: %w", err)
 		}
 		receiver.roster.DelayReadiness(ctx)
+		s.running.Store(&receiver.byName)
 		ctx, s.stop = context.WithCancel(context.WithoutCancel(ctx))
 		s.ended = make(chan struct{})
 		go func() {

@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
+	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	outboxtransport "github.com/outboxgen/outboxgen/runtime/transport"
@@ -28,6 +29,8 @@ type TransportConfig struct {
 	// Listen is the address on which the consumers receive events. It serves plain HTTP, so put a
 	// proxy that terminates TLS in front of it. Defaults to 127.0.0.1:8090.
 	Listen string
+	// Name distinguishes this receiver from those at other URLs; see ReceiverConfig.
+	Name string
 	// Publisher configures the publisher, which always has CompareStatuses.
 	Publisher PublisherConfig
 }
@@ -36,7 +39,7 @@ type TransportConfig struct {
 // share one server, which runs while any of their subscribers does.
 type Transport struct {
 	outboxtransport.Base
-	//lint:ignore U1000 its unexported method implements broker.Brokerless
+	//lint:ignore U1000 its unexported methods implement broker.Brokerless and broker.Receiving
 	direct
 	config TransportConfig
 	env    outboxtransport.Env
@@ -44,9 +47,12 @@ type Transport struct {
 	server sharedServer
 }
 
-type direct = broker.Direct
+type direct = broker.Receiver
 
-var _ broker.Brokerless = (*Transport)(nil)
+var (
+	_ broker.Brokerless = (*Transport)(nil)
+	_ broker.Receiving  = (*Transport)(nil)
+)
 
 // NewTransport returns a transport, which does not listen yet.
 func NewTransport(config TransportConfig) *Transport {
@@ -65,6 +71,7 @@ func TransportFromEnv(config TransportConfig) *Transport {
 	var env outboxtransport.Env
 	config.URL = cmp.Or(env.Secret("WEBHOOK_URL"), config.URL)
 	config.Listen = cmp.Or(env.String("WEBHOOK_LISTEN"), config.Listen)
+	config.Name = cmp.Or(env.String("WEBHOOK_NAME"), config.Name)
 	if secrets := broker.List(env.Secret("WEBHOOK_SECRETS")); len(secrets) > 0 {
 		config.Secrets = secrets
 	}
@@ -145,14 +152,18 @@ func (t *Transport) explain(err error, variables string) error {
 
 // Subscriber implements transport.Transport. It fails if any consumer runs elsewhere.
 func (t *Transport) Subscriber(
-	_ context.Context, topology outboxtransport.Topology, _ outboxtransport.Consumer,
+	_ context.Context, topology outboxtransport.Topology, c outboxtransport.Consumer,
 	config subscribe.Config,
 ) (outboxtransport.Subscriber, error) {
 	open := func() (*Receiver, error) { return t.newReceiver(topology, config) }
 	if _, err := open(); err != nil {
 		return nil, err
 	}
-	return &serverUser{sharedServer: &t.server, address: t.config.Listen, open: open}, nil
+	user := &serverUser{sharedServer: &t.server, address: t.config.Listen, open: open}
+	if pausing.New(c.Handler) != nil {
+		user.consumer = c.Name
+	}
+	return user, nil
 }
 
 func (t *Transport) newReceiver(
@@ -166,8 +177,8 @@ func (t *Transport) newReceiver(
 		}
 		handlers = append(handlers, c.Handler)
 	}
-	r, err := NewReceiver(
-		ReceiverConfig{Secrets: t.config.Secrets, Senders: t.config.Senders, Config: config},
-		handlers...)
+	r, err := NewReceiver(ReceiverConfig{
+		Secrets: t.config.Secrets, Senders: t.config.Senders, Name: t.config.Name, Config: config,
+	}, handlers...)
 	return r, t.explain(err, "WEBHOOK_SECRETS and WEBHOOK_SENDERS")
 }

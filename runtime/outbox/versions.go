@@ -1,0 +1,162 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// The versions of an event are separate rows with one id. A broker accepts each row by itself. A
+// publisher that delivers straight to consumers cannot, because a consumer refuses a version that
+// it does not know until it has received one that it does. This file treats the rows as one event
+// for such publishers, which it recognises by the errors of package relayed.
+
+// maxVersions limits the other versions of an event that one attempt considers.
+const maxVersions = 8
+
+// publish calls the publisher, and takes the event's other versions into account if a consumer
+// refuses this one.
+func (p publication) publish(ctx context.Context) error {
+	err := p.send(ctx)
+	if errors.Is(err, relayed.ErrUnknownVersion) && p.item.OrderingKey() != "" {
+		err = p.sendLaterVersions(ctx, err)
+	}
+	switch {
+	case errors.Is(err, relayed.ErrPaused):
+		return err
+	case errors.Is(err, relayed.ErrUnknownVersion),
+		errors.Is(err, relayed.ErrConsumerFailed) && p.hasOtherVersions():
+		return p.followAbandonedVersion(ctx, err)
+	}
+	return err
+}
+
+// sendLaterVersions publishes the versions that are queued behind this row, which would otherwise
+// wait for it for ever. Their rows stay, and are duplicates when their turn comes. It returns the
+// result for this row, which a consumer has refused because it does not know the version.
+func (p publication) sendLaterVersions(ctx context.Context, refusal error) error {
+	next, err := p.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: []storage.KeyRead{{
+		Shard: p.item.Shard, Key: p.item.Key, From: p.item.Seq + 1, To: math.MaxInt64,
+		Limit: maxVersions,
+	}}})
+	if err != nil {
+		return refusal
+	}
+	for _, i := range next.Items {
+		applyPolicy(&i)
+		if !p.isSameEvent(&i) {
+			continue
+		}
+		other := p
+		other.item = &i
+		err := scrub.Error(ctx, other.send(ctx), sourceOf(&i))
+		// The first error of a consumer that knows its version decides what the attempt costs.
+		switch {
+		case !isOnlyUnknown(refusal):
+		case err == nil:
+			return p.send(ctx)
+		case !isOnlyUnknown(err):
+			refusal = err
+		}
+		if !errors.Is(err, relayed.ErrUnknownVersion) {
+			break
+		}
+	}
+	return refusal
+}
+
+// isSameEvent reports whether a row can be published as another version of this one.
+func (p publication) isSameEvent(i *storage.Item) bool {
+	return i.ID == p.item.ID && i.OnlyFor == p.item.OnlyFor && i.ReplayID == p.item.ReplayID &&
+		!i.Policy.Discarded && i.Fault() == nil
+}
+
+// isOnlyUnknown reports whether the consumers that refused a version merely do not know it.
+func isOnlyUnknown(err error) bool {
+	return errors.Is(err, relayed.ErrUnknownVersion) &&
+		!errors.Is(err, relayed.ErrConsumerFailed) && !errors.Is(err, relayed.ErrPaused)
+}
+
+// hasOtherVersions reports whether the catalogue has the event in another version. It saves a query
+// after most failures.
+func (p publication) hasOtherVersions() bool {
+	return slices.ContainsFunc(p.config.Types, func(t PayloadType) bool {
+		return t.Name == p.item.Type && t.Version != int(p.item.Version)
+	})
+}
+
+// followAbandonedVersion gives up on a refused row if the relay or an operator has given up on
+// another version of the event. The row would otherwise hold the key for a second round of
+// attempts, or for ever if the consumer knows only the other version.
+func (p publication) followAbandonedVersion(ctx context.Context, refusal error) error {
+	if p.discards.hasOtherVersion(p.item) {
+		p.config.Logger.WarnContext(ctx, "outbox: skipped a refused version of a discarded event",
+			"id", p.item.ID, "type", p.item.TypeName())
+		return nil
+	}
+	store, ok := p.store.(storage.Operator)
+	if !ok {
+		return refusal
+	}
+	dead, err := store.FindEvents(ctx, storage.FindEventsParams{
+		State: storage.StateDead, Filter: storage.Filter{IDs: []ID{p.item.ID}}, Limit: maxVersions,
+	})
+	if err != nil {
+		return refusal // the next attempt looks again
+	}
+	for _, e := range dead.Events {
+		if e.Version != p.item.Version {
+			return Permanent(fmt.Errorf("%v; version %d of the event is a dead letter",
+				refusal, e.Version))
+		}
+	}
+	return refusal
+}
+
+// discardMemory is how long a relay remembers a discarded row. The event's next version is tried as
+// soon as the row has gone, so this only has to cover a few retries.
+const discardMemory = time.Minute
+
+// discards remembers the dead letters that blocked their keys until an operator discarded them. The
+// later versions of such an event were still queued, so the operator could not select them.
+type discards struct {
+	mu   sync.Mutex
+	rows map[ID]discardedRow
+}
+
+type discardedRow struct {
+	version int32
+	at      time.Time
+}
+
+func (d *discards) add(rows []*storage.Item) {
+	if len(rows) == 0 {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.rows == nil {
+		d.rows = map[ID]discardedRow{}
+	}
+	maps.DeleteFunc(d.rows,
+		func(_ ID, r discardedRow) bool { return time.Since(r.at) > discardMemory })
+	for _, i := range rows {
+		d.rows[i.ID] = discardedRow{i.Version, time.Now()}
+	}
+}
+
+func (d *discards) hasOtherVersion(i *storage.Item) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r, ok := d.rows[i.ID]
+	return ok && r.version != i.Version && time.Since(r.at) <= discardMemory
+}
