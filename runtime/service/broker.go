@@ -51,7 +51,7 @@ func (s *Service) ensureTopology(ctx context.Context) error {
 		s.background.Go(func() { w.watch(ctx, "a schema", s.config.Codec.Check) })
 	}
 	if rights := s.consumersRights(); rights != nil {
-		s.background.Go(func() { w.watch(ctx, "the database", findMissingGrants(rights)) })
+		s.background.Go(func() { w.watch(ctx, "the database", s.findMissingGrants(rights)) })
 	}
 	return nil
 }
@@ -77,8 +77,16 @@ func (s *Service) consumersRights() *roster.Rights {
 	return nil
 }
 
-func findMissingGrants(rights *roster.Rights) func(context.Context) ([]transport.Finding, error) {
+func (s *Service) findMissingGrants(
+	rights *roster.Rights,
+) func(context.Context) ([]transport.Finding, error) {
 	return func(ctx context.Context) (findings []transport.Finding, _ error) {
+		// The first check would otherwise pass because no store has opened yet.
+		for s.stores != nil && !s.stores.Usable() {
+			if !sleep(ctx, time.Second) {
+				return nil, nil // the stores report their own failures
+			}
+		}
 		missing, err := rights.Check(ctx)
 		for _, g := range missing {
 			findings = append(findings,

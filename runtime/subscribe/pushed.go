@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -117,6 +118,9 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		p.s.counts.ignored.Add(1)
 		return 0, nil
 	} else if err != nil {
+		if !errors.Is(err, relayed.ErrPaused) {
+			p.s.config.Logger.WarnContext(ctx, "an event was not applied", "error", err)
+		}
 		return pausing.RetryDelay, err
 	}
 	defer leave()

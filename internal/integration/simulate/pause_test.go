@@ -49,20 +49,6 @@ func TestPauseHoldsEveryReplicaUntilItIsResumed(t *testing.T) {
 	})
 }
 
-func TestConsumerWithoutABrokerCannotBePaused(t *testing.T) {
-	simulate.Test(t, func(w *simulate.World) {
-		w.Single()
-		w.Start()
-		simulate.Pass(15 * time.Second)
-		// The command has no transport, so it must learn of the missing broker from the replica.
-		storeOnly := func(c *service.Config) { c.Transport = nil }
-		w.Command(2, "inbox pause capturer", storeOnly).Has("no broker keeps its events")
-		w.Console(console.Config{})("/?all=1", "").
-			Has(`^200$`, "capturer").Lacks("kind=consumer&amp;name=capturer")
-		w.Command(0, "inbox resume capturer", storeOnly)
-	})
-}
-
 func TestPauseInOneStoreStopsTheSubscriber(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {
 		w.UseKafka()

@@ -91,8 +91,8 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
-// UseKafka starts a broker for the replicas and commands that follow. A test needs one to pause a
-// consumer, or to run the relay and a consumer in different replicas.
+// UseKafka starts a broker for the replicas and commands that follow. A test needs one to run the
+// relay and a consumer in different replicas.
 func (w *World) UseKafka() {
 	w.Helper()
 	network := new(kfake.VirtualNetwork)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -33,6 +34,7 @@ type Publisher struct {
 	handlers    []gated
 	independent bool
 	roster      *roster.Roster // set by Transport, which renews it
+	unknown     sync.Map       // the types that were logged as unknown to a consumer
 }
 
 // gated is a handler with the gate that pauses it.
@@ -179,6 +181,12 @@ func (p *Publisher) logFailure(ctx context.Context, m *outbox.Message, errs []er
 	for _, err := range errs {
 		if errors.Is(err, relayed.ErrPaused) {
 			continue
+		}
+		// While a producer enqueues several versions, every event has one that is unknown.
+		if errors.Is(err, inbox.ErrUnknownVersion) {
+			if _, logged := p.unknown.LoadOrStore(m.TypeName(), true); logged {
+				continue
+			}
 		}
 		log := p.log.With("event", m.TypeName(), "id", m.ID, "error", err)
 		log = log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)

@@ -42,7 +42,10 @@ var _ broker.Brokerless = (*Transport)(nil)
 func NewTransport(config TransportConfig) *Transport { return &Transport{config: config} }
 
 // Close implements transport.Transport.
-func (t *Transport) Close() error { return t.opened.Close() }
+func (t *Transport) Close() error {
+	t.gates.Clear()
+	return t.opened.Close()
+}
 
 var errElsewhere = errors.New("it would miss every event, because it runs elsewhere; " +
 	"give it a handler, or use a broker")

@@ -1,0 +1,150 @@
+package simulate_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+var errRates = errors.New("the rates service is down")
+
+// forEachVersion runs a test with a consumer whose unknown version follows the known one, and with
+// a consumer whose unknown version precedes it.
+func forEachVersion(t *testing.T, test func(*simulate.World, simulate.Change, *reader)) {
+	t.Parallel()
+	for version := 1; version <= 2; version++ {
+		t.Run(fmt.Sprint("V", version), func(t *testing.T) {
+			withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+				test(w, direct, readerOf(version))
+			})
+		})
+	}
+}
+
+// startFailing starts a replica whose consumer fails on the first of two events in two versions.
+func startFailing(
+	w *simulate.World, direct simulate.Change, r *reader, ordering outbox.Ordering,
+) *simulate.Store {
+	store := w.Single()
+	r.failWith(errRates)
+	enqueue(w, store, entry{key: "a", N: 1, ordering: ordering}, 1, 2)
+	enqueue(w, store, entry{key: "a", N: 2, ordering: ordering}, 1, 2)
+	w.Start(direct, reading(r))
+	eventually.True(w, "two failures", func() bool { return r.called() >= 2 })
+	return store
+}
+
+func awaitEmptyOutbox(w *simulate.World, s *simulate.Store) {
+	w.Helper()
+	eventually.Equal(w, "pending events", func() int { return pending(s) }, 0)
+}
+
+func TestDirectConsumersOfDifferentVersionsEachApplyAnEventOnce(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store := w.Single()
+		readers := []*reader{
+			{name: "third", handles: "charge.created@3"},
+			{name: "first", handles: "charge.created@1"},
+			{name: "second", handles: "charge.created@2"},
+			{name: "tolerant", handles: "charge.created@2",
+				config: func(c *inbox.Config) { c.Unknown = inbox.PolicyIgnore }},
+			{name: "parking", handles: "charge.created@2",
+				config: func(c *inbox.Config) { c.Unknown = inbox.PolicyPark }},
+		}
+		enqueue(w, store, entry{key: "a", N: 1}, 1, 2, 3)
+		enqueue(w, store, entry{key: "a", N: 2}, 3, 2, 1)
+		w.Start(direct, reading(readers...))
+		simulate.Pass(30 * time.Second)
+		for _, r := range readers {
+			w.Want(r.name, order(store, r.name, "a"), 12)
+		}
+		w.Want("rows left", pending(store)+deadLetters(store), 0)
+		w.Want("parked messages", store.Int("SELECT count(*) FROM inbox_dead"), 0)
+	})
+}
+
+func TestDirectEventInTwoVersionsRecoversFromAFailure(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		store := startFailing(w, direct, r, outbox.OrderingKey)
+		r.failWith(nil)
+		awaitEmptyOutbox(w, store)
+		w.Want("order", order(store, r.name, "a"), 12)
+		w.Want("dead letters", deadLetters(store), 0)
+	})
+}
+
+func TestDirectEventInTwoVersionsDiesAndIsReplayedAsOne(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		store := startFailing(w, direct, r, outbox.OrderingKey)
+		awaitEmptyOutbox(w, store)
+		w.Want("order", order(store, r.name, "a"), 2)
+		w.Want("dead letters", deadLetters(store), 2)
+		if r.called() > 9 {
+			w.Errorf("the handler was called %d times, want about one round of 6", r.called())
+		}
+		r.failWith(nil)
+		w.Command(0, "dead replay --all"+write)
+		awaitEmptyOutbox(w, store)
+		w.Want("order after the replay", order(store, r.name, "a"), 21)
+		w.Want("dead letters after the replay", deadLetters(store), 0)
+	})
+}
+
+func TestDirectEventInTwoVersionsIsParkedAsOne(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		r.config = func(c *inbox.Config) { c.MaxAttempts, c.OnFailure = 2, inbox.PolicyBlock }
+		store := startFailing(w, direct, r, outbox.OrderingKey)
+		simulate.Pass(2 * time.Minute)
+		w.Want("order while blocked", order(store, r.name, "a"), 0)
+		w.Want("dead letters while blocked", deadLetters(store), 0)
+		w.Command(0, "events park --all"+write)
+		awaitEmptyOutbox(w, store)
+		w.Want("order", order(store, r.name, "a"), 2)
+		w.Want("dead letters", deadLetters(store), 2)
+	})
+}
+
+func TestDirectStrictEventInTwoVersionsIsDiscardedAsOne(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		store := startFailing(w, direct, r, outbox.OrderingStrict)
+		simulate.Pass(2 * time.Minute)
+		w.Want("order while blocked", order(store, r.name, "a"), 0)
+		w.Command(0, "dead discard --all"+write)
+		awaitEmptyOutbox(w, store)
+		w.Want("order", order(store, r.name, "a"), 2)
+	})
+}
+
+func TestDirectFailureOfOneVersionIsNotHiddenByAnother(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store := w.Single()
+		healthy, failing := &reader{name: "mailer", handles: "charge.created@2"}, readerOf(1)
+		failing.failWith(errRates)
+		enqueue(w, store, entry{key: "a", N: 1}, 1, 2)
+		enqueue(w, store, entry{key: "a", N: 2}, 1, 2)
+		w.Start(direct, reading(healthy, failing))
+		store.Await("mailer a 1")
+		w.Want("dead letters before the healthy consumer had the event", deadLetters(store), 0)
+		awaitEmptyOutbox(w, store)
+		w.Want("healthy", order(store, "mailer", "a"), 12)
+		w.Want("failing", order(store, "capturer", "a"), 2)
+		w.Want("dead letters", deadLetters(store), 2)
+	})
+}
+
+func TestDirectVersionsWithoutAKeyDieTogether(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		store := w.Single()
+		r.failWith(errRates)
+		enqueue(w, store, entry{N: 1}, 1, 2)
+		w.Start(direct, reading(r))
+		awaitEmptyOutbox(w, store)
+		w.Want("dead letters", deadLetters(store), 2)
+	})
+}
