@@ -12,6 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
@@ -192,6 +193,9 @@ func (r *reader) handle(ctx context.Context, tx *sql.Tx, m *outbox.Message) erro
 	return simulate.Record(ctx, tx, r.name+" "+m.Key+" "+n)
 }
 
+// allAttempts covers the attempts that the relay of reading makes for one row.
+const allAttempts = 50 * time.Second
+
 // reading is a release that has only the given consumers, and three versions of the event.
 func reading(readers ...*reader) simulate.Change {
 	replace := func(set *binding.Set, store *events.Store) {
@@ -212,7 +216,8 @@ func reading(readers ...*reader) simulate.Change {
 			c.Relay.Types = append(c.Relay.Types,
 				outbox.PayloadType{EventType: entry{version: version}.EventType()})
 		}
-		c.Relay.MaxAttempts = 6 // about a minute
+		c.Relay.MaxAttempts = 6
+		c.Relay.MinRetryDelay, c.Relay.MaxRetryDelay = 8*time.Second, 8*time.Second
 		if c.Stores == nil {
 			replace(&c.Handlers, storeOf(c))
 			return

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
@@ -60,12 +59,13 @@ func TestDirectConsumersOfDifferentVersionsEachApplyAnEventOnce(t *testing.T) {
 		enqueue(w, store, entry{key: "a", N: 1}, 1, 2, 3)
 		enqueue(w, store, entry{key: "a", N: 2}, 3, 2, 1)
 		w.Start(direct, reading(readers...))
-		simulate.Pass(30 * time.Second)
+		awaitEmptyOutbox(w, store)
 		for _, r := range readers {
 			w.Want(r.name, order(store, r.name, "a"), 12)
 		}
-		w.Want("rows left", pending(store)+deadLetters(store), 0)
-		w.Want("parked messages", store.Int("SELECT count(*) FROM inbox_dead"), 0)
+		w.Want("dead letters", deadLetters(store), 0)
+		eventually.Equal(w, "parked messages",
+			func() int { return store.Int("SELECT count(*) FROM inbox_dead") }, 0)
 	})
 }
 
@@ -85,9 +85,8 @@ func TestDirectEventInTwoVersionsDiesAndIsReplayedAsOne(t *testing.T) {
 		awaitEmptyOutbox(w, store)
 		w.Want("order", order(store, r.name, "a"), 2)
 		w.Want("dead letters", deadLetters(store), 2)
-		if r.called() > 9 {
-			w.Errorf("the handler was called %d times, want about one round of 6", r.called())
-		}
+		w.Want("versions that followed another instead of using their own attempts", store.Int(
+			"SELECT count(*) FROM outbox_dead WHERE last_error LIKE '%is a dead letter'"), 1)
 		r.failWith(nil)
 		w.Command(0, "dead replay --all"+write)
 		awaitEmptyOutbox(w, store)
@@ -100,7 +99,7 @@ func TestDirectEventInTwoVersionsIsParkedAsOne(t *testing.T) {
 	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
 		r.config = func(c *inbox.Config) { c.MaxAttempts, c.OnFailure = 2, inbox.PolicyBlock }
 		store := startFailing(w, direct, r, outbox.OrderingKey)
-		simulate.Pass(2 * time.Minute)
+		simulate.Pass(allAttempts)
 		w.Want("order while blocked", order(store, r.name, "a"), 0)
 		w.Want("dead letters while blocked", deadLetters(store), 0)
 		w.Command(0, "events park --all"+write)
@@ -113,7 +112,7 @@ func TestDirectEventInTwoVersionsIsParkedAsOne(t *testing.T) {
 func TestDirectStrictEventInTwoVersionsIsDiscardedAsOne(t *testing.T) {
 	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
 		store := startFailing(w, direct, r, outbox.OrderingStrict)
-		simulate.Pass(2 * time.Minute)
+		simulate.Pass(allAttempts)
 		w.Want("order while blocked", order(store, r.name, "a"), 0)
 		w.Command(0, "dead discard --all"+write)
 		awaitEmptyOutbox(w, store)
