@@ -74,8 +74,8 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 	}
 	r := &Receiver{
 		keys: keys, senders: maps.Clone(config.Senders), log: cmp.Or(config.Logger, slog.Default()),
-		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)), roster: roster.NewNamed(config.Name, handlers),
-		byName: map[string]*subscribe.Pushed{},
+		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)),
+		roster:   roster.NewNamed(config.Name, handlers), byName: map[string]*subscribe.Pushed{},
 	}
 	r.roster.LogTo(r.log)
 	for _, h := range handlers {
