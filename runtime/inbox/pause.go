@@ -11,7 +11,7 @@ import (
 
 const (
 	// pauses is a notice whose count is odd while the consumer is paused. Adding two renews it
-	// without undoing a concurrent change.
+	// without undoing a concurrent change. Only older generated code lets it expire.
 	pauses       = "pauses:"
 	pauseRenewal = time.Hour
 )
@@ -41,7 +41,7 @@ func (i *Inbox[Tx]) Paused(ctx context.Context) (bool, error) {
 }
 
 // KeepPause is Paused for a process that stops its subscriber during a pause. It then stands in for
-// Upkeep: it keeps the pause from expiring, and tells other releases which events this one handles.
+// Upkeep: it renews the pause, and tells other releases which events this one handles.
 func (i *Inbox[Tx]) KeepPause(ctx context.Context) (bool, error) {
 	r, err := i.readPause(ctx)
 	if !isOdd(r.Attempts) {

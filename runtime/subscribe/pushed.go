@@ -55,7 +55,9 @@ func (p *Pushed) Paused() bool { return p.gate.Stopped() }
 func (p *Pushed) Run(ctx context.Context) error {
 	maintaining, endUpkeep := context.WithCancel(context.WithoutCancel(ctx))
 	var upkeep sync.WaitGroup
-	upkeep.Go(func() { p.gate.Run(maintaining, p.maintain) })
+	upkeep.Go(func() {
+		p.gate.Run(maintaining, func(ctx context.Context) { p.s.maintain(ctx, p.work) })
+	})
 	p.mu.Lock()
 	p.values = ctx
 	p.mu.Unlock()
@@ -74,15 +76,6 @@ func (p *Pushed) Run(ctx context.Context) error {
 		return cause
 	}
 	return nil
-}
-
-// maintain runs the inbox's background work until ctx ends, and then lets running retries finish.
-func (p *Pushed) maintain(ctx context.Context) {
-	end := p.s.upkeep.begin(ctx, p.s)
-	<-ctx.Done()
-	drain, cancel := context.WithTimeout(p.work, p.s.config.DrainTimeout)
-	defer cancel()
-	end(drain)
 }
 
 // Deliver handles d, and returns nil if it may be acknowledged. Otherwise it suggests a delay.

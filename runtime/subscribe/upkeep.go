@@ -16,6 +16,19 @@ type upkeep struct {
 	stop  func(drain context.Context)
 }
 
+// Maintain runs the inbox's upkeep, retries and replays until ctx is done, and then waits for their
+// handlers as Run does. It is for a consumer that has no source, since Run includes this work.
+func (s *Subscriber) Maintain(ctx context.Context) { s.maintain(ctx, context.Background()) }
+
+// maintain is Maintain, but also cancels the running handlers when work ends.
+func (s *Subscriber) maintain(ctx, work context.Context) {
+	end := s.upkeep.begin(ctx, s)
+	<-ctx.Done()
+	drain, cancel := context.WithTimeout(work, s.config.DrainTimeout)
+	defer cancel()
+	end(drain)
+}
+
 // begin is called when a part starts, and end when it stops. For the last part, end waits for the
 // running retries, and cancels them when drain is done.
 func (u *upkeep) begin(ctx context.Context, s *Subscriber) (end func(drain context.Context)) {

@@ -44,6 +44,14 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"set has each event's middleware": (*suite[Tx]).testSetMiddleware,
 		"set that times out is split up":  (*suite[Tx]).testSetTimesOut,
 
+		"versions are parked and replayed together": (*suite[Tx]).testVersionsAreOneUnit,
+		"blocked version behind another is parked":  (*suite[Tx]).testBlockedVersionIsParked,
+		"stored unknown version is ignored":         (*suite[Tx]).testStoredVersionIsIgnored,
+		"correction is stored or not acknowledged":  (*suite[Tx]).testCorrections,
+		"stored messages drain in sets":             (*suite[Tx]).testStoredSets,
+		"claim checks its row":                      (*suite[Tx]).testClaimChecksRow,
+		"command reserves its keys":                 (*suite[Tx]).testCommandReservesKeys,
+
 		"independent consumers fail separately":  (*suite[Tx]).testIndependentFailure,
 		"independent consumers die separately":   (*suite[Tx]).testIndependentDeadLetters,
 		"switching independence keeps key order": (*suite[Tx]).testIndependenceSwitched,

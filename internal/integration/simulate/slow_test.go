@@ -166,7 +166,7 @@ func TestHandlerThatHangsWithoutABrokerIsReported(t *testing.T) {
 			func(context.Context) error { return simulate.Sleep(w.Context(), time.Hour) }))
 		store.Event()
 		simulate.Pass(6*time.Minute + 30*time.Second)
-		w.Status().Has(`topic charges: `)
+		w.Status().Has(`topic charges: `, `^capturer charge.created@1 .* 6m$`, `ignores its timeout`)
 		w.Want("above the alert's threshold", oldestPending() > 5*time.Minute, true)
 	})
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -159,7 +160,12 @@ func (p *Publisher) handle(ctx context.Context, h gated, m *outbox.Message, left
 		return err
 	}
 	defer leave()
+	var attempt *ambient.Attempt
+	if c, ok := h.Handler.(consumer); ok {
+		attempt = ambient.BeginAttempt(ctx, c.Consumer(), m)
+	}
 	outcome, err := h.Handle(ctx, m)
+	attempt.End(err)
 	if outcome == inbox.OutcomeParked {
 		log := p.log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)
 		if c, ok := h.Handler.(consumer); ok {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"sync"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -106,18 +105,23 @@ func (t *Transport) gateOf(c transport.Consumer) *pausing.Gate {
 }
 
 // Subscriber implements transport.Transport. The relay delivers the events, so the subscriber only
-// runs inbox.Maintain, while the consumer is not paused.
+// runs the inbox's upkeep and replays, while the consumer is not paused.
 func (t *Transport) Subscriber(
 	_ context.Context, _ transport.Topology, c transport.Consumer, config subscribe.Config,
 ) (transport.Subscriber, error) {
-	return &maintainer{handler: c.Handler, gate: t.gateOf(c), log: config.Logger}, nil
+	m := &maintainer{gate: t.gateOf(c)}
+	if s, err := subscribe.New(nil, c.Handler, config); err == nil {
+		m.maintain = s.Maintain
+	} else { // such as a retention that is too short only for a broker's redeliveries
+		m.maintain = func(ctx context.Context) { inbox.Maintain(ctx, config.Logger, c.Handler) }
+	}
+	return m, nil
 }
 
 type maintainer struct {
-	handler inbox.Handler
-	gate    *pausing.Gate
-	log     *slog.Logger
-	joined  broker.Signal
+	maintain func(context.Context)
+	gate     *pausing.Gate
+	joined   broker.Signal
 }
 
 func (m *maintainer) Joined() <-chan struct{}            { return m.joined.Done() }
@@ -134,7 +138,7 @@ func (m *maintainer) Stopped() bool { return m.gate.Stopped() }
 
 func (m *maintainer) Run(ctx context.Context) error {
 	m.joined.Fire()
-	m.gate.Run(ctx, func(ctx context.Context) { inbox.Maintain(ctx, m.log, m.handler) })
+	m.gate.Run(ctx, m.maintain)
 	return nil
 }
 

@@ -1,0 +1,94 @@
+package inbox_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// sharing is a consumer of batches or sets whose handler takes as long as work says.
+type sharing struct {
+	*inbox.Inbox[*memTx]
+	t         *testing.T
+	running   sync.WaitGroup
+	applied   atomic.Int64
+	cancelled atomic.Int64
+}
+
+func eachSharing(t *testing.T, work func(key string) time.Duration, test func(*sharing)) {
+	for _, config := range []inbox.Config{{Batch: 10}, {Set: 10}} {
+		t.Run(fmt.Sprint("batch ", config.Batch, ", set ", config.Set), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &sharing{t: t}
+				handle := func(ctx context.Context, all []inbox.Delivered[string]) error {
+					for _, d := range all {
+						select {
+						case <-time.After(work(d.Event)):
+						case <-ctx.Done():
+							s.cancelled.Add(1)
+							return ctx.Err()
+						}
+					}
+					return nil
+				}
+				route := func(ctx context.Context, _ *memTx, m *outbox.Message) error {
+					return inbox.JoinSet(ctx, m, m.Key, handle)
+				}
+				s.Inbox = inbox.New("books", inbox.Store[*memTx](newMemStore()),
+					map[string]inbox.Route[*memTx]{"x@1": route}).Configure(config)
+				test(s)
+				s.running.Wait()
+			})
+		})
+	}
+}
+
+func (s *sharing) deliver(keys ...string) {
+	for _, key := range keys {
+		s.running.Go(func() {
+			m := &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: key}
+			if outcome, err := s.Handle(s.t.Context(), m); outcome != inbox.OutcomeApplied {
+				s.t.Errorf("%s: got %v, %v", key, outcome, err)
+			}
+			s.applied.Add(1)
+		})
+		synctest.Wait()
+	}
+}
+
+func TestSlowKeysGiveUpTheirBatchesAndSets(t *testing.T) {
+	work := func(key string) time.Duration {
+		return map[string]time.Duration{"slow": time.Hour, "quick": time.Millisecond}[key]
+	}
+	eachSharing(t, work, func(s *sharing) {
+		for round := range int64(5) {
+			s.deliver("slow", "slow", "quick", "slow", "quick", "quick")
+			time.Sleep(20 * time.Second)
+			s.deliver("quick", "quick", "quick", "quick", "quick", "quick", "quick", "quick")
+			time.Sleep(time.Second)
+			if got, want := s.applied.Load(), 11*(round+1); got != want {
+				s.t.Errorf("round %d: %d quick events were applied, want %d", round, got, want)
+			}
+		}
+	})
+}
+
+func TestBatchesAndSetsThatAreAlwaysSlowMayFinish(t *testing.T) {
+	eachSharing(t, func(string) time.Duration { return 3 * time.Second }, func(s *sharing) {
+		for range 20 {
+			s.deliver("a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "k", "l")
+			s.running.Wait()
+		}
+		if got := s.cancelled.Load(); got > 4 {
+			s.t.Errorf("%d calls were cancelled, want only those before the limit had grown", got)
+		}
+	})
+}
