@@ -31,7 +31,7 @@ type Operator interface {
 	// RetryWaitingMessages ends the retry delay of those messages that are first in their key.
 	RetryWaitingMessages(context.Context, WaitingMessagesParams) (WaitingMessagesResult, error)
 	// ParkWaitingMessages parks waiting or blocked messages, so that their keys continue. It skips
-	// those that the broker still has, and does not stop a retry that has started. It also
+	// those that the broker still has, and does not stop a handler that has started. It also
 	// withdraws a pending or failed replay, so that later replays of its key continue.
 	ParkWaitingMessages(context.Context, WaitingMessagesParams) (WaitingMessagesResult, error)
 

@@ -48,10 +48,15 @@
 // A replica leases a due hold for 30 s. The lease only saves work: each process starts a message
 // after it has seen the previous one applied or parked, so two processes on one key keep its order.
 //
-// A key waits only within its topic, unless one queue or NATS durable carries several. Retries take
-// at most half of the connections, and join no batch. If a rollback leaves waiting messages that no
+// A key waits only within its topic, unless one queue or NATS durable carries several. Retries and
+// replays that are handled singly take at most half of the connections. The first message of a hold
+// joins no set or batch, since it has usually failed. If a rollback leaves waiting messages that no
 // release handles, they are parked. Each further replica can exceed the limits on waiting messages
 // by about 5%.
+//
+// A replay bypasses the wrappers of the inbox, because the dead inbox holds the message as they
+// passed it on. Only the first replay of a page is marked as begun. A replay that crashes the
+// process later in its page is therefore started once more than the usual three times.
 //
 // On MySQL above READ COMMITTED, a consumer checks a message's key on a second connection. If none
 // is free within a second, the handler's transaction checks it, and can delay the storing of
@@ -62,7 +67,8 @@
 // Replicas leave notices in inbox_attempt, under KIND:CONSUMER, every ten seconds. The kinds
 // "handles" and "ignores" name a release's events. Replicas that respect holds keep the count of
 // "respects" equal to that of "handles"; a difference reveals an older replica, and renews
-// "overtakes". The count of "pauses" is odd while the consumer is paused.
+// "overtakes". The count of "pauses" is odd while the consumer is paused. A command leaves the
+// notice "reserves" for each key that it has yet to change.
 //
 // An event of the consumer's own service that is missing from the catalogue waits until a minute
 // after the replica first saw its type, and is parked from then on. It is acknowledged once a
@@ -80,8 +86,8 @@
 //   - Events gather for up to 1 ms, or while the consumer's two sets are running. Lifted versions
 //     form their own sets. Webhooks and in-process consumers receive one event of a key at a time,
 //     so their sets contain different keys.
-//   - If a set uses half of HandleTimeout, or exceeds a middleware's timeout, its events are
-//     handled singly. With max_attempts, so are all redeliveries.
+//   - If a set is too slow (see patience), uses half of HandleTimeout or exceeds a middleware's
+//     timeout, its events are handled singly. With max_attempts, so are all redeliveries.
 //   - If another delivery is handling one of the events, on PostgreSQL the set waits 100 ms, and
 //     then the first event of each key is handled singly. A single delivery waits for a set that
 //     has its event.
