@@ -106,8 +106,8 @@ func (i *Inbox[Tx]) fail(
 const recordTimeout = 10 * time.Second
 
 // record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
-// stops there while the count is below limit. It reports whether the message is dead. If the message
-// came from a row, it does nothing once an operator has changed that row.
+// stops there while the count is below limit. It reports whether the message is dead. For a
+// message that came from a row, it does nothing once an operator has changed that row.
 func (i *Inbox[Tx]) record(
 	ctx context.Context, limit int, d DeadMessage, row *DeadMessage,
 ) (dead bool, err error) {

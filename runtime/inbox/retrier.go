@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -43,6 +41,7 @@ type Retrier struct {
 	config RetryConfig
 	woken  chan struct{}
 	room   room
+	slow   slowHolds
 	routed *routedRetrier // if set, it replaces the other fields
 }
 
@@ -124,6 +123,9 @@ func (r *Retrier) Store(
 	case err != nil:
 		return 0, err
 	}
+	if errors.Is(cause, context.DeadlineExceeded) {
+		r.slow.set(r.inbox.holdOf(m).ID, true)
+	}
 	r.wake()
 	return n, nil
 }
@@ -148,120 +150,4 @@ func (r *Retrier) RunOnce(ctx context.Context) error {
 		}
 	}
 	return err
-}
-
-const (
-	// holdPoll bounds the pause between polls. It is random, so that each release gets its turn.
-	holdPoll = 500 * time.Millisecond
-	// A pause after each failure, which grows with the database's load, keeps many failing keys
-	// from slowing the healthy ones.
-	minFailurePause, maxFailurePause = 250 * time.Millisecond, time.Second
-)
-
-// Run retries due messages until ctx is done, and then waits for the running attempts.
-func (r *Retrier) Run(ctx context.Context) {
-	if r.routed != nil {
-		r.routed.run(ctx)
-		return
-	}
-	var running sync.WaitGroup
-	defer running.Wait()
-	var busy sync.Map // by Hold.ID, since an attempt can outlast its lease
-	slots := make(chan struct{}, r.config.Concurrency)
-	if r.config.Replay != nil {
-		running.Go(func() { r.runReplays(ctx, slots) })
-	}
-	for ctx.Err() == nil {
-		all, _ := r.inbox.listHolds(ctx, duePage+cap(slots)) // Upkeep reports an outage
-		started := false
-		for _, h := range all {
-			if _, isBusy := busy.Load(h.ID); isBusy || !h.Due || ctx.Err() != nil {
-				continue
-			}
-			if !take(ctx, slots) {
-				return
-			}
-			busy.Store(h.ID, true)
-			started = true
-			running.Go(func() {
-				defer func() { busy.Delete(h.ID); <-slots }()
-				r.retry(ctx, h)
-			})
-		}
-		if len(all) == 0 {
-			pause(ctx, UpkeepInterval, r.woken)
-		} else if !started {
-			pause(ctx, backoff.Jitter(holdPoll), nil)
-		}
-	}
-}
-
-func (r *Retrier) retry(ctx context.Context, h Hold) {
-	began := time.Now()
-	stuck, err := r.inbox.retryHold(ctx, h, r.config)
-	if err != nil && ctx.Err() == nil {
-		r.config.Logger.WarnContext(ctx, "retrying waiting messages failed",
-			"consumer", h.Consumer, "error", err)
-		pause(ctx, UpkeepInterval, nil)
-	} else if stuck {
-		pause(ctx, min(max(20*time.Since(began), minFailurePause), maxFailurePause), nil)
-	}
-}
-
-// runReplays starts the requested replays of each key until ctx is done, and waits for them.
-func (r *Retrier) runReplays(ctx context.Context, slots chan struct{}) {
-	var running sync.WaitGroup
-	defer running.Wait()
-	var busy sync.Map // by Hold.ID
-	start := func(d DeadMessage) {
-		id := r.inbox.holdOf(&d.Message).ID
-		if _, isBusy := busy.Load(id); isBusy || !take(ctx, slots) {
-			return
-		}
-		busy.Store(id, true)
-		running.Go(func() {
-			defer busy.Delete(id)
-			r.replay(ctx, d, slots)
-		})
-	}
-	for search := new(replaySearch); ctx.Err() == nil; pause(ctx, UpkeepInterval, nil) {
-		_ = r.inbox.findReplays(ctx, search, start) // Upkeep reports an outage
-	}
-}
-
-// replay runs the replays of a key, for which the caller has taken a slot.
-func (r *Retrier) replay(ctx context.Context, first DeadMessage, slots chan struct{}) {
-	hasSlot := true
-	defer func() {
-		if hasSlot {
-			<-slots
-		}
-	}()
-	err := r.inbox.replayKey(ctx, first, r.config, func() bool {
-		<-slots
-		hasSlot = take(ctx, slots)
-		return hasSlot
-	})
-	if err != nil && ctx.Err() == nil {
-		r.config.Logger.WarnContext(ctx, "replaying dead messages failed; retrying",
-			"consumer", first.Consumer, "error", err)
-	}
-}
-
-// take adds an element to a semaphore. It reports false if ctx ends first.
-func take(ctx context.Context, slots chan struct{}) bool {
-	select {
-	case slots <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-func pause(ctx context.Context, d time.Duration, woken <-chan struct{}) {
-	select {
-	case <-ctx.Done():
-	case <-woken:
-	case <-time.After(d):
-	}
 }

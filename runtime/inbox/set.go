@@ -80,7 +80,8 @@ func (i *Inbox[Tx]) applySet(members []*member, release func()) {
 			i.sets.refused.Store(&err)
 		}
 	case t.settleCommitted(err):
-	case t.gaveUp.Load(), errors.Is(err, context.DeadlineExceeded): // each half could take as long again
+	case t.gaveUp.Load(), errors.Is(err, context.DeadlineExceeded):
+		// The set is not bisected, because each half could take as long again.
 		for _, d := range t.fresh {
 			i.sets.single(chanceOf(d.message, d.pass))
 		}

@@ -3,8 +3,10 @@ package simulate_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,10 +28,13 @@ type slowInbox struct {
 	work func(context.Context) error
 }
 
-type workFailedKey struct{}
+type (
+	workFailedKey struct{}
+	eventKey      struct{} // gives the work the id of its event
+)
 
 func (i slowInbox) Handle(ctx context.Context, m *outbox.Message) (inbox.Outcome, error) {
-	if err := i.work(ctx); err != nil {
+	if err := i.work(context.WithValue(ctx, eventKey{}, m.ID)); err != nil {
 		ctx = context.WithValue(context.WithoutCancel(ctx), workFailedKey{}, err)
 	}
 	return i.Inbox.Handle(ctx, m)
@@ -168,5 +173,37 @@ func TestHandlerThatHangsWithoutABrokerIsReported(t *testing.T) {
 		simulate.Pass(6*time.Minute + 30*time.Second)
 		w.Status().Has(`topic charges: `, `^capturer charge.created@1 .* 6m$`, `ignores its timeout`)
 		w.Want("above the alert's threshold", oldestPending() > 5*time.Minute, true)
+	})
+}
+
+func TestHangingRetriesLeaveRoomForAKeyThatRecovers(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var hanging sync.Map // the ids of the events that never finish
+		var calls, failures atomic.Int64
+		w.Start(slowWork(w, func(ctx context.Context) error {
+			id := ctx.Value(eventKey{})
+			if calls.Add(1) <= 12 {
+				hanging.Store(id, true)
+			}
+			if _, hangs := hanging.Load(id); hangs {
+				return simulate.Sleep(ctx, time.Hour)
+			}
+			if failures.Add(-1) >= 0 {
+				_ = simulate.Sleep(ctx, 4*time.Second) // long enough to be stored
+				return errors.New("a brief failure")
+			}
+			return nil
+		}))
+		for range 12 {
+			store.Event()
+		}
+		simulate.Pass(6 * time.Minute)
+		w.Want("waiting messages", store.Int("SELECT count(*) FROM inbox_dead"), 12)
+		failures.Store(1)
+		label := store.Event()
+		simulate.Pass(30 * time.Second)
+		w.Want("effects", store.Applied(label), 1)
 	})
 }

@@ -51,9 +51,9 @@ var Changes = map[string]Change{
 	"events retry-now": {"failed event", "made due", pendingEvents(AwaitsRetry), retryEvents},
 	"events park":      {"failed event", "parked", pendingEvents(hasFailed), parkEvents},
 	"events resend":    {"pending event", "resent", pendingEvents(anyEvent), resendEvents},
-	"inbox replay":     {"dead message", "marked for replay", unkeyed(deadMessages), replayMessages},
+	"inbox replay":     {"dead message", "marked for replay", replayCandidates, replayMessages},
 	"inbox discard":    {"dead message", "discarded", deadMessages, discardAndRelease},
-	"inbox retry-now":  {"failing message", "made due", unkeyed(heldMessages(failing)), retryMessages},
+	"inbox retry-now":  {"failing message", "made due", retryCandidates, retryMessages},
 	"inbox park":       {"message", "parked", heldMessages(parkable), parkAndRelease},
 	"jobs cancel":      {"job", "cancelled", jobsWhere(unfinished), onJobs(jobs.Cancel)},
 	"jobs run-now":     {"waiting job", "made due", waitingJobs, onJobs(jobs.RunNow)},
@@ -94,6 +94,11 @@ func discardLetters(ctx context.Context, o storage.Operator, rows []Row) (int, e
 func deadMessages(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
 	return messagesWhere(ctx, o, s, func(inbox.DeadMessage) bool { return true })
 }
+
+var (
+	replayCandidates = unkeyed(deadMessages)
+	retryCandidates  = unkeyed(heldMessages(failing))
+)
 
 // selectFunc is the type of Change.Select.
 type selectFunc = func(context.Context, storage.Operator, Selection) ([]Row, error)
