@@ -76,6 +76,12 @@ test-faults: testdeps ## inject random faults while processing many events (RUN=
 	@cd internal/integration && go test -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
+# Without SEED, the seeds start at the current time, so each run tries new plans.
+.PHONY: simulate
+simulate: ## check the guarantees under random plans, in simulated time (SEED=1 SEEDS=2000 FEATURES=set,-crash)
+	@cd internal/integration && GOGC=400 go test -vet=off -count=1 -timeout 0 -run '^TestSimulation$$' ./simulator \
+		-seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
+
 .PHONY: versions
 versions: TESTFLAGS = -count=1
 versions: ## run the default tests on each PostgreSQL from 14 to 18, and on MySQL 9, from conda-forge

@@ -1,0 +1,110 @@
+package simulator
+
+import (
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"gopkg.in/yaml.v3"
+)
+
+// alert is a shipped alert's threshold for one gauge.
+type alert struct {
+	name, gauge string
+	above       float64
+	lasting     time.Duration
+	since       time.Time // when the gauge crossed the threshold, or zero
+}
+
+var threshold = regexp.MustCompile(`^\s*max by \([^)]*\) \((\w+)\) > (\d+)\s*$`)
+
+// readAlerts returns the thresholds of the shipped alerts. It leaves out the rules that compare
+// rates, which healthy traffic can keep silent.
+func readAlerts(t *testing.T) (all []alert) {
+	text, err := os.ReadFile("../../../deploy/prometheus/alerts.yaml")
+	must(t, err)
+	var file struct {
+		Groups []struct {
+			Rules []struct {
+				Alert, Expr string
+				For         time.Duration
+			}
+		}
+	}
+	must(t, yaml.Unmarshal(text, &file))
+	for _, rule := range file.Groups[0].Rules {
+		expr, _, _ := strings.Cut(rule.Expr, "unless") // these exempt what is paused
+		for clause := range strings.SplitSeq(expr, "\nor ") {
+			if match := threshold.FindStringSubmatch(clause); match != nil {
+				above, _ := strconv.ParseFloat(match[2], 64)
+				all = append(all, alert{name: rule.Alert, gauge: match[1], above: above, lasting: rule.For})
+			}
+		}
+	}
+	return all
+}
+
+// firing evaluates the alerts, and returns the name of one that fires. The caller holds w.mu.
+func (w *world) firing() (name string) {
+	highest := map[string]float64{}
+	for _, r := range w.replicas {
+		for _, value := range r.gauges.Range {
+			m := value.(metrics.Measurement)
+			highest[m.Name] = max(highest[m.Name], m.Value)
+		}
+	}
+	for i := range w.alerts {
+		switch a := &w.alerts[i]; {
+		case highest[a.gauge] <= a.above:
+			a.since = time.Time{}
+		case a.since.IsZero():
+			a.since = time.Now()
+		case time.Since(a.since) >= a.lasting:
+			name = a.name
+		}
+	}
+	return name
+}
+
+// watch stalls one event in a healthy service, and checks that an operator gets to know.
+func (w *world) watch(s step) {
+	w.settle()
+	s.Do, s.N = "post", 1
+	w.locked(func() { s.Versions = w.commonVersion() })
+	e := w.post(s, nil)
+	for began := time.Now(); w.pass(4 * tick); {
+		w.postHealthy()
+		var applied bool
+		var firing string
+		w.locked(func() { applied, firing = e.applied(), w.firing() })
+		if applied || firing != "" && len(w.problems()) > 0 {
+			return
+		}
+		if time.Since(began) >= 15*time.Minute {
+			problems := w.problems()
+			w.locked(func() {
+				w.fail("visible", "%v has stalled for 15 minutes; alert: %q; status: %v",
+					e, firing, problems)
+			})
+		}
+	}
+}
+
+// checkQuiet checks that a service reports nothing until something has gone wrong.
+func (w *world) checkQuiet() {
+	problems := w.problems()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range w.events {
+		if e.failures > 0 || e.missed != 0 {
+			return
+		}
+	}
+	if w.simulated && w.calm.IsZero() && w.Latency == 0 && (len(problems) > 0 || w.firing() != "") {
+		w.fail("quiet", "a healthy service reports %v; alert: %q", problems, w.firing())
+	}
+}

@@ -1,0 +1,194 @@
+package simulator
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+const (
+	tick = 5 * time.Second // between the periodic checks
+	// promptly bounds the wait of work that nothing holds back. It covers several polls.
+	promptly = 30 * time.Second
+	// recovery covers the leases, session timeouts and retry delays that follow an upset.
+	recovery = 2 * time.Minute
+)
+
+// invoke checks the start of a handler, and returns the invocation's number. The caller holds w.mu.
+func (w *world) invoke(
+	ctx context.Context, r *replica, tx *sql.Tx, e *event, m *outbox.Message,
+) int {
+	i := &invocation{event: e, record: m.RecordID()}
+	t := cmp.Or(w.open[tx], &transaction{time.Now(), map[outbox.ID]bool{}})
+	t.claims[i.record], e.published = true, m.ID
+	w.invocations = append(w.invocations, i)
+	w.log.Debug("handler", "event", e.n, "key", e.key, "version", m.Version)
+
+	limit := cmp.Or(w.HandleTimeout, 5*time.Minute)
+	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > limit {
+		w.fail("deadline", "the handler of %v has %v, want at most %v", e, time.Until(deadline), limit)
+	}
+	if w.simulated && time.Now().Before(e.due) {
+		w.fail("deadline", "%v was delivered before its delay had passed", e)
+	}
+	// A replica has three seconds to notice a pause, and 30 to finish its deliveries.
+	if w.simulated && !w.paused.IsZero() && r.alive.Err() == nil &&
+		t.began.After(latest(w.paused, w.databaseCalm).Add(40*time.Second)) {
+		w.fail("command", "the handler of %v started during a pause", e)
+	}
+	if b := e.ban; b != nil && t.began.After(b.from) && m.OnlyFor == "" {
+		i.check, i.reason = "command", fmt.Sprintf("%v was applied in spite of %q", e, b.command)
+	}
+	passed := w.passedBy(e, t)
+	for _, refresh := range []func(*database){w.readEffects, w.observe} {
+		if passed != nil {
+			refresh(e.lane.database)
+			passed = w.passedBy(e, t)
+		}
+	}
+	if passed != nil && m.OnlyFor == "" {
+		i.check, i.reason = "order", fmt.Sprintf("%v was applied before %v, which was listed as %v",
+			e, passed, passed.rows)
+	}
+	return len(w.invocations) - 1
+}
+
+// passedBy returns an earlier event of e's key that e must not pass in the transaction t.
+func (w *world) passedBy(e *event, t *transaction) *event {
+	if e.left {
+		return nil
+	}
+	for _, earlier := range e.lane.events {
+		if earlier == e {
+			break
+		}
+		if w.outstanding(earlier) && !t.claims[earlier.published] {
+			return earlier
+		}
+	}
+	return nil
+}
+
+// checkEffect checks an invocation that has committed.
+func (w *world) checkEffect(i *invocation) {
+	i.effects[i.record]++
+	switch {
+	case i.aborted:
+		w.fail("once", "%v was applied, although its transaction rolled back", i.event)
+	case i.effects[i.record] > 1:
+		w.fail("once", "%v was applied twice", i.event)
+	case i.check != "":
+		w.fail(i.check, "%s", i.reason)
+	}
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
+
+// checkLanes runs the periodic checks. The caller holds w.mu.
+func (w *world) checkLanes() {
+	w.observeAll()
+	for _, l := range w.lanes {
+		for _, e := range l.events {
+			w.checkAttempts(e)
+		}
+		if w.simulated {
+			w.checkProgress(l)
+			w.checkReplays(l)
+		}
+	}
+}
+
+// holdsKey reports whether e gives its key a reason to wait.
+func (w *world) holdsKey(e *event) bool {
+	if e.failures == 0 && !(e.unknown() && w.Unknown == inbox.PolicyDefault) {
+		return false
+	}
+	// The local transport retries an event after its delay, whatever has become of it in the inbox.
+	if e.inOutbox && e.state == storage.StatePending {
+		return true
+	}
+	// A consumer that handles both versions may try the second after it has parked the first.
+	again := e.repeats || e.corrected || e.versions&^e.missed == both
+	return !e.applied() && !e.discarded && (!e.left || again)
+}
+
+// checkProgress checks that the first outstanding event of a lane has not waited for too long.
+func (w *world) checkProgress(l *lane) {
+	for _, e := range l.events {
+		if l.unsure || !w.paused.IsZero() || w.holdsKey(e) {
+			l.excused = time.Now()
+			return
+		}
+		if !w.outstanding(e) {
+			continue
+		}
+		// Only events of one version share a call, and with max_attempts only first deliveries.
+		calls := e.ahead
+		if w.Set > 0 && !w.Local && w.MaxAttempts == 0 && !slices.ContainsFunc(l.events,
+			func(other *event) bool { return other.versions != e.versions || e.versions == both }) {
+			calls /= w.Set
+		}
+		allowed := promptly + 2*time.Duration(calls*max(1, w.Batch))*w.Latency
+		if waited := time.Since(latest(e.due, l.excused, w.calm)); waited > allowed {
+			w.fail("progress", "%v has waited for %v behind no faulty event; it is listed as %v",
+				e, waited, e.rows)
+		}
+		return
+	}
+}
+
+// checkReplays checks that the first requested replay of a lane starts.
+func (w *world) checkReplays(l *lane) {
+	var first *event
+	var number int64
+	for _, e := range l.events {
+		for _, row := range e.rows {
+			if row.Replays > 0 && (first == nil || row.Number < number) {
+				first, number = e, row.Number
+			}
+		}
+	}
+	for _, e := range l.events {
+		var requested versions
+		for _, row := range e.rows {
+			if row.Replays > 0 && !row.Replaying { // it has begun or failed
+				requested = 0
+				break
+			} else if row.Replays > 0 {
+				requested |= versions(row.Version)
+			}
+		}
+		ready := e == first && requested&^e.missed != 0 && w.paused.IsZero() && !l.unsure &&
+			!slices.ContainsFunc(l.events, func(e *event) bool { return e.running > 0 })
+		if !ready || e.replayDue.IsZero() {
+			e.replayDue = time.Now()
+		} else if waited := time.Since(latest(e.replayDue, e.ranAt, w.calm)); waited > promptly {
+			w.fail("progress", "the replay of %v has not started after %v; it is listed as %v",
+				e, waited, e.rows)
+		}
+	}
+}
+
+// checkAttempts checks that a listed event has been charged only for its own failures. A crash, or
+// a delivery that overlaps another, may cost any event an attempt.
+func (w *world) checkAttempts(e *event) {
+	if w.crashed || e.corrected || e.repeats || !w.simulated && w.Replicas > 1 {
+		return
+	}
+	for _, row := range e.rows {
+		switch parked := !row.Blocking && !w.parked && e.missed == 0; {
+		case int(row.Attempts) > e.failures:
+			w.fail("attempts", "%v has %d attempts for %d failures: %v",
+				e, row.Attempts, e.failures, row)
+		case parked && (e.failures == 0 || w.OnFailure == inbox.PolicyBlock):
+			w.fail("attempts", "%v was parked without a cause: %v", e, row)
+		}
+	}
+}

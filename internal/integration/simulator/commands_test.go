@@ -1,0 +1,197 @@
+package simulator
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// ban records that a command has parked or discarded an event. No transaction that begins after the
+// time from may apply the event.
+type ban struct {
+	command string
+	from    time.Time
+}
+
+// output is a line that a command prints with --json.
+type output struct {
+	Events                   int
+	Subject, Reason, Command string
+}
+
+// operate runs a command in a process of its own.
+func (w *world) operate(command string) (lines []output, err error) {
+	config := w.config(nil)
+	defer func() { _ = config.Transport.Close() }()
+	text, code := servicetest.Try(w.t, operate.Config{Service: config}, command+" --json")
+	w.log.Debug("command", "line", command, "output", text)
+	if code != operate.ExitOK {
+		return nil, fmt.Errorf("%s: exit code %d: %s", command, code, text)
+	}
+	for line := range strings.Lines(text) {
+		var o output
+		if json.Unmarshal([]byte(line), &o) == nil {
+			lines = append(lines, o)
+		}
+	}
+	return lines, nil
+}
+
+// problems returns what the status command reports.
+func (w *world) problems() []output {
+	lines, err := w.operate("status")
+	w.locked(func() { w.read(err) })
+	return slices.DeleteFunc(lines, func(o output) bool { return o.Subject == "" })
+}
+
+// change runs a command that writes, and returns the number of rows that it reports.
+func (w *world) change(command string) (rows int, ok bool) {
+	if w.Stores > 1 && !strings.Contains(command, "--store") {
+		command += " --all-stores"
+	}
+	lines, err := w.operate(command + " --write --reason simulation")
+	// On a server, a command can lose a deadlock, and then tells the operator to repeat it.
+	if err != nil && w.simulated {
+		w.locked(func() { w.fail("command", "%v", err) })
+	}
+	for _, o := range lines {
+		rows += o.Events
+	}
+	return rows, err == nil
+}
+
+// selects reports whether the command can change the event, given where the event is now.
+func selects(command string, e *event) bool {
+	switch {
+	case strings.HasPrefix(command, "dead"):
+		return e.inOutbox && e.state == storage.StateDead
+	case strings.HasPrefix(command, "inbox discard"):
+		waiting := strings.Contains(command, "--waiting")
+		return slices.ContainsFunc(e.rows,
+			func(row inbox.DeadMessage) bool { return row.Waiting() == waiting })
+	case strings.HasPrefix(command, "inbox park"):
+		return slices.ContainsFunc(e.rows, inbox.DeadMessage.Waiting)
+	}
+	return len(e.rows) > 0
+}
+
+// command runs an operator command on the step's key, or on all keys, and checks the result.
+func (w *world) command(s step) {
+	is := func(name string) bool { return strings.HasPrefix(s.Do, name) }
+	w.mu.Lock()
+	w.observeAll()
+	scope := slices.DeleteFunc(slices.Clone(w.events),
+		func(e *event) bool { return s.Key != "" && e.key != s.Key })
+	selected := slices.DeleteFunc(slices.Clone(scope), func(e *event) bool { return !selects(s.Do, e) })
+	line := s.Do
+	switch {
+	case is("dead") && len(selected) == 0:
+		w.mu.Unlock()
+		return
+	case is("dead"): // by id, so that no letter dies and is changed before the checks have seen it
+		for _, e := range selected {
+			line += " " + e.letter.String()
+		}
+	case is("inbox") && s.N > 0 && s.N <= len(selected):
+		selected = selected[s.N-1 : s.N]
+		line += " " + selected[0].published.String()
+	case s.Key != "":
+		line += " --key " + s.Key
+	default:
+		line += " --all"
+	}
+	if is("events replay") {
+		line += " --consumer " + consumer
+	}
+	w.prepare(s.Do, scope, selected)
+	began := time.Now()
+	// A command holds the key until it ends, so a slow one is no chance to apply what it selected.
+	if is("inbox discard") && w.simulated {
+		for _, e := range selected {
+			e.ban = &ban{line, began.Add(time.Second)}
+		}
+	}
+	w.mu.Unlock()
+
+	reported, ok := w.change(line)
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.observeAll()
+	for _, e := range selected {
+		parked := len(e.rows) > 0 && !slices.ContainsFunc(e.rows,
+			func(row inbox.DeadMessage) bool { return row.Blocking || row.Replaying })
+		switch {
+		case !ok:
+		case is("inbox park") && parked && !e.repeats && !e.corrected && e.versions != both:
+			e.ban = &ban{line, time.Now()} // only a redelivery may apply a parked message
+		case is("inbox discard") && e.discarded && e.ban == nil:
+			e.ban = &ban{line, time.Now()}
+		case w.simulated && !e.repeats && !e.corrected && selects(s.Do, e) &&
+			(is("inbox discard") || is("inbox park") || is("dead discard")) && e.versions != both:
+			w.fail("command", "%q reported %d rows, but left %v as %v", line, reported, e, e.rows)
+		}
+	}
+}
+
+// prepare notes what a command is about to allow. The command may also select those events in scope
+// that are listed only after the selection was noted. The caller holds w.mu.
+func (w *world) prepare(command string, scope, selected []*event) {
+	is := func(name string) bool { return strings.HasPrefix(command, name) }
+	w.parked = w.parked || is("inbox park") || is("inbox discard")
+	for _, e := range scope {
+		switch {
+		case is("inbox discard"):
+			e.doomed = true
+		case is("inbox replay") && !e.discarded:
+			e.ban = nil
+		case is("events replay"):
+			e.repeats, e.lane.unsure, e.ban = true, true, nil
+		}
+	}
+	for _, e := range selected {
+		e.repeats = e.repeats || is("dead replay")
+		e.discarded = e.discarded || is("dead discard")
+	}
+}
+
+// pause pauses the consumer for a time.
+func (w *world) pause(d time.Duration) {
+	if _, err := w.operate("inbox pause " + consumer + " --write --reason simulation"); err != nil {
+		w.locked(func() { w.read(err) })
+		return
+	}
+	w.locked(func() { w.paused = time.Now() })
+	w.upset(d)
+	w.pass(d)
+	w.locked(func() { w.paused = time.Time{} })
+	_, err := w.operate("inbox resume " + consumer + " --write --reason simulation")
+	w.locked(func() { w.read(err) })
+}
+
+// follow does what the status command suggests for a problem.
+func (w *world) follow(p output) {
+	command := p.Command
+	if rest, ok := strings.CutPrefix(command, "events list"); ok { // it shows the refused events
+		command = "events retry-now" + rest
+	}
+	switch words := strings.Fields(command); {
+	case len(words) < 2:
+	case words[1] == "retry-now" && w.MaxRetryDelay > 0: // the retry must come by itself
+	case words[0] == "dead" && words[1] == "replay":
+		w.command(step{Do: "dead replay"})
+	case words[1] == "retry-now", words[1] == "replay":
+		w.locked(func() {
+			w.observeAll()
+			w.prepare(command, w.events, nil)
+		})
+		w.change(command)
+	}
+}

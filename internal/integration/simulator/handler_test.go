@@ -1,0 +1,97 @@
+package simulator
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"time"
+
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+var errBroken = errors.New("the handler is broken")
+
+// handle is the consumer's handler, for one event or a set. It writes the effects first, so that a
+// failure has something to roll back.
+func (w *world) handle(
+	ctx context.Context, r *replica, tx *sql.Tx, all []inbox.Delivered[sqlite.ThingHappenedV1],
+) error {
+	var fault, rows string
+	var repaired <-chan struct{}
+	w.mu.Lock()
+	for _, d := range all {
+		e := w.events[d.Event.N]
+		rows += fmt.Sprintf(",(%d)", w.invoke(ctx, r, tx, e, d.Message))
+		e.running++
+		defer w.locked(func() { e.running, e.ranAt = e.running-1, time.Now() })
+		if own := cmp.Or(e.fault, w.broken[e.key]); own != "" {
+			e.failures++
+			if fault == "" {
+				fault, repaired = own, w.repairOf(e.key)
+			}
+		}
+	}
+	w.mu.Unlock()
+	if _, err := tx.ExecContext(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
+		return err
+	}
+	work := w.Latency
+	switch fault {
+	case "fail":
+		return errBroken
+	case "permanent":
+		return outbox.Permanent(errBroken)
+	case "panic":
+		panic(errBroken)
+	case "rollback":
+		return tx.Rollback()
+	case "slow":
+		work = w.scaled(promptly + 4*tick)
+	case "hang":
+		work = 24 * time.Hour
+	}
+	if work == 0 {
+		return nil
+	}
+	if w.simulated {
+		if _, err := tx.ExecContext(ctx, suspend); err != nil {
+			return err
+		}
+	}
+	select {
+	case <-time.After(work):
+	case <-repaired:
+	case <-ctx.Done():
+	case <-r.alive.Done():
+		return errLost
+	}
+	return ctx.Err()
+}
+
+// repairOf returns a channel that is closed when the key is next repaired. The caller holds w.mu.
+func (w *world) repairOf(key string) <-chan struct{} {
+	if w.repairs[key] == nil {
+		w.repairs[key] = make(chan struct{})
+	}
+	return w.repairs[key]
+}
+
+// repair ends the faults of a key and its events.
+func (w *world) repair(key string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range w.events {
+		if e.key == key {
+			e.fault = ""
+		}
+	}
+	if repaired := w.repairs[key]; repaired != nil {
+		close(repaired)
+	}
+	delete(w.repairs, key)
+	delete(w.broken, key)
+}

@@ -1,0 +1,204 @@
+package simulator
+
+import (
+	"database/sql"
+	"database/sql/driver"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// database is one of the service's stores. Its pool has no faults.
+type database struct {
+	name    string
+	connect func() (driver.Conn, error)
+	outage  period
+	db      *sql.DB
+	store   store
+	effects int64 // the last seq that was read
+}
+
+// lane is the events that must keep their order: those of a key, or one event without a key.
+type lane struct {
+	*database
+	events  []*event
+	excused time.Time // when the lane last had a reason to wait
+	unsure  bool      // an operator has republished events, which may be anywhere in the lane
+}
+
+// fate is what became of an id. A correction shares the fate of the event that it corrects.
+type fate struct {
+	id        outbox.ID
+	published outbox.ID         // the id that the inbox lists, which differs with several stores
+	effects   map[outbox.ID]int // by RecordID, which differs for events replay --again
+	doomed    bool              // a discard command has selected it
+	discarded bool
+	corrected bool
+}
+
+// event is what the checks know of an enqueued event.
+type event struct {
+	*fate
+	lane     *lane
+	n        int
+	key      string
+	versions versions
+	due      time.Time
+	ahead    int // the events of its lane that were outstanding when it was enqueued
+	aborted  bool
+
+	fault    string
+	failures int      // the calls of its handler that met a fault
+	missed   versions // the versions that some release did not handle
+	repeats  bool     // the transport may deliver it again after it was parked
+	running  int
+	ranAt    time.Time
+
+	left      bool                // it has been parked or a dead letter, and so left its key's order
+	rows      []inbox.DeadMessage // in the inbox's list
+	state     storage.State       // in the outbox, if inOutbox
+	inOutbox  bool
+	letter    outbox.ID // of its last dead letter, which may be a consumer's copy
+	replayDue time.Time // since when nothing has held back its replay
+	ban       *ban
+}
+
+func (e *event) String() string {
+	return fmt.Sprintf("event %d (key %q, versions %d, id %s)", e.n, e.key, e.versions, e.id)
+}
+
+func (e *event) applied() bool { return len(e.effects) > 0 }
+
+// unknown reports whether releases may have refused every version of the event.
+func (e *event) unknown() bool { return e.missed == e.versions }
+
+// ended reports whether the consumer owes the event no effect.
+func (w *world) ended(e *event) bool {
+	return e.applied() || e.discarded || e.aborted || e.unknown() && w.Unknown == inbox.PolicyIgnore
+}
+
+// outstanding reports whether later events of the key must wait for e.
+func (w *world) outstanding(e *event) bool { return !w.ended(e) && !e.left }
+
+func (w *world) noteReleases(e *event) {
+	for _, r := range w.running {
+		if !e.applied() {
+			e.missed |= e.versions &^ r.release
+		}
+	}
+}
+
+// invocation is one event's part in a call of the handler. Each effect names its invocation.
+type invocation struct {
+	*event
+	record    outbox.ID
+	committed bool
+	// If the invocation commits, it breaks this check for this reason.
+	check, reason string
+}
+
+// read reports whether a read of a database succeeded, and fails the run if it did not.
+func (w *world) read(err error) bool {
+	if err != nil {
+		w.fail("reading", "%v", err)
+	}
+	return err == nil
+}
+
+// readEffects notes the effects that have been committed. The caller holds w.mu.
+func (w *world) readEffects(d *database) {
+	query, args := "SELECT seq, invocation FROM effect", []any(nil)
+	if w.simulated { // a server commits rows in any order, so there all of them are read again
+		query, args = query+" WHERE seq > ?", []any{d.effects}
+	}
+	rows, err := d.db.Query(query, args...)
+	if !w.read(err) {
+		return
+	}
+	defer func() { _ = rows.Close() }()
+	for rows.Next() {
+		var n int64
+		if !w.read(rows.Scan(&d.effects, &n)) {
+			return
+		}
+		if i := w.invocations[n]; !i.committed {
+			i.committed = true
+			w.checkEffect(i)
+		}
+	}
+	w.read(rows.Err())
+}
+
+// observe notes where each event of a database is. An event moves from the outbox through the
+// inbox's list to its end, so reading in that order misses none. The caller holds w.mu.
+func (w *world) observe(d *database) {
+	mine := slices.DeleteFunc(slices.Clone(w.events),
+		func(e *event) bool { return e.lane.database != d })
+	for _, e := range mine {
+		e.rows, e.inOutbox = nil, false
+	}
+	if w.Local { // with Kafka, the relay gives up on nothing
+		w.readOutbox(d, storage.StatePending)
+		w.readOutbox(d, storage.StateDead)
+	}
+	listed, err := d.store.ListDeadMessages(w.t.Context(), inbox.ListDeadMessagesParams{
+		Filter: inbox.Filter{State: inbox.StateAny}, Limit: 10_000, Payloads: true,
+	})
+	w.read(err)
+	for _, row := range listed.Messages {
+		if e := w.eventOf(row.Payload); e != nil {
+			e.rows = append(e.rows, row)
+			if row.ID != row.ReplayID { // as it is for some rows of events replay --again
+				e.published = row.ID
+			}
+			e.left = e.left || !row.Blocking
+		}
+	}
+	var handled []*event
+	for _, e := range mine {
+		if e.doomed && e.published != (outbox.ID{}) && !e.applied() && !e.discarded {
+			r, err := d.store.Handled(w.t.Context(),
+				inbox.HandledParams{Consumer: consumer, Event: e.published})
+			if w.read(err) && r.Handled {
+				handled = append(handled, e)
+			}
+		}
+	}
+	w.readEffects(d)
+	for _, e := range handled {
+		e.discarded = !e.applied()
+	}
+}
+
+func (w *world) readOutbox(d *database, state storage.State) {
+	r, err := d.store.FindEvents(w.t.Context(),
+		storage.FindEventsParams{State: state, Limit: 10_000, Payloads: true})
+	w.read(err)
+	for _, row := range r.Events {
+		if e := w.eventOf(row.Payload); e != nil {
+			e.inOutbox, e.state = true, state
+			if state == storage.StateDead {
+				e.left, e.letter = true, row.ID
+			}
+		}
+	}
+}
+
+func (w *world) eventOf(payload []byte) *event {
+	var t struct{ N int }
+	if !w.read(json.Unmarshal(payload, &t)) {
+		return nil
+	}
+	return w.events[t.N]
+}
+
+func (w *world) observeAll() {
+	for _, d := range w.databases {
+		w.observe(d)
+	}
+}

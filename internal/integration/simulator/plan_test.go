@@ -1,0 +1,236 @@
+package simulator
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+)
+
+// versions is a set of an event's versions. It also stands for a release that handles those
+// versions, directly or with a lift.
+type versions int
+
+const v1, v2, both versions = 1, 2, 3
+
+// settings describe the service.
+type settings struct {
+	Local, Independent bool // the transport is Kafka unless Local is set
+	Replicas, Stores   int
+	Release            versions
+	Batch, Set         int
+	MaxAttempts        int
+	OnFailure, Unknown inbox.Policy
+	Retention          time.Duration
+	HandleTimeout      time.Duration
+	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
+	MaxWaiting         int
+	Latency            time.Duration // of each call of a handler
+}
+
+// step is one action of a plan. world.do describes the actions.
+type step struct {
+	Do       string
+	Key      string
+	N        int // a number of events, or the index of a replica, store or listed message
+	Versions versions
+	Fault    string
+	For      time.Duration
+	Then     time.Duration // the pause before the next step
+}
+
+type plan struct {
+	settings
+	steps []step
+}
+
+func (p plan) String() string {
+	lines := []string{fmt.Sprintf("%+v", p.settings)}
+	for _, s := range p.steps {
+		fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", s), "{}"))
+		lines = append(lines, strings.Join(slices.DeleteFunc(fields, func(f string) bool {
+			_, value, named := strings.Cut(f, ":")
+			return named && (value == "" || value == "0" || value == "0s")
+		}), " "))
+	}
+	return strings.Join(lines, "\n\t")
+}
+
+var (
+	faults   = []string{"fail", "permanent", "slow", "hang", "panic", "rollback"}
+	upsets   = []string{"database", "commits", "broker", "acks", "crash", "deploy", "pause"}
+	commands = map[string][]string{
+		"replay":    {"inbox replay", "inbox replay", "dead replay"},
+		"park":      {"inbox park", "inbox park", "events park"},
+		"discard":   {"inbox discard", "inbox discard --waiting", "dead discard"},
+		"retry":     {"inbox retry-now", "events retry-now"},
+		"republish": {"events replay", "events replay --again"},
+	}
+)
+
+// features gives the percentage of plans that have each feature. Leaving most of them out of a plan
+// lets the rare ones meet.
+var features = map[string]int{
+	"local": 25, "independent": 30, "replicas": 40, "stores": 15, "batch": 35, "set": 35,
+	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
+	"room": 10, "latency": 50, "versions": 40, "twins": 70, "corrections": 40, "delays": 20,
+	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
+	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20, "rollback": 10,
+	"database": 15, "commits": 15, "broker": 15, "acks": 15, "crash": 15, "deploy": 25, "pause": 10,
+	"replay": 70, "park": 60, "discard": 50, "retry": 50, "republish": 15,
+}
+
+type chooser struct {
+	*rand.Rand
+	has map[string]bool
+}
+
+func pick[T any](c chooser, from ...T) (choice T) {
+	if len(from) > 0 {
+		choice = from[c.IntN(len(from))]
+	}
+	return choice
+}
+
+// option picks a value if the plan has the feature, and otherwise returns zero.
+func option[T any](c chooser, feature string, from ...T) (zero T) {
+	if choice := pick(c, from...); c.has[feature] {
+		return choice
+	}
+	return zero
+}
+
+func (c chooser) among(names ...string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.has[name] })
+}
+
+// choose returns the plan of a seed. The entries of forced override the seed's choice of features.
+func choose(seed uint64, names []string, forced map[string]bool) plan {
+	c := chooser{rand.New(rand.NewPCG(seed, 0)), map[string]bool{}}
+	for _, name := range names {
+		c.has[name] = c.IntN(100) < features[name]
+		if has, ok := forced[name]; ok {
+			c.has[name] = has
+		}
+	}
+	p := plan{settings: c.settings()}
+	for range 3 + c.IntN(4) {
+		p.steps = append(p.steps, c.episode(p.settings)...)
+	}
+	if c.has["watch"] {
+		fault := pick(c, append(c.among(faults...), "hang", "fail")...)
+		p.steps = append(p.steps, step{Do: "watch", Key: "a", Fault: fault})
+	}
+	return p
+}
+
+func (c chooser) settings() settings {
+	s := settings{
+		Local: c.has["local"], Independent: c.has["local"] && c.has["independent"],
+		Replicas: 1 + option(c, "replicas", 1, 1, 2), Stores: 1 + option(c, "stores", 1, 1, 2),
+		Release: cmp.Or(option(c, "versions", v1, v2, v2, both), v1),
+		Batch:   option(c, "batch", 3, 10), Set: option(c, "set", 10, 50),
+		MaxAttempts:   option(c, "attempts", 1, 2, 3, 5),
+		OnFailure:     option(c, "block", inbox.PolicyBlock),
+		Unknown:       option(c, "unknown", inbox.PolicyPark, inbox.PolicyIgnore),
+		Retention:     option(c, "retention", 2*time.Hour),
+		HandleTimeout: option(c, "timeout", 20*time.Second, 2*time.Minute),
+		MaxRetryDelay: option(c, "patient", 10*time.Second),
+		MaxWaiting:    option(c, "room", -1, 10),
+		Latency:       option(c, "latency", 20*time.Millisecond, 250*time.Millisecond),
+	}
+	if s.Set > 0 {
+		s.Batch = 0
+	}
+	return s
+}
+
+// episode returns trouble for one or two keys, with what an operator might do about it.
+func (c chooser) episode(s settings) (steps []step) {
+	add := func(s step) {
+		s.Then = time.Duration(pick(c, 0, 300, 1000, 2000, 6000, 6000, 12000)) * time.Millisecond
+		steps = append(steps, s)
+	}
+	keys := []string{pick(c, "a", "b", "c"), pick(c, "a", "b", "c")}[:1+c.IntN(2)]
+	if c.has["keyless"] && c.IntN(3) == 0 {
+		keys[0] = ""
+	}
+	for _, key := range keys {
+		add(c.post(key, c.fault()))
+		if c.has["load"] && key != "" && c.IntN(4) == 0 {
+			add(step{Do: "load", Key: key, N: 10, For: time.Minute, Versions: s.Release & -s.Release})
+			add(step{Do: "repair", Key: key})
+			steps[len(steps)-1].Then = time.Minute
+		}
+	}
+	for range 2 + c.IntN(6) {
+		key := pick(c, keys...)
+		switch n := c.IntN(20); {
+		case n < 3:
+			add(c.post(key, ""))
+		case n < 6:
+			add(step{Do: "repair", Key: key})
+		case n < 8:
+			add(step{Do: "break", Key: key, Fault: c.fault()})
+		case n < 10 && c.has["corrections"]:
+			add(step{Do: "correct", Key: key, Fault: c.fault()})
+			add(c.post(key, ""))
+		case n < 12 && len(c.among(upsets...)) > 0:
+			for _, s := range c.upset(s) {
+				add(s)
+			}
+		case n < 13 && c.has["delays"]:
+			add(step{Do: "delay", N: 1, Versions: c.versions(), For: 20 * time.Second})
+		case n < 14 && c.has["aborts"]:
+			add(step{Do: "abort", Key: key, N: 1, Versions: c.versions()})
+		default:
+			add(c.command(key))
+		}
+	}
+	if c.IntN(3) == 0 {
+		steps[len(steps)-1].Then = promptly + 3*tick // long enough to see a stall
+	}
+	return steps
+}
+
+func (c chooser) fault() string { return pick(c, c.among(faults...)...) }
+
+func (c chooser) versions() versions {
+	return cmp.Or(option(c, "versions", v1, v2, option(c, "twins", both), option(c, "twins", both)),
+		v1)
+}
+
+func (c chooser) post(key, fault string) step {
+	n := cmp.Or(option(c, "bursts", 0, 12, 30), 1+c.IntN(3))
+	if key == "" {
+		n = min(n, 3) // each of these events can occupy a worker
+	}
+	return step{Do: "post", Key: key, N: n, Versions: c.versions(), Fault: fault}
+}
+
+func (c chooser) upset(s settings) (steps []step) {
+	do := pick(c, c.among(upsets...)...)
+	if do != "deploy" {
+		return []step{{Do: do, N: c.IntN(3), For: pick(c, 2*time.Second, 20*time.Second, time.Minute)}}
+	}
+	release := cmp.Or(option(c, "versions", v1, v2, both), v1)
+	for replica := range 1 + c.IntN(s.Replicas) {
+		steps = append(steps, step{Do: do, N: replica, Versions: release})
+	}
+	return steps
+}
+
+// command returns an operator command. It selects the key, the key's Nth listed message, or all.
+func (c chooser) command(key string) step {
+	kind := pick(c, c.among("replay", "park", "discard", "retry", "republish")...)
+	s := step{Do: cmp.Or(pick(c, commands[kind]...), "status"), Key: pick(c, key, key, "")}
+	s.N = pick(c, 0, 0, 0, 1, 2)
+	if option(c, "rate", true, false) && kind != "" {
+		s.Do += " --rate 4"
+	}
+	return s
+}

@@ -1,0 +1,184 @@
+package simulator
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
+	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
+	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
+	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/runtime/stores"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const consumer = "witness"
+
+// replica is a process of the service.
+type replica struct {
+	release versions
+	stop    context.CancelFunc
+	alive   context.Context // ends with a crash, after which nothing reaches a database or broker
+	crash   context.CancelFunc
+	gauges  sync.Map // from a metric's name and labels to its last measurement
+}
+
+func (r *replica) Observe(m metrics.Measurement) {
+	if m.Kind == metrics.Gauge {
+		r.gauges.Store(fmt.Sprint(m.Name, m.LabelValues), m)
+	}
+}
+
+// start runs a replica in the given place, and shuts down the one that was there.
+func (w *world) start(place int, release versions) {
+	if old := w.replicas[place]; old != nil {
+		old.stop()
+	}
+	r := &replica{release: release}
+	r.alive, r.crash = context.WithCancel(w.ctx)
+	var ctx context.Context
+	ctx, r.stop = context.WithCancel(r.alive)
+	config := w.config(r)
+	config.Metrics = r
+	w.locked(func() {
+		w.replicas[place], w.running = r, append(w.running, r)
+		for _, e := range w.events {
+			w.noteReleases(e)
+		}
+	})
+	w.background.Go(func() {
+		err := service.Run(ctx, config)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.running = slices.DeleteFunc(w.running, func(other *replica) bool { return other == r })
+		if ctx.Err() == nil {
+			w.fail("running", "a replica ended: %v", err)
+		}
+	})
+}
+
+// config returns the configuration of a replica, or of the operator's commands if r is nil.
+func (w *world) config(r *replica) service.Config {
+	c := service.Config{Logger: w.log}
+	c.Subscriber.HandleTimeout, c.Subscriber.MaxWaiting = w.HandleTimeout, w.MaxWaiting
+	c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = w.MaxRetryDelay, w.MaxRetryDelay
+	if !w.simulated {
+		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second
+	}
+	if w.Local {
+		c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{
+			Publisher: outboxlocal.PublisherConfig{Independent: w.Independent, Logger: w.log},
+		})
+	} else {
+		c.Transport = outboxkafka.NewTransport(
+			[]kgo.Opt{kgo.SeedBrokers(w.brokers...), kgo.Dialer(w.dialer(r))},
+			outboxkafka.TransportConfig{Partitions: 2})
+	}
+	if w.Stores == 1 {
+		s := w.databases[0].store
+		if r != nil {
+			s = w.newStore(w, w.pool(w.link(w.databases[0], r)))
+		}
+		c.Store, c.Handlers = s, w.bind(s, r)
+		return c
+	}
+	var list []stores.Location
+	for _, d := range w.databases {
+		list = append(list, stores.Location{Name: d.name, URL: w.link(d, r)})
+	}
+	c.Handlers = w.bind(w.databases[0].store, r)
+	c.Stores = &stores.Config{
+		List: func(context.Context) ([]stores.Location, error) { return list, nil },
+		Open: func(_ context.Context, d *stores.Database) (stores.Opened, error) {
+			db, err := d.OpenDB("simulator")
+			if err != nil {
+				return stores.Opened{}, err
+			}
+			s := w.newStore(w, db)
+			return stores.Opened{Store: s, Handlers: w.bind(s, r)}, nil
+		},
+	}
+	return c
+}
+
+// link returns the name under which a replica, or the operator if r is nil, opens a database.
+func (w *world) link(d *database, r *replica) (name string) {
+	l := &link{connect: d.connect}
+	if r != nil {
+		l.down = func() bool { return r.alive.Err() != nil || d.outage.active() }
+		l.losesCommit = w.lostCommits.strikes
+	}
+	name = uuid.NewString()
+	links.Store(name, l)
+	w.t.Cleanup(func() { links.Delete(name) })
+	return name
+}
+
+func (w *world) pool(link string) *sql.DB {
+	db, err := sql.Open("simulator", link)
+	must(w.t, err)
+	w.t.Cleanup(func() { _ = db.Close() })
+	db.SetMaxIdleConns(4)
+	return db
+}
+
+func (w *world) dialer(r *replica) func(context.Context, string, string) (net.Conn, error) {
+	if r == nil {
+		return w.network.DialContext
+	}
+	// In real time, a crashed replica leaves its group, since Kafka would wait 45 s for it.
+	down := func() bool { return w.simulated && r.alive.Err() != nil || w.brokerOutage.active() }
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		if down() {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: errLost}
+		}
+		conn, err := w.network.DialContext(ctx, network, address)
+		return brokerConn{conn, down, w.lostReplies.strikes}, err
+	}
+}
+
+// bind does the work of generated code. A route for an older version stands for a lift.
+func (w *world) bind(s store, r *replica) binding.Set {
+	r = cmp.Or(r, &replica{release: both})
+	type payload = sqlite.ThingHappenedV1
+	route := inbox.RouteTo(func(ctx context.Context, tx *sql.Tx, m *outbox.Message, e payload) error {
+		if w.Set == 0 {
+			return w.handle(ctx, r, tx, []inbox.Delivered[payload]{{Event: e, Message: m}})
+		}
+		return inbox.JoinSet(ctx, m, e, func(ctx context.Context, all []inbox.Delivered[payload]) error {
+			return w.handle(ctx, r, tx, all)
+		})
+	})
+	routes := map[string]inbox.Route[*sql.Tx]{}
+	for _, t := range types {
+		if r.release&versions(t.Version) != 0 {
+			routes[t.String()] = route
+		}
+	}
+	set := binding.Set{Service: sqlite.Service, Types: types}
+	set.AddConsumer(consumer, "Witness", true, inbox.New(consumer, s, routes).Configure(inbox.Config{
+		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: types},
+		Topics:    []string{types[0].Topic}, Batch: w.Batch, Set: w.Set, Retention: w.Retention,
+		MaxAttempts: w.MaxAttempts, OnFailure: w.OnFailure, Unknown: w.Unknown,
+	}))
+	return set
+}
+
+func (w *world) newLogger() *slog.Logger {
+	if *verbose {
+		return slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
+	}
+	return slog.New(slog.DiscardHandler)
+}

@@ -1,0 +1,67 @@
+package simulator
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the first seed")
+	seeds     = flag.Uint64("seeds", 24, "the number of seeds")
+	shrinks   = flag.Int("shrink", 40, "the number of runs in which to shorten a plan that fails")
+	verbose   = flag.Bool("log", false, "print the steps, the handlers' calls and the service's log")
+	forced    = flag.String("features", "",
+		"features that every plan has, or lacks if they start with a minus, such as set,-crash")
+)
+
+// planOf returns the plan of a seed, with the features that the flags ask for.
+func planOf(t *testing.T, seed uint64) plan {
+	names, has := slices.Sorted(maps.Keys(features)), map[string]bool{}
+	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
+		name, lacks := strings.CutPrefix(word, "-")
+		if features[name] == 0 {
+			t.Fatalf("unknown feature %q; choose from %v", name, names)
+		}
+		has[name] = !lacks
+	}
+	return choose(seed, names, has)
+}
+
+func TestSimulation(t *testing.T) {
+	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Parallel()
+			try := func(p plan) (f *failure) {
+				synctest.Test(t, func(t *testing.T) { f = run(t, onSQLite, p) })
+				return f
+			}
+			p := planOf(t, seed)
+			if f := try(p); f != nil {
+				p, f = shorten(p, f, try)
+				t.Errorf("seed %d fails the check %q: %s\n\t%v\nTo repeat it: "+
+					"make simulate SEED=%[1]d SEEDS=1 FEATURES=%[5]s", seed, f.check, f.reason, p, *forced)
+			}
+		})
+	}
+}
+
+// shorten removes ever smaller groups of steps while the plan fails the same check. A plan that
+// passes by chance only keeps some steps that it does not need.
+func shorten(p plan, f *failure, try func(plan) *failure) (plan, *failure) {
+	runs := *shrinks
+	for size := len(p.steps) / 2; size > 0; size /= 2 {
+		for end := len(p.steps); end > 0 && runs > 0; end -= size {
+			runs--
+			shorter := plan{p.settings, slices.Delete(slices.Clone(p.steps), max(0, end-size), end)}
+			if again := try(shorter); again != nil && again.check == f.check {
+				p, f = shorter, again
+			}
+		}
+	}
+	return p, f
+}

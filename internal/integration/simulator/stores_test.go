@@ -1,0 +1,166 @@
+package simulator
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/fixtures"
+	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/prefixed/events"
+	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/service"
+)
+
+// thing is the simulator's only event. It has two versions, and its key is optional.
+type thing struct {
+	markers
+	version int
+	Entity  string `json:"entity"`
+	N       int64  `json:"n"`
+}
+
+// markers lets the three fixtures' stores enqueue a thing, so that the simulator needs no generated
+// code of its own. The interfaces are nil.
+type (
+	markers struct {
+		sqliteEvent
+		postgresEvent
+		mysqlEvent
+	}
+	sqliteEvent   = sqlite.Event
+	postgresEvent = postgres.Event
+	mysqlEvent    = mysql.Event
+)
+
+func (t thing) EventKey() string { return t.Entity }
+
+func (t thing) EventType() outbox.EventType {
+	e := sqlite.ThingHappenedV1{}.EventType()
+	e.Version = t.version
+	if t.Entity == "" {
+		e.Ordering = outbox.OrderingNone
+	}
+	return e
+}
+
+type thingV2 sqlite.ThingHappenedV1
+
+func (t thingV2) EventKey() string { return t.Entity }
+
+func (thingV2) EventType() outbox.EventType { return thing{version: 2, Entity: "any"}.EventType() }
+
+var types = []outbox.PayloadType{
+	outbox.PayloadTypeOf[sqlite.ThingHappenedV1]("entity", "n"),
+	outbox.PayloadTypeOf[thingV2]("entity", "n"),
+}
+
+// store is a generated store whose methods InTx and Claim come from hooks.
+type store interface {
+	service.Store
+	inbox.Store[*sql.Tx]
+	enqueue(context.Context, *sql.Tx, []thing, ...outbox.EnqueueOption) error
+}
+
+// engine is a kind of database.
+type engine struct {
+	simulated bool
+	// create returns a function that connects to a new database with the tables.
+	create   func(*testing.T) func() (driver.Conn, error)
+	newStore func(*world, *sql.DB) store
+}
+
+func asEvents[E any](things []thing) (events []E) {
+	for _, t := range things {
+		events = append(events, any(t).(E))
+	}
+	return events
+}
+
+var onSQLite = engine{
+	simulated: true,
+	create: func(t *testing.T) func() (driver.Conn, error) {
+		f := newFile(t)
+		_, err := f.writer.run(statement{text: fixtures.Schema("sqlite/prefixed") +
+			"; CREATE TABLE effect (seq INTEGER PRIMARY KEY, invocation INTEGER)"})
+		must(t, err)
+		return func() (driver.Conn, error) { return &fileConn{file: f}, nil }
+	},
+	newStore: func(w *world, db *sql.DB) store {
+		// A generated store runs one transaction at a time, so each needs a store of its own.
+		return sqliteStore{sqlite.NewStore(db),
+			&hooks{w, func() inbox.Store[*sql.Tx] { return sqlite.NewStore(db) }}}
+	},
+}
+
+type sqliteStore struct {
+	*sqlite.Store
+	*hooks
+}
+
+func (s sqliteStore) enqueue(
+	ctx context.Context, tx *sql.Tx, things []thing, o ...outbox.EnqueueOption,
+) error {
+	_, err := s.EnqueueVersions(ctx, tx, asEvents[sqlite.Event](things), o...)
+	return err
+}
+
+// Listen does not watch the file for commits, which would take a query every 2 ms.
+func (sqliteStore) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
+	return storage.ListenResult{}, storage.ErrUnsupported
+}
+
+// Claim treats the claims of suspended transactions as locked, as a database server would.
+func (s sqliteStore) Claim(
+	ctx context.Context, tx *sql.Tx, p inbox.ClaimParams,
+) (inbox.ClaimResult, error) {
+	if s.w.isClaimed(p.Event, tx) {
+		return inbox.ClaimResult{Claim: inbox.ClaimInFlight}, nil
+	}
+	return s.Store.Claim(ctx, tx, p)
+}
+
+// transaction is what the checks know of an open transaction of an inbox.
+type transaction struct {
+	began  time.Time
+	claims map[outbox.ID]bool // of the events whose handlers have started
+}
+
+// hooks record an inbox's transactions. A store embeds them beside the generated store, whose
+// methods lie deeper and so are overridden.
+type hooks struct {
+	w     *world
+	inner func() inbox.Store[*sql.Tx]
+}
+
+func (h *hooks) InTx(ctx context.Context, p inbox.InTxParams[*sql.Tx]) (inbox.InTxResult, error) {
+	run := p.Run
+	p.Run = func(tx *sql.Tx) error {
+		h.w.locked(func() { h.w.open[tx] = &transaction{time.Now(), map[outbox.ID]bool{}} })
+		defer h.w.locked(func() { delete(h.w.open, tx) })
+		return run(tx)
+	}
+	r, err := h.inner().InTx(ctx, p)
+	if h.w.simulated && errors.Is(err, errLost) { // SQLite's adapter expects no lost connection
+		err = fmt.Errorf("%w: %w", inbox.ErrConnectionLost, err)
+	}
+	return r, err
+}
+
+func (w *world) isClaimed(id outbox.ID, except *sql.Tx) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for tx, t := range w.open {
+		if tx != except && t.claims[id] {
+			return true
+		}
+	}
+	return false
+}
