@@ -15,6 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -31,10 +32,10 @@ type member struct {
 	mu         sync.Mutex
 	partitions map[place]*partition // that are assigned to it
 
-	commitSoon  chan struct{} // has an element if the next commit is not to wait for its time
-	committing  sync.Mutex    // orders commits
-	commitError string        // of the last one, which is logged once
-	maxMetadata int           // lowered when brokers refuse a commit's metadata
+	commitSoon  chan struct{}  // has an element if the next commit is not to wait for its time
+	committing  longlock.Mutex // orders commits
+	commitError string         // of the last one, which is logged once
+	maxMetadata int            // lowered when brokers refuse a commit's metadata
 	reported    map[place]trouble
 }
 
