@@ -79,7 +79,7 @@ test-faults: testdeps ## inject random faults while processing many events (RUN=
 # Without SEED, the seeds start at the current time, so each run tries new plans.
 .PHONY: simulate
 simulate: ## check the guarantees under random plans, in simulated time (SEED=1 SEEDS=2000 FEATURES=set,-crash)
-	@cd internal/integration && GOGC=400 go test -vet=off -count=1 -timeout 0 -run '^TestSimulation$$' ./simulator \
+	@cd internal/integration && GOGC=400 go test -vet=off -tags synctests -count=1 -timeout 0 ./simulator \
 		-seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
 
 .PHONY: versions

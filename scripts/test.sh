@@ -12,6 +12,8 @@ short='outboxgen/(gen|runtime|templates|internal/(archtest|cron|integration/conf
 # The default tier includes these only if FULL is set. They test optional features on real servers.
 optional='/(integration/(adoption|console|databasesql|debezium|erasure|foreign|reconcile|registry|running|versions)'
 optional+='|examples/.*|outboxtest/(mysql|postgres)test|publish/sqs)$'
+# The simulator needs a build tag with which the Kafka client's locks let simulated time pass.
+simulator='/integration/simulator$'
 # FULL also adds these tests, which try many random plans or keep a server busy for seconds.
 thorough='TestModel$|TestLedgerLateCommits|TestLedgerWithoutLocks|TestOrderedReplicasKeepOrderUnderFaults'
 thorough+='|TestDatabaseCrashLeavesEachEffectOnce|TestEightWritersOfUniqueJobsAllCommit|TestAStandbyThatLagsIsPromoted'
@@ -43,7 +45,7 @@ slow_functions=$(sed -E 's#\$?/[^|]*##g' <<<"$slow")
 # These are single-threaded, or spend their time in SQLite or other processes. The tests of
 # cmd/outboxgen run the generator's concurrent parts under the race detector.
 unraced='/(gen/(catalogue|compat|diag|lock|migrate|source|sql)|ledger|progress|archtest|skew/(api|releases)|precompiled'
-unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations|sqlite))?)$'
+unraced+='|gen|gen/golang|integration(/(faults|goldens|install|migrations|simulator|sqlite))?)$'
 
 # Generated stores and in-process brokers are most of the code to compile. Without inlining and debug
 # information, that takes a third less time.
@@ -87,12 +89,15 @@ tier_short() {
 }
 
 tier_default() {
-	local others="$long|$large" skipped=$slow
+	local others="$long|$large|$simulator" skipped=$slow status=0
 	if [ -z "${FULL:-}" ]; then
 		others+="|$optional"
 		skipped+="|$thorough"
 	fi
-	packages=$(list) && pick -v "$others" | run -skip "$skipped|/^ncruces$"
+	packages=$(list) || return
+	pick -v "$others" | run -skip "$skipped|/^ncruces$" || status=1
+	pick "$simulator" | run -tags synctests || status=1
+	return $status
 }
 
 # tier_versions is the default tier with the tests of migrations, for other versions of a server.

@@ -4,10 +4,14 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
 )
 
 var (
@@ -33,10 +37,14 @@ func planOf(t *testing.T, seed uint64) plan {
 }
 
 func TestSimulation(t *testing.T) {
+	if info, _ := debug.ReadBuildInfo(); !strings.Contains(info.String(), "synctests") {
+		t.Skip("without -tags synctests, the Kafka client's locks can stop the simulated clock")
+	}
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			try := func(p plan) (f *failure) {
+				defer time.AfterFunc(eventually.Patience, func() { reportHang(seed) }).Stop()
 				synctest.Test(t, func(t *testing.T) { f = run(t, onSQLite, p) })
 				return f
 			}
@@ -48,6 +56,13 @@ func TestSimulation(t *testing.T) {
 			}
 		})
 	}
+}
+
+// reportHang ends the process with a dump of all goroutines. A goroutine that waits for a
+// sync.Mutex can stop the simulated clock, and nothing else can end such a run.
+func reportHang(seed uint64) {
+	debug.SetTraceback("all")
+	panic(fmt.Sprintf("seed %d hangs; look for sync.Mutex.Lock below", seed))
 }
 
 // shorten removes ever smaller groups of steps while the plan fails the same check. A plan that

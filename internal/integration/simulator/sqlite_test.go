@@ -86,7 +86,9 @@ func (s *session) run(st statement) (r result, err error) {
 	defer s.mu.Unlock()
 	prepared := s.prepared[st.text]
 	if prepared == nil {
-		if prepared, err = s.conn.Prepare(st.text); err != nil {
+		// SQLite prepares a statement again for each call if a limit is a plain parameter.
+		text := strings.ReplaceAll(st.text, "LIMIT ?", "LIMIT +?")
+		if prepared, err = s.conn.Prepare(text); err != nil {
 			return r, err
 		}
 		s.prepared[st.text] = prepared
