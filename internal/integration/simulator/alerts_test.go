@@ -73,8 +73,7 @@ func (w *world) firing() (name string) {
 // watch stalls one event in a healthy service, and checks that an operator gets to know.
 func (w *world) watch(s step) {
 	w.settle()
-	s.Do, s.N = "post", 1
-	w.locked(func() { s.Versions = w.commonVersion() })
+	s.Versions = w.replicas[0].release.one()
 	e := w.post(s, nil)
 	for began := time.Now(); w.pass(4 * tick); {
 		w.postHealthy()

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -28,6 +27,7 @@ func (w *world) invoke(
 	i := &invocation{event: e, record: m.RecordID()}
 	t := cmp.Or(w.open[tx], &transaction{time.Now(), map[outbox.ID]bool{}})
 	t.claims[i.record], e.published = true, m.ID
+	republished := m.OnlyFor != "" || i.record != m.ID
 	w.invocations = append(w.invocations, i)
 	w.log.Debug("handler", "event", e.n, "key", e.key, "version", m.Version)
 
@@ -43,7 +43,7 @@ func (w *world) invoke(
 		t.began.After(latest(w.paused, w.databaseCalm).Add(40*time.Second)) {
 		w.fail("command", "the handler of %v started during a pause", e)
 	}
-	if b := e.ban; b != nil && t.began.After(b.from) && m.OnlyFor == "" {
+	if b := e.ban; b != nil && t.began.After(b.from) && !republished {
 		i.check, i.reason = "command", fmt.Sprintf("%v was applied in spite of %q", e, b.command)
 	}
 	passed := w.passedBy(e, t)
@@ -53,7 +53,7 @@ func (w *world) invoke(
 			passed = w.passedBy(e, t)
 		}
 	}
-	if passed != nil && m.OnlyFor == "" {
+	if passed != nil && !republished {
 		i.check, i.reason = "order", fmt.Sprintf("%v was applied before %v, which was listed as %v",
 			e, passed, passed.rows)
 	}
@@ -98,8 +98,10 @@ func (w *world) checkLanes() {
 		for _, e := range l.events {
 			w.checkAttempts(e)
 		}
-		if w.simulated {
+		if w.simulated && w.MaxWaiting == 0 { // beyond that limit, any key may have to wait
 			w.checkProgress(l)
+		}
+		if w.simulated {
 			w.checkReplays(l)
 		}
 	}
@@ -107,7 +109,7 @@ func (w *world) checkLanes() {
 
 // holdsKey reports whether e gives its key a reason to wait.
 func (w *world) holdsKey(e *event) bool {
-	if e.failures == 0 && !(e.unknown() && w.Unknown == inbox.PolicyDefault) {
+	if e.failures == 0 && !(e.unknown() && w.Unknown == "wait") {
 		return false
 	}
 	// The local transport retries an event after its delay, whatever has become of it in the inbox.
@@ -123,19 +125,20 @@ func (w *world) holdsKey(e *event) bool {
 func (w *world) checkProgress(l *lane) {
 	for _, e := range l.events {
 		if l.unsure || !w.paused.IsZero() || w.holdsKey(e) {
-			l.excused = time.Now()
+			l.excused = latest(l.excused, time.Now())
 			return
 		}
 		if !w.outstanding(e) {
 			continue
 		}
-		// Only events of one version share a call, and with max_attempts only first deliveries.
+		// Only events of one version share a call. A subscriber reads a limited number of messages
+		// ahead, so the backlog of other keys counts too.
 		calls := e.ahead
-		if w.Set > 0 && !w.Local && w.MaxAttempts == 0 && !slices.ContainsFunc(l.events,
+		if w.formsSets() && !slices.ContainsFunc(l.events,
 			func(other *event) bool { return other.versions != e.versions || e.versions == both }) {
 			calls /= w.Set
 		}
-		allowed := promptly + 2*time.Duration(calls*max(1, w.Batch))*w.Latency
+		allowed := promptly + time.Duration((2*calls+e.beside)*max(1, w.Batch))*w.Latency
 		if waited := time.Since(latest(e.due, l.excused, w.calm)); waited > allowed {
 			w.fail("progress", "%v has waited for %v behind no faulty event; it is listed as %v",
 				e, waited, e.rows)
@@ -187,7 +190,7 @@ func (w *world) checkAttempts(e *event) {
 		case int(row.Attempts) > e.failures:
 			w.fail("attempts", "%v has %d attempts for %d failures: %v",
 				e, row.Attempts, e.failures, row)
-		case parked && (e.failures == 0 || w.OnFailure == inbox.PolicyBlock):
+		case parked && (e.failures == 0 || w.OnFailure == "block"):
 			w.fail("attempts", "%v was parked without a cause: %v", e, row)
 		}
 	}

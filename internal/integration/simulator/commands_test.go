@@ -3,11 +3,11 @@ package simulator
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -26,16 +26,23 @@ type output struct {
 	Subject, Reason, Command string
 }
 
+var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
+
 // operate runs a command in a process of its own.
 func (w *world) operate(command string) (lines []output, err error) {
 	config := w.config(nil)
 	defer func() { _ = config.Transport.Close() }()
-	text, code := servicetest.Try(w.t, operate.Config{Service: config}, command+" --json")
-	w.log.Debug("command", "line", command, "output", text)
-	if code != operate.ExitOK {
-		return nil, fmt.Errorf("%s: exit code %d: %s", command, code, text)
+	var stdout, stderr strings.Builder
+	p := operate.Process{Stdout: &stdout, Stderr: &stderr, User: "simulator"}
+	for _, arg := range shellWord.FindAllString(command+" --json", -1) {
+		p.Args = append(p.Args, strings.Trim(arg, `'"`))
 	}
-	for line := range strings.Lines(text) {
+	code := operate.Run(w.t.Context(), operate.Config{Service: config}, p)
+	w.log.Debug("command", "line", command, "output", stdout.String())
+	if code != operate.ExitOK {
+		return nil, fmt.Errorf("%s: exit code %d: %s", command, code, &stderr)
+	}
+	for line := range strings.Lines(stdout.String()) {
 		var o output
 		if json.Unmarshal([]byte(line), &o) == nil {
 			lines = append(lines, o)
@@ -57,10 +64,12 @@ func (w *world) change(command string) (rows int, ok bool) {
 		command += " --all-stores"
 	}
 	lines, err := w.operate(command + " --write --reason simulation")
-	// On a server, a command can lose a deadlock, and then tells the operator to repeat it.
-	if err != nil && w.simulated {
-		w.locked(func() { w.fail("command", "%v", err) })
-	}
+	// On a server, a command can lose a deadlock. After an upset, it can lack a running relay.
+	w.locked(func() {
+		if err != nil && w.simulated && time.Now().After(w.calm) {
+			w.fail("command", "%v", err)
+		}
+	})
 	for _, o := range lines {
 		rows += o.Events
 	}
@@ -152,6 +161,8 @@ func (w *world) prepare(command string, scope, selected []*event) {
 			e.doomed = true
 		case is("inbox replay") && !e.discarded:
 			e.ban = nil
+		case is("events park"): // a relay looks for changes to held keys once a minute
+			e.lane.excused = time.Now().Add(time.Minute)
 		case is("events replay"):
 			e.repeats, e.lane.unsure, e.ban = true, true, nil
 		}
@@ -180,6 +191,9 @@ func (w *world) pause(d time.Duration) {
 func (w *world) follow(p output) {
 	command := p.Command
 	if rest, ok := strings.CutPrefix(command, "events list"); ok { // it shows the refused events
+		if _, err := w.operate(command); err != nil {
+			w.locked(func() { w.fail("resolved", "status suggests a command that fails: %v", err) })
+		}
 		command = "events retry-now" + rest
 	}
 	switch words := strings.Fields(command); {

@@ -35,6 +35,7 @@ func (w *world) handle(
 			}
 		}
 	}
+	isolated := w.isolated[all[0].Message.RecordID()]
 	w.mu.Unlock()
 	if _, err := tx.ExecContext(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
 		return err
@@ -52,9 +53,12 @@ func (w *world) handle(
 	case "slow":
 		work = w.scaled(promptly + 4*tick)
 	case "hang":
+		if isolated {
+			return errBroken
+		}
 		work = 24 * time.Hour
 	}
-	if work == 0 {
+	if work == 0 || isolated {
 		return nil
 	}
 	if w.simulated {

@@ -27,7 +27,7 @@ type database struct {
 type lane struct {
 	*database
 	events  []*event
-	excused time.Time // when the lane last had a reason to wait
+	excused time.Time // until when the lane had a reason to wait
 	unsure  bool      // an operator has republished events, which may be anywhere in the lane
 }
 
@@ -50,6 +50,7 @@ type event struct {
 	versions versions
 	due      time.Time
 	ahead    int // the events of its lane that were outstanding when it was enqueued
+	beside   int // the same for all other lanes
 	aborted  bool
 
 	fault    string
@@ -79,7 +80,7 @@ func (e *event) unknown() bool { return e.missed == e.versions }
 
 // ended reports whether the consumer owes the event no effect.
 func (w *world) ended(e *event) bool {
-	return e.applied() || e.discarded || e.aborted || e.unknown() && w.Unknown == inbox.PolicyIgnore
+	return e.applied() || e.discarded || e.aborted || e.unknown() && w.Unknown == "ignore"
 }
 
 // outstanding reports whether later events of the key must wait for e.
@@ -142,10 +143,10 @@ func (w *world) observe(d *database) {
 	for _, e := range mine {
 		e.rows, e.inOutbox = nil, false
 	}
-	if w.Local { // with Kafka, the relay gives up on nothing
+	if w.Local { // only there does a handler's failure keep an event pending
 		w.readOutbox(d, storage.StatePending)
-		w.readOutbox(d, storage.StateDead)
 	}
+	w.readOutbox(d, storage.StateDead)
 	listed, err := d.store.ListDeadMessages(w.t.Context(), inbox.ListDeadMessagesParams{
 		Filter: inbox.Filter{State: inbox.StateAny}, Limit: 10_000, Payloads: true,
 	})

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
 // versions is a set of an event's versions. It also stands for a release that handles those
@@ -17,6 +15,9 @@ type versions int
 
 const v1, v2, both versions = 1, 2, 3
 
+// one returns one of the versions.
+func (v versions) one() versions { return min(v, v2) }
+
 // settings describe the service.
 type settings struct {
 	Local, Independent bool // the transport is Kafka unless Local is set
@@ -24,12 +25,24 @@ type settings struct {
 	Release            versions
 	Batch, Set         int
 	MaxAttempts        int
-	OnFailure, Unknown inbox.Policy
+	OnFailure, Unknown string // as in a catalogue
 	Retention          time.Duration
 	HandleTimeout      time.Duration
 	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
 	MaxWaiting         int
 	Latency            time.Duration // of each call of a handler
+}
+
+// formsSets reports whether a key's events can share a call of the handler. With max_attempts, only
+// those can that are certainly delivered for the first time.
+func (s settings) formsSets() bool { return s.Set > 0 && !s.Local && s.MaxAttempts == 0 }
+
+// load returns a number of events per second that one key of a healthy consumer keeps up with.
+func (s settings) load() int {
+	if s.formsSets() {
+		return 10
+	}
+	return 2
 }
 
 // step is one action of a plan. world.do describes the actions.
@@ -77,7 +90,7 @@ var (
 var features = map[string]int{
 	"local": 25, "independent": 30, "replicas": 40, "stores": 15, "batch": 35, "set": 35,
 	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
-	"room": 10, "latency": 50, "versions": 40, "twins": 70, "corrections": 40, "delays": 20,
+	"room": 10, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
 	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
 	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20, "rollback": 10,
 	"database": 15, "commits": 15, "broker": 15, "acks": 15, "crash": 15, "deploy": 25, "pause": 10,
@@ -135,8 +148,8 @@ func (c chooser) settings() settings {
 		Release: cmp.Or(option(c, "versions", v1, v2, v2, both), v1),
 		Batch:   option(c, "batch", 3, 10), Set: option(c, "set", 10, 50),
 		MaxAttempts:   option(c, "attempts", 1, 2, 3, 5),
-		OnFailure:     option(c, "block", inbox.PolicyBlock),
-		Unknown:       option(c, "unknown", inbox.PolicyPark, inbox.PolicyIgnore),
+		OnFailure:     cmp.Or(option(c, "block", "block"), "park"),
+		Unknown:       cmp.Or(option(c, "unknown", "park", "ignore"), "wait"),
 		Retention:     option(c, "retention", 2*time.Hour),
 		HandleTimeout: option(c, "timeout", 20*time.Second, 2*time.Minute),
 		MaxRetryDelay: option(c, "patient", 10*time.Second),
@@ -162,7 +175,7 @@ func (c chooser) episode(s settings) (steps []step) {
 	for _, key := range keys {
 		add(c.post(key, c.fault()))
 		if c.has["load"] && key != "" && c.IntN(4) == 0 {
-			add(step{Do: "load", Key: key, N: 10, For: time.Minute, Versions: s.Release & -s.Release})
+			add(step{Do: "load", Key: key, N: s.load(), For: time.Minute, Versions: s.Release.one()})
 			add(step{Do: "repair", Key: key})
 			steps[len(steps)-1].Then = time.Minute
 		}
@@ -230,7 +243,7 @@ func (c chooser) command(key string) step {
 	s := step{Do: cmp.Or(pick(c, commands[kind]...), "status"), Key: pick(c, key, key, "")}
 	s.N = pick(c, 0, 0, 0, 1, 2)
 	if option(c, "rate", true, false) && kind != "" {
-		s.Do += " --rate 4"
+		s.Do += " --rate 2"
 	}
 	return s
 }

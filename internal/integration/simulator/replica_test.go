@@ -149,6 +149,11 @@ func (w *world) dialer(r *replica) func(context.Context, string, string) (net.Co
 	}
 }
 
+var policies = map[string]inbox.Policy{
+	"park": inbox.PolicyPark, "block": inbox.PolicyBlock,
+	"wait": inbox.PolicyWait, "ignore": inbox.PolicyIgnore,
+}
+
 // bind does the work of generated code. A route for an older version stands for a lift.
 func (w *world) bind(s store, r *replica) binding.Set {
 	r = cmp.Or(r, &replica{release: both})
@@ -171,7 +176,7 @@ func (w *world) bind(s store, r *replica) binding.Set {
 	set.AddConsumer(consumer, "Witness", true, inbox.New(consumer, s, routes).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: types},
 		Topics:    []string{types[0].Topic}, Batch: w.Batch, Set: w.Set, Retention: w.Retention,
-		MaxAttempts: w.MaxAttempts, OnFailure: w.OnFailure, Unknown: w.Unknown,
+		MaxAttempts: w.MaxAttempts, OnFailure: policies[w.OnFailure], Unknown: policies[w.Unknown],
 	}))
 	return set
 }

@@ -28,7 +28,8 @@ func TestServersPostgreSQL(t *testing.T) {
 			db, err := sql.Open("pgx", url)
 			must(t, err)
 			defer func() { _ = db.Close() }()
-			_, err = db.Exec(fixtures.Schema("postgresql/databasesql") + ";" + effectTable)
+			_, err = db.Exec(fixtures.Schema("postgresql/databasesql") + ";" + effectTable +
+				"; CREATE TABLE charges (id uuid, created_at timestamptz)") // the fixture reconciles it
 			must(t, err)
 			return func() (driver.Conn, error) { return db.Driver().Open(url) }
 		},

@@ -127,6 +127,17 @@ func (s sqliteStore) Claim(
 	return s.Store.Claim(ctx, tx, p)
 }
 
+// BeginAttempt notes an attempt that follows an interrupted one. The inbox runs those one at a time
+// in the whole test process, and the clock stops while another waits. So their handlers take no time.
+func (s sqliteStore) BeginAttempt(
+	ctx context.Context, p inbox.BeginAttemptParams,
+) (inbox.BeginAttemptResult, error) {
+	if p.Below > 0 {
+		s.w.locked(func() { s.w.isolated[p.Event] = true })
+	}
+	return s.Store.BeginAttempt(ctx, p)
+}
+
 // transaction is what the checks know of an open transaction of an inbox.
 type transaction struct {
 	began  time.Time

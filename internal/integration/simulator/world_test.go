@@ -47,7 +47,8 @@ type world struct {
 	lanes        map[string]*lane
 	invocations  []*invocation
 	open         map[*sql.Tx]*transaction
-	broken       map[string]string // the faults of whole keys
+	isolated     map[outbox.ID]bool // see sqliteStore.BeginAttempt
+	broken       map[string]string  // the faults of whole keys
 	repairs      map[string]chan struct{}
 	alerts       []alert
 	calm         time.Time // when the service will have recovered from all upsets
@@ -96,7 +97,8 @@ func run(t *testing.T, e engine, p plan) *failure {
 		t: t, engine: e, settings: p.settings, alerts: readAlerts(t),
 		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
 		lanes: map[string]*lane{}, open: map[*sql.Tx]*transaction{},
-		broken: map[string]string{}, repairs: map[string]chan struct{}{},
+		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
+		repairs: map[string]chan struct{}{},
 	}
 	w.log, w.Latency = w.newLogger(), w.scaled(w.Latency)
 	w.ctx, w.end = context.WithCancel(t.Context())
@@ -256,9 +258,11 @@ func (w *world) add(e, original *event) {
 	if original != nil {
 		e.fate, original.corrected, original.ban = original.fate, true, nil
 	}
-	for _, earlier := range e.lane.events {
-		if w.outstanding(earlier) {
+	for _, earlier := range w.events {
+		if w.outstanding(earlier) && earlier.lane == e.lane {
 			e.ahead++
+		} else if w.outstanding(earlier) {
+			e.beside++
 		}
 	}
 	// In real time, nothing says when the replicas have finished sharing the partitions.
@@ -269,17 +273,7 @@ func (w *world) add(e, original *event) {
 
 // postHealthy enqueues an event for a key that never has a fault.
 func (w *world) postHealthy() {
-	s := step{Key: "healthy"}
-	w.locked(func() { s.Versions = w.commonVersion() })
-	w.post(s, nil)
-}
-
-// commonVersion returns a version that the first replica handles. The caller holds w.mu.
-func (w *world) commonVersion() versions {
-	if w.replicas[0].release == v1 {
-		return v1
-	}
-	return v2
+	w.post(step{Key: "healthy", Versions: w.replicas[0].release.one()}, nil)
 }
 
 func (w *world) firstParked(key string) *event {
