@@ -116,8 +116,9 @@ func (w *world) holdsKey(e *event) bool {
 	if e.inOutbox && e.state == storage.StatePending {
 		return true
 	}
-	// A consumer that handles both versions may try the second after it has parked the first.
-	again := e.repeats || e.corrected || e.versions&^e.missed == both
+	// A consumer may try the second version after it has parked the first.
+	again := e.repeats || e.corrected || e.running > 0 ||
+		e.versions == both && (e.missed == 0 || w.Unknown == "park")
 	return !e.applied() && !e.discarded && (!e.left || again)
 }
 

@@ -51,6 +51,7 @@ type step struct {
 	Key      string
 	N        int // a number of events, or the index of a replica, store or listed message
 	Versions versions
+	Mixed    bool // every second event has only one version, which the first lacks if it can
 	Fault    string
 	For      time.Duration
 	Then     time.Duration // the pause before the next step
@@ -67,7 +68,7 @@ func (p plan) String() string {
 		fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", s), "{}"))
 		lines = append(lines, strings.Join(slices.DeleteFunc(fields, func(f string) bool {
 			_, value, named := strings.Cut(f, ":")
-			return named && (value == "" || value == "0" || value == "0s")
+			return named && (value == "" || value == "0" || value == "0s" || value == "false")
 		}), " "))
 	}
 	return strings.Join(lines, "\n\t")
@@ -222,7 +223,8 @@ func (c chooser) post(key, fault string) step {
 	if key == "" {
 		n = min(n, 3) // each of these events can occupy a worker
 	}
-	return step{Do: "post", Key: key, N: n, Versions: c.versions(), Fault: fault}
+	return step{Do: "post", Key: key, N: n, Versions: c.versions(), Fault: fault,
+		Mixed: c.has["versions"] && c.IntN(3) == 0}
 }
 
 func (c chooser) upset(s settings) (steps []step) {

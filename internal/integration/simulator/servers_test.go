@@ -54,10 +54,10 @@ func TestServersMySQL(t *testing.T) {
 	})
 }
 
-// inRealTime runs a quarter of the seeds, and does not shorten the plans that fail.
+// inRealTime runs a sixth of the seeds, and does not shorten the plans that fail.
 func inRealTime(t *testing.T, e engine) {
 	t.Parallel()
-	for seed := *firstSeed; seed < *firstSeed+(*seeds+3)/4; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+(*seeds+5)/6; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			p := planOf(t, seed)

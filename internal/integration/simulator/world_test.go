@@ -149,9 +149,13 @@ func (w *world) do(s step) {
 	place := s.N % w.Replicas
 	switch s.Do {
 	case "post", "abort", "delay": // the first of N events has the fault until its key is repaired
+		next := cmp.Or(both-s.Versions, v1)
 		for range s.N {
 			w.post(s, nil)
 			s.Fault = ""
+			if s.Mixed {
+				s.Versions, next = next, s.Versions
+			}
 		}
 		w.postHealthy()
 	case "load": // N events a second
@@ -303,7 +307,8 @@ func (w *world) settle() {
 			for _, e := range w.events {
 				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
 					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
-					unknown = unknown || e.unknown() || e.missed != 0 && (e.discarded || e.lane.unsure)
+					unknown = unknown || e.unknown() && (w.Unknown != "ignore" || e.left) ||
+						e.missed != 0 && (e.discarded || e.lane.unsure)
 				}
 			}
 		})
