@@ -41,7 +41,9 @@ func readAlerts(t *testing.T) (all []alert) {
 		for clause := range strings.SplitSeq(expr, "\nor ") {
 			if match := threshold.FindStringSubmatch(clause); match != nil {
 				above, _ := strconv.ParseFloat(match[2], 64)
-				all = append(all, alert{name: rule.Alert, gauge: match[1], above: above, lasting: rule.For})
+				all = append(all, alert{
+					name: rule.Alert, gauge: match[1], above: above, lasting: rule.For,
+				})
 			}
 		}
 	}

@@ -33,7 +33,8 @@ func (w *world) invoke(
 
 	limit := cmp.Or(w.HandleTimeout, 5*time.Minute)
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > limit {
-		w.fail("deadline", "the handler of %v has %v, want at most %v", e, time.Until(deadline), limit)
+		w.fail("deadline", "the handler of %v has %v, want at most %v",
+			e, time.Until(deadline), limit)
 	}
 	if w.simulated && time.Now().Before(e.due) {
 		w.fail("deadline", "%v was delivered before its delay had passed", e)
@@ -183,6 +184,9 @@ func (w *world) checkReplays(l *lane) {
 // checkAttempts checks that a listed event has been charged only for its own failures. A crash, or
 // a delivery that overlaps another, may cost any event an attempt.
 func (w *world) checkAttempts(e *event) {
+	if e.applied() { // a set whose handler commits is parked as a whole
+		return
+	}
 	if w.crashed || e.corrected || e.repeats || !w.simulated && w.Replicas > 1 {
 		return
 	}

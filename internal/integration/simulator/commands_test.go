@@ -98,7 +98,8 @@ func (w *world) command(s step) {
 	w.observeAll()
 	scope := slices.DeleteFunc(slices.Clone(w.events),
 		func(e *event) bool { return s.Key != "" && e.key != s.Key })
-	selected := slices.DeleteFunc(slices.Clone(scope), func(e *event) bool { return !selects(s.Do, e) })
+	selected := slices.DeleteFunc(slices.Clone(scope),
+		func(e *event) bool { return !selects(s.Do, e) })
 	line := s.Do
 	switch {
 	case is("dead") && len(selected) == 0:

@@ -37,7 +37,8 @@ func (w *world) handle(
 	}
 	isolated := w.isolated[all[0].Message.RecordID()]
 	w.mu.Unlock()
-	if _, err := tx.ExecContext(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
+	_, err := tx.ExecContext(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:])
+	if err != nil {
 		return err
 	}
 	work := w.Latency
@@ -48,6 +49,8 @@ func (w *world) handle(
 		return outbox.Permanent(errBroken)
 	case "panic":
 		panic(errBroken)
+	case "commit":
+		return tx.Commit()
 	case "rollback":
 		return tx.Rollback()
 	case "slow":

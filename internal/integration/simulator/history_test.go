@@ -60,7 +60,7 @@ type event struct {
 	running  int
 	ranAt    time.Time
 
-	left      bool                // it has been parked or a dead letter, and so left its key's order
+	left      bool                // it left its key's order, by being parked or a dead letter
 	rows      []inbox.DeadMessage // in the inbox's list
 	state     storage.State       // in the outbox, if inOutbox
 	inOutbox  bool
@@ -186,6 +186,8 @@ func (w *world) readOutbox(d *database, state storage.State) {
 			if state == storage.StateDead {
 				e.left, e.letter = true, row.ID
 			}
+			// After the last attempt, a relay goes on before it has stored the dead letter.
+			e.left = e.left || row.Attempts >= relayAttempts-1
 		}
 	}
 }

@@ -51,7 +51,7 @@ type step struct {
 	Key      string
 	N        int // a number of events, or the index of a replica, store or listed message
 	Versions versions
-	Mixed    bool // every second event has only one version, which the first lacks if it can
+	Mixed    bool // every second event has other versions
 	Fault    string
 	For      time.Duration
 	Then     time.Duration // the pause before the next step
@@ -75,7 +75,7 @@ func (p plan) String() string {
 }
 
 var (
-	faults   = []string{"fail", "permanent", "slow", "hang", "panic", "rollback"}
+	faults   = []string{"fail", "permanent", "slow", "hang", "panic", "commit", "rollback"}
 	upsets   = []string{"database", "commits", "broker", "acks", "crash", "deploy", "pause"}
 	commands = map[string][]string{
 		"replay":    {"inbox replay", "inbox replay", "dead replay"},
@@ -93,7 +93,8 @@ var features = map[string]int{
 	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
 	"room": 10, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
 	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
-	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20, "rollback": 10,
+	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20,
+	"commit": 10, "rollback": 10,
 	"database": 15, "commits": 15, "broker": 15, "acks": 15, "crash": 15, "deploy": 25, "pause": 10,
 	"replay": 70, "park": 60, "discard": 50, "retry": 50, "republish": 15,
 }
@@ -176,7 +177,9 @@ func (c chooser) episode(s settings) (steps []step) {
 	for _, key := range keys {
 		add(c.post(key, c.fault()))
 		if c.has["load"] && key != "" && c.IntN(4) == 0 {
-			add(step{Do: "load", Key: key, N: s.load(), For: time.Minute, Versions: s.Release.one()})
+			add(step{
+				Do: "load", Key: key, N: s.load(), For: time.Minute, Versions: s.Release.one(),
+			})
 			add(step{Do: "repair", Key: key})
 			steps[len(steps)-1].Then = time.Minute
 		}
@@ -223,14 +226,17 @@ func (c chooser) post(key, fault string) step {
 	if key == "" {
 		n = min(n, 3) // each of these events can occupy a worker
 	}
-	return step{Do: "post", Key: key, N: n, Versions: c.versions(), Fault: fault,
-		Mixed: c.has["versions"] && c.IntN(3) == 0}
+	return step{
+		Do: "post", Key: key, N: n, Versions: c.versions(), Fault: fault,
+		Mixed: c.has["versions"] && c.IntN(3) == 0,
+	}
 }
 
 func (c chooser) upset(s settings) (steps []step) {
 	do := pick(c, c.among(upsets...)...)
 	if do != "deploy" {
-		return []step{{Do: do, N: c.IntN(3), For: pick(c, 2*time.Second, 20*time.Second, time.Minute)}}
+		length := pick(c, 2*time.Second, 20*time.Second, time.Minute)
+		return []step{{Do: do, N: c.IntN(3), For: length}}
 	}
 	release := cmp.Or(option(c, "versions", v1, v2, both), v1)
 	for replica := range 1 + c.IntN(s.Replicas) {

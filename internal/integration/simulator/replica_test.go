@@ -24,7 +24,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-const consumer = "witness"
+const (
+	consumer      = "witness"
+	relayAttempts = 8 // fewer than by default, so that plans meet dead letters
+)
 
 // replica is a process of the service.
 type replica struct {
@@ -74,6 +77,7 @@ func (w *world) config(r *replica) service.Config {
 	c := service.Config{Logger: w.log}
 	c.Subscriber.HandleTimeout, c.Subscriber.MaxWaiting = w.HandleTimeout, w.MaxWaiting
 	c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = w.MaxRetryDelay, w.MaxRetryDelay
+	c.Relay.MaxAttempts = relayAttempts
 	if !w.simulated {
 		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second
 	}
@@ -158,32 +162,34 @@ var policies = map[string]inbox.Policy{
 func (w *world) bind(s store, r *replica) binding.Set {
 	r = cmp.Or(r, &replica{release: both})
 	type payload = sqlite.ThingHappenedV1
-	route := inbox.RouteTo(func(ctx context.Context, tx *sql.Tx, m *outbox.Message, e payload) error {
+	type events = []inbox.Delivered[payload]
+	route := func(ctx context.Context, tx *sql.Tx, m *outbox.Message, e payload) error {
 		if w.Set == 0 {
-			return w.handle(ctx, r, tx, []inbox.Delivered[payload]{{Event: e, Message: m}})
+			return w.handle(ctx, r, tx, events{{Event: e, Message: m}})
 		}
-		return inbox.JoinSet(ctx, m, e, func(ctx context.Context, all []inbox.Delivered[payload]) error {
-			return w.handle(ctx, r, tx, all)
-		})
-	})
+		return inbox.JoinSet(ctx, m, e,
+			func(ctx context.Context, all events) error { return w.handle(ctx, r, tx, all) })
+	}
 	routes := map[string]inbox.Route[*sql.Tx]{}
 	for _, t := range types {
 		if r.release&versions(t.Version) != 0 {
-			routes[t.String()] = route
+			routes[t.String()] = inbox.RouteTo(route)
 		}
 	}
 	set := binding.Set{Service: sqlite.Service, Types: types}
-	set.AddConsumer(consumer, "Witness", true, inbox.New(consumer, s, routes).Configure(inbox.Config{
+	config := inbox.Config{
 		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: types},
 		Topics:    []string{types[0].Topic}, Batch: w.Batch, Set: w.Set, Retention: w.Retention,
 		MaxAttempts: w.MaxAttempts, OnFailure: policies[w.OnFailure], Unknown: policies[w.Unknown],
-	}))
+	}
+	set.AddConsumer(consumer, "Witness", true, inbox.New(consumer, s, routes).Configure(config))
 	return set
 }
 
 func (w *world) newLogger() *slog.Logger {
 	if *verbose {
-		return slog.New(slog.NewTextHandler(w.t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
+		options := &slog.HandlerOptions{Level: slog.LevelDebug}
+		return slog.New(slog.NewTextHandler(w.t.Output(), options))
 	}
 	return slog.New(slog.DiscardHandler)
 }

@@ -28,8 +28,9 @@ func TestServersPostgreSQL(t *testing.T) {
 			db, err := sql.Open("pgx", url)
 			must(t, err)
 			defer func() { _ = db.Close() }()
+			// The fixture reconciles the table charges.
 			_, err = db.Exec(fixtures.Schema("postgresql/databasesql") + ";" + effectTable +
-				"; CREATE TABLE charges (id uuid, created_at timestamptz)") // the fixture reconciles it
+				"; CREATE TABLE charges (id uuid, created_at timestamptz)")
 			must(t, err)
 			return func() (driver.Conn, error) { return db.Driver().Open(url) }
 		},

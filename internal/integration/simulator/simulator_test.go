@@ -18,7 +18,7 @@ var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
 	seeds     = flag.Uint64("seeds", 24, "the number of seeds")
 	shrinks   = flag.Int("shrink", 40, "the number of runs in which to shorten a plan that fails")
-	verbose   = flag.Bool("log", false, "print the steps, the handlers' calls and the service's log")
+	verbose   = flag.Bool("log", false, "print the steps, the handlers' calls and the log")
 	forced    = flag.String("features", "",
 		"features that every plan has, or lacks if they start with a minus, such as set,-crash")
 )
@@ -52,7 +52,8 @@ func TestSimulation(t *testing.T) {
 			if f := try(p); f != nil {
 				p, f = shorten(p, f, try)
 				t.Errorf("seed %d fails the check %q: %s\n\t%v\nTo repeat it: "+
-					"make simulate SEED=%[1]d SEEDS=1 FEATURES=%[5]s", seed, f.check, f.reason, p, *forced)
+					"make simulate SEED=%[1]d SEEDS=1 FEATURES=%[5]s",
+					seed, f.check, f.reason, p, *forced)
 			}
 		})
 	}

@@ -62,7 +62,7 @@ var types = []outbox.PayloadType{
 	outbox.PayloadTypeOf[thingV2]("entity", "n"),
 }
 
-// store is a generated store whose methods InTx and Claim come from hooks.
+// store is a generated store whose method InTx comes from hooks.
 type store interface {
 	service.Store
 	inbox.Store[*sql.Tx]
@@ -128,7 +128,8 @@ func (s sqliteStore) Claim(
 }
 
 // BeginAttempt notes an attempt that follows an interrupted one. The inbox runs those one at a time
-// in the whole test process, and the clock stops while another waits. So their handlers take no time.
+// in the whole test process, and the clock stops while another waits, so their handlers must
+// take no time.
 func (s sqliteStore) BeginAttempt(
 	ctx context.Context, p inbox.BeginAttemptParams,
 ) (inbox.BeginAttemptResult, error) {

@@ -4,15 +4,12 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -217,128 +214,5 @@ func (w *world) upset(d time.Duration) {
 		if !e.doomed {
 			e.ban = nil
 		}
-	}
-}
-
-// post enqueues one event. If original is set, the event is a correction with the same id.
-func (w *world) post(s step, original *event) *event {
-	w.enqueueing <- struct{}{}
-	defer func() { <-w.enqueueing }()
-	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
-	e.fate = &fate{id: uuid.Must(uuid.NewV7()), effects: map[outbox.ID]int{}}
-	options := []outbox.EnqueueOption{}
-	e.due = time.Now()
-	if s.Do == "delay" {
-		e.due, options = e.due.Add(w.scaled(s.For)), append(options, outbox.After(w.scaled(s.For)))
-	}
-	w.locked(func() { w.add(e, original) })
-	var things []thing
-	for _, t := range types {
-		if e.versions&versions(t.Version) != 0 {
-			things = append(things, thing{version: t.Version, Entity: e.key, N: int64(e.n)})
-		}
-	}
-	tx, err := e.lane.db.Begin()
-	if err == nil {
-		err = e.lane.store.enqueue(w.t.Context(), tx, things, append(options, outbox.WithID(e.id))...)
-		if err != nil || e.aborted {
-			err = errors.Join(err, tx.Rollback())
-		} else {
-			err = tx.Commit()
-		}
-	}
-	w.locked(func() { w.read(err) })
-	return e
-}
-
-// add gives an event its number and its lane. The caller holds w.mu.
-func (w *world) add(e, original *event) {
-	e.n = len(w.events)
-	name := cmp.Or(e.key, fmt.Sprint(e.n))
-	if w.lanes[name] == nil {
-		w.lanes[name] = &lane{database: w.databases[int(name[len(name)-1])%w.Stores]}
-	}
-	e.lane = w.lanes[name]
-	if original != nil {
-		e.fate, original.corrected, original.ban = original.fate, true, nil
-	}
-	for _, earlier := range w.events {
-		if w.outstanding(earlier) && earlier.lane == e.lane {
-			e.ahead++
-		} else if w.outstanding(earlier) {
-			e.beside++
-		}
-	}
-	// In real time, nothing says when the replicas have finished sharing the partitions.
-	e.repeats = time.Now().Before(w.calm) || !w.simulated && w.Replicas > 1
-	w.events, e.lane.events = append(w.events, e), append(e.lane.events, e)
-	w.noteReleases(e)
-}
-
-// postHealthy enqueues an event for a key that never has a fault.
-func (w *world) postHealthy() {
-	w.post(step{Key: "healthy", Versions: w.replicas[0].release.one()}, nil)
-}
-
-func (w *world) firstParked(key string) *event {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.observeAll()
-	for _, e := range w.events {
-		if key != "" && e.key == key && !w.ended(e) && len(e.rows) > 0 && !e.rows[0].Blocking {
-			return e
-		}
-	}
-	return nil
-}
-
-// settle repairs every fault, and follows the advice of status until nothing is left to do.
-func (w *world) settle() {
-	w.producing.Wait()
-	for _, key := range []string{"", "a", "b", "c"} {
-		w.repair(key)
-	}
-	upgraded := false
-	round := func() error {
-		var unknown bool
-		var left []string
-		w.locked(func() {
-			w.observeAll()
-			for _, e := range w.events {
-				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
-					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
-					unknown = unknown || e.unknown() && (w.Unknown != "ignore" || e.left) ||
-						e.missed != 0 && (e.discarded || e.lane.unsure)
-				}
-			}
-		})
-		if unknown && !upgraded { // only a release that handles these events can resolve them
-			upgraded = true
-			for place := range w.replicas {
-				w.do(step{Do: "deploy", N: place, Versions: both})
-			}
-		}
-		problems := w.problems()
-		for _, p := range problems {
-			w.follow(p)
-		}
-		if len(left)+len(problems) == 0 || w.ctx.Err() != nil {
-			return nil
-		}
-		return fmt.Errorf("status reports %v, and %d events are left: %v",
-			problems, len(left), left[:min(len(left), 3)])
-	}
-	if !w.simulated {
-		eventually.Succeeds(w.t, func() error { w.pass(tick); return round() })
-		return
-	}
-	began := time.Now()
-	for err := round(); err != nil && w.pass(2*tick); err = round() {
-		w.locked(func() {
-			work := time.Duration(2*len(w.events)) * w.Latency
-			if waited := time.Since(latest(began, w.calm)); waited > 6*time.Minute+work {
-				w.fail("resolved", "%v after the repairs, %v", waited, err)
-			}
-		})
 	}
 }

@@ -1,0 +1,86 @@
+package simulator
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// post enqueues one event. If original is set, the event is a correction with the same id.
+func (w *world) post(s step, original *event) *event {
+	w.enqueueing <- struct{}{}
+	defer func() { <-w.enqueueing }()
+	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
+	e.fate = &fate{id: uuid.Must(uuid.NewV7()), effects: map[outbox.ID]int{}}
+	if original != nil {
+		e.fate = original.fate
+	}
+	options := []outbox.EnqueueOption{outbox.WithID(e.id)}
+	e.due = time.Now()
+	if s.Do == "delay" {
+		e.due, options = e.due.Add(w.scaled(s.For)), append(options, outbox.After(w.scaled(s.For)))
+	}
+	w.locked(func() { w.add(e, original) })
+	var things []thing
+	for _, t := range types {
+		if e.versions&versions(t.Version) != 0 {
+			things = append(things, thing{version: t.Version, Entity: e.key, N: int64(e.n)})
+		}
+	}
+	tx, err := e.lane.db.Begin()
+	if err == nil {
+		err = e.lane.store.enqueue(w.t.Context(), tx, things, options...)
+		if err != nil || e.aborted {
+			err = errors.Join(err, tx.Rollback())
+		} else {
+			err = tx.Commit()
+		}
+	}
+	w.locked(func() { w.read(err) })
+	return e
+}
+
+// add gives an event its number and its lane. The caller holds w.mu.
+func (w *world) add(e, original *event) {
+	e.n = len(w.events)
+	name := cmp.Or(e.key, fmt.Sprint(e.n))
+	if w.lanes[name] == nil {
+		w.lanes[name] = &lane{database: w.databases[int(name[len(name)-1])%w.Stores]}
+	}
+	e.lane = w.lanes[name]
+	if original != nil {
+		original.corrected, original.ban = true, nil
+	}
+	for _, earlier := range w.events {
+		if w.outstanding(earlier) && earlier.lane == e.lane {
+			e.ahead++
+		} else if w.outstanding(earlier) {
+			e.beside++
+		}
+	}
+	// In real time, nothing says when the replicas have finished sharing the partitions.
+	e.repeats = time.Now().Before(w.calm) || !w.simulated && w.Replicas > 1
+	w.events, e.lane.events = append(w.events, e), append(e.lane.events, e)
+	w.noteReleases(e)
+}
+
+// postHealthy enqueues an event for a key that never has a fault.
+func (w *world) postHealthy() {
+	w.post(step{Key: "healthy", Versions: w.replicas[0].release.one()}, nil)
+}
+
+func (w *world) firstParked(key string) *event {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.observeAll()
+	for _, e := range w.events {
+		if key != "" && e.key == key && !w.ended(e) && len(e.rows) > 0 && !e.rows[0].Blocking {
+			return e
+		}
+	}
+	return nil
+}

@@ -1,0 +1,59 @@
+package simulator
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+)
+
+// settle repairs every fault, and follows the advice of status until nothing is left to do.
+func (w *world) settle() {
+	w.producing.Wait()
+	for _, key := range []string{"", "a", "b", "c"} {
+		w.repair(key)
+	}
+	upgraded := false
+	round := func() error {
+		var unknown bool
+		var left []string
+		w.locked(func() {
+			w.observeAll()
+			for _, e := range w.events {
+				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
+					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
+					unknown = unknown || e.unknown() && (w.Unknown != "ignore" || e.left) ||
+						e.missed != 0 && (e.discarded || e.lane.unsure)
+				}
+			}
+		})
+		if unknown && !upgraded { // only a release that handles these events can resolve them
+			upgraded = true
+			for place := range w.replicas {
+				w.do(step{Do: "deploy", N: place, Versions: both})
+			}
+		}
+		problems := w.problems()
+		for _, p := range problems {
+			w.follow(p)
+		}
+		if len(left)+len(problems) == 0 || w.ctx.Err() != nil {
+			return nil
+		}
+		return fmt.Errorf("status reports %v, and %d events are left: %v",
+			problems, len(left), left[:min(len(left), 3)])
+	}
+	if !w.simulated {
+		eventually.Succeeds(w.t, func() error { w.pass(tick); return round() })
+		return
+	}
+	began := time.Now()
+	for err := round(); err != nil && w.pass(2*tick); err = round() {
+		w.locked(func() {
+			work := time.Duration(2*len(w.events)) * w.Latency
+			if waited := time.Since(latest(began, w.calm)); waited > 6*time.Minute+work {
+				w.fail("resolved", "%v after the repairs, %v", waited, err)
+			}
+		})
+	}
+}
