@@ -140,6 +140,8 @@ func (w *world) command(s step) {
 			func(row inbox.DeadMessage) bool { return row.Blocking || row.Replaying })
 		switch {
 		case !ok:
+		case is("inbox discard") && e.lane.unsure && len(e.rows) == 0:
+			e.discarded = !e.applied() // after --again, the inbox records another id
 		case is("inbox park") && parked && !e.repeats && !e.corrected && e.versions != both:
 			e.ban = &ban{line, time.Now()} // only a redelivery may apply a parked message
 		case is("inbox discard") && e.discarded && e.ban == nil:
