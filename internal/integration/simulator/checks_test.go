@@ -128,6 +128,11 @@ func (w *world) checkProgress(l *lane) {
 	for _, e := range l.events {
 		if l.unsure || !w.paused.IsZero() || w.holdsKey(e) {
 			l.excused = latest(l.excused, time.Now())
+			// After an upset, a failing message may be left with the broker. No command shortens
+			// its retry delay there.
+			if e.repeats && e.failures > 0 && !w.calm.IsZero() {
+				l.excused = time.Now().Add(cmp.Or(w.MaxRetryDelay, 5*time.Minute))
+			}
 			return
 		}
 		if !w.outstanding(e) {

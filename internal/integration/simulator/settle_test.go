@@ -13,10 +13,11 @@ func (w *world) settle() {
 	for _, key := range []string{"", "a", "b", "c"} {
 		w.repair(key)
 	}
-	upgraded := false
+	var upgraded bool
+	var left []string // the events that still need work
 	round := func() error {
 		var unknown bool
-		var left []string
+		left = nil
 		w.locked(func() {
 			w.observeAll()
 			for _, e := range w.events {
@@ -50,8 +51,11 @@ func (w *world) settle() {
 	began := time.Now()
 	for err := round(); err != nil && w.pass(2*tick); err = round() {
 		w.locked(func() {
-			work := time.Duration(2*len(w.events)) * w.Latency
-			if waited := time.Since(latest(began, w.calm)); waited > 6*time.Minute+work {
+			allowed := 6*time.Minute + time.Duration(2*len(w.events))*w.Latency
+			if len(left) == 0 { // a replica still reports a failing message that another applied
+				allowed += 10 * time.Minute
+			}
+			if waited := time.Since(latest(began, w.calm)); waited > allowed {
 				w.fail("resolved", "%v after the repairs, %v", waited, err)
 			}
 		})

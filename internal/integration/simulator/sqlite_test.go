@@ -27,7 +27,7 @@ type file struct {
 }
 
 type session struct {
-	mu       sync.Mutex
+	mu       *sync.Mutex // shared by a file's sessions, so that neither finds the file busy
 	conn     driver.Conn
 	prepared map[string]driver.Stmt
 }
@@ -39,10 +39,11 @@ func newFile(t *testing.T) *file {
 	url := "file:" + filepath.Join(t.TempDir(), "db") +
 		"?vfs=unix-excl&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
 	f := &file{lock: make(chan struct{}, 1)}
+	mu := new(sync.Mutex)
 	for _, s := range []*session{&f.writer, &f.reader} {
 		s.conn, err = db.Driver().Open(url)
 		must(t, err)
-		s.prepared = map[string]driver.Stmt{}
+		s.mu, s.prepared = mu, map[string]driver.Stmt{}
 		t.Cleanup(func() {
 			for _, statement := range s.prepared {
 				_ = statement.Close()
