@@ -192,7 +192,7 @@ func (w *world) checkAttempts(e *event) {
 	if e.applied() { // a set whose handler commits is parked as a whole
 		return
 	}
-	if w.crashed || e.corrected || e.repeats || !w.simulated && w.Replicas > 1 {
+	if w.crashed || e.corrected || e.repeats {
 		return
 	}
 	for _, row := range e.rows {

@@ -62,8 +62,8 @@ func (w *world) add(e, original *event) {
 			e.beside++
 		}
 	}
-	// In real time, nothing says when the replicas have finished sharing the partitions.
-	e.repeats = time.Now().Before(w.calm) || !w.simulated && w.Replicas > 1
+	// In real time, replicas may still be sharing the partitions, and a relay can miss a timeout.
+	e.repeats = time.Now().Before(w.calm) || !w.simulated && (w.Replicas > 1 || w.Local)
 	w.events, e.lane.events = append(w.events, e), append(e.lane.events, e)
 	w.noteReleases(e)
 }
