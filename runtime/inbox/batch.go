@@ -28,6 +28,7 @@ type ticket struct {
 	batch   []*delivery   // that it has to handle, itself the first; nil if another one has done so
 	applied bool          // whether the batch that it was in has applied it
 	failed  *HandlerError // set if its handler ran out of time or committed, and cannot be retried
+	wasSlow bool          // its handler was running when the batch gave up
 }
 
 // handleInBatch is handle for a message that may share its transaction with others.
@@ -52,6 +53,9 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	}
 	if now.failed != nil {
 		return i.fail(ctx, m, now.failed)
+	}
+	if now.wasSlow { // that time was its own, so a timeout must still cost an attempt
+		ctx = withArrival(ctx)
 	}
 	return i.handle(ctx, m)
 }
@@ -143,7 +147,7 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []ticket) error {
 		turns[n].applied = true // if the batch commits
 		started := time.Now()
 		if err := i.call(d.shared, tx, d.message); err != nil {
-			if d.ctx.Err() != nil {
+			if turns[n].wasSlow = d.shared.Err() != nil; d.ctx.Err() != nil {
 				turns[n].failed = i.failure(d.message, hadItsTime(d.ctx, started), err)
 			}
 			return err

@@ -54,7 +54,7 @@ func (i *Inbox[Tx]) findCorrected(
 		for _, row := range rows[d.ID] {
 			switch {
 			case d.ReplayID != uuid.Nil, !d.corrects(row): // for replays, see withOwnRow
-			case row.Blocking, row.Number == 0, row.ReplayID != uuid.Nil:
+			case row.Blocking, row.Number == 0:
 				return n, replaced, nil
 			default:
 				replaced = append(replaced, row)

@@ -53,10 +53,7 @@ func (i *Inbox[Tx]) fail(
 	v, stored := i.judge(ctx, failed), i.passOf(ctx, m)
 	isUnknown := errors.Is(failed, ErrUnknownVersion) && i.isUnknownVersion(m)
 	switch {
-	case v == ignore,
-		// A stored message that has failed shows that another release handles its version.
-		isUnknown && i.config.Unknown == PolicyIgnore && stored.row != nil &&
-			stored.row.Attempts == 0:
+	case v == ignore, isUnknown && i.ignoresStored(stored):
 		return OutcomeIgnored, nil
 	case stored.isReplay: // see keyReplay.settleFailure
 		return OutcomeFailed, failed

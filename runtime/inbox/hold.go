@@ -31,6 +31,8 @@ type holds struct {
 	byTopic atomic.Bool  // see RetryConfig.ByTopic
 	retrier atomic.Pointer[Retrier]
 	owner   atomic.Pointer[routedRetrier] // which created the retrier, if any
+
+	checksRows atomic.Bool // Store.ReadStates has succeeded
 }
 
 // The values of holds.support.

@@ -265,6 +265,8 @@ func (i *Inbox[Tx]) apply(
 	var due int
 	var started time.Time
 	var err error
+	ctx, stop := i.whileUnchanged(ctx, i.passOf(ctx, m).row)
+	defer stop()
 	if i.routes[m.TypeName()] != nil {
 		claim, due, err = i.transact(ctx, m,
 			func(ctx context.Context, tx Tx, m *outbox.Message) error {
@@ -275,6 +277,8 @@ func (i *Inbox[Tx]) apply(
 		claim, err = i.recall(ctx, m)
 	}
 	switch {
+	case err != nil && context.Cause(ctx) == errRowChanged:
+		return OutcomeFailed, i.failure(m, false, errRowChanged)
 	case err != nil:
 		called := !started.IsZero() && hadItsTime(ctx, started)
 		return OutcomeFailed, i.failure(m, called, clean(ctx, m, err))

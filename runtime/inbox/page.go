@@ -42,7 +42,7 @@ func (e *entry) isApplied() bool {
 // turn is a process's work on the stored messages of one key.
 type turn struct {
 	try   attemptFunc
-	slots chan struct{} // see RetryConfig.Slots
+	slots []chan struct{} // the semaphores that a handler needs, some of which may be nil
 	// suspects is how many more messages must be applied singly, and with their attempts counted in
 	// advance, because one of them may have crashed a process.
 	suspects int
@@ -85,8 +85,10 @@ func (i *Inbox[Tx]) tryPage(ctx context.Context, t *turn, page []*entry) (tried 
 // tryRun tries the first entry, together with those that can share its set, and returns the entries
 // that have a result. It returns none if ctx has ended.
 func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry {
-	if t.slots != nil && take(ctx, t.slots) {
-		defer func() { <-t.slots }()
+	for _, slots := range t.slots {
+		if slots != nil && take(ctx, slots) {
+			defer func() { <-slots }()
+		}
 	}
 	if ctx.Err() != nil {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -64,6 +65,7 @@ func (i *Inbox[Tx]) checkRows(ctx context.Context, tx Tx, rows ...*DeadMessage) 
 	} else if err != nil {
 		return err
 	}
+	i.holds.checksRows.Store(true)
 	states := make(map[int64]*DeadMessage, len(r.Messages))
 	for n := range r.Messages {
 		states[r.Messages[n].Number] = &r.Messages[n]
@@ -87,4 +89,29 @@ func (i *Inbox[Tx]) checkClaimed(ctx context.Context, tx Tx, m *outbox.Message) 
 		return err
 	}
 	return i.checkRows(ctx, tx, i.passOf(ctx, m).row)
+}
+
+// whileUnchanged returns a context that ends, with errRowChanged as its cause, soon after an
+// operator has changed one of the rows. A command can therefore free a key whose handler hangs.
+func (i *Inbox[Tx]) whileUnchanged(
+	ctx context.Context, rows ...*DeadMessage,
+) (_ context.Context, stop func()) {
+	if !slices.ContainsFunc(rows, func(row *DeadMessage) bool { return row != nil }) {
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	watch := time.AfterFunc(UpkeepInterval, func() {
+		for ; ctx.Err() == nil; pause(ctx, UpkeepInterval, nil) {
+			_, err := inTime(ctx, recordTimeout, i.store.InTx, InTxParams[Tx]{
+				Options: brief, Run: func(tx Tx) error { return i.checkRows(ctx, tx, rows...) },
+			})
+			if errors.Is(err, errRowChanged) {
+				cancel(errRowChanged)
+			}
+		}
+	})
+	return ctx, func() {
+		watch.Stop()
+		cancel(nil)
+	}
 }

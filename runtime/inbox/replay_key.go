@@ -36,13 +36,13 @@ func (i *Inbox[Tx]) replayKey(
 		defer common.InboxBusy.Add(-1)
 	}
 	k := &keyReplay[Tx]{Inbox: i, first: first, limit: minPage}
-	k.slots = c.Slots
+	k.slots = c.semaphores()
 	k.try = func(ctx context.Context, m *outbox.Message, _ int) (Outcome, time.Duration, error) {
 		outcome, err := c.Replay(ctx, i, m)
 		return outcome, 0, err
 	}
 	for began := time.Now(); ; {
-		if more, err := k.replayPage(ctx); err != nil || !more || first.Key == "" {
+		if more, err := k.replayPage(ctx); err != nil || !more {
 			return err
 		}
 		if time.Since(began) > turnLength {
@@ -69,7 +69,9 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
 		return false, err
 	}
-	if k.isCareful = k.isCareful || head.replayStarts() > 0; k.isCareful {
+	// If a claim cannot check its row, only the mark shows that a replay has not been withdrawn.
+	k.isCareful = k.isCareful || head.replayStarts() > 0
+	if (k.isCareful || !k.holds.checksRows.Load()) && len(rows) > 1 {
 		rows, isLast = rows[:1], false
 	}
 	page, err := k.entries(ctx, rows)
@@ -97,10 +99,10 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 // read returns a page of the key's dead messages that starts with a requested replay, and whether
 // the key has no others. It passes over messages that were not requested without their payloads.
 func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
-	if k.first.Key == "" {
-		return []DeadMessage{k.first}, true, nil
-	}
 	p := k.ofKey(k.first.Key, k.first.Number-1)
+	if k.first.Key == "" { // only its other versions are ordered with it
+		p.Filter.IDs = []outbox.ID{k.first.ID}
+	}
 	for p.Limit, p.Payloads = k.limit, true; ; {
 		r, err := inTime(ctx, recordTimeout, k.store.ListDeadMessages, p)
 		at := slices.IndexFunc(r.Messages, func(d DeadMessage) bool { return d.Replaying })
@@ -167,7 +169,6 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
 	var applied []int64
-	var ignored []*DeadMessage
 	more = true
 	for n, e := range tried {
 		switch {
@@ -177,7 +178,7 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 				applied = append(applied, version.Number)
 			}
 		case e.Outcome == OutcomeIgnored:
-			ignored = append(ignored, e.row)
+			all = errors.Join(all, k.withdraw(saving, e.row))
 		case e.Err != nil:
 			mayPass, err := k.settleFailure(ctx, e, n == 0)
 			more, all = more && mayPass, errors.Join(all, err)
@@ -186,13 +187,17 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 	if len(applied) > 0 {
 		all = errors.Join(all, k.resolve(saving, applied...))
 	}
-	if len(ignored) > 0 {
-		_, err := k.store.InTx(saving, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
-			return k.removeParked(saving, tx, ignored...)
-		}})
-		all = errors.Join(all, err)
-	}
 	return more, all
+}
+
+// withdraw ends the replay of a version that the consumer ignores, so that later replays of its key
+// can start. The message stays parked, since another release may handle it.
+func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
+	if _, err := k.markReplay(ctx, *d, true, d.Error); err != nil { // restores its error
+		return err
+	}
+	_, err := k.store.ParkWaitingMessages(ctx, WaitingMessagesParams{Numbers: []int64{d.Number}})
+	return err
 }
 
 // settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later

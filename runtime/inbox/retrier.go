@@ -32,7 +32,11 @@ type RetryConfig struct {
 	ByTopic bool
 	// Logger defaults to slog.Default().
 	Logger *slog.Logger
+
+	ofAllStores chan struct{} // a further semaphore, in a service with several stores
 }
+
+func (c RetryConfig) semaphores() []chan struct{} { return []chan struct{}{c.ofAllStores, c.Slots} }
 
 // Retrier stores failing messages and their successors in the consumer's database, and retries
 // them in key order. Subscribers run one. It is safe for concurrent use.

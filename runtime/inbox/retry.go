@@ -19,7 +19,7 @@ type attemptFunc = func(context.Context, *outbox.Message, int) (Outcome, time.Du
 // retryHold takes a due hold and retries its messages until one fails, which it reports.
 func (i *Inbox[Tx]) retryHold(ctx context.Context, h Hold, c RetryConfig) (bool, error) {
 	rows, err := i.takeHold(ctx, &h)
-	t := &turn{try: c.Attempt, slots: c.Slots, suspects: 1}
+	t := &turn{try: c.Attempt, slots: c.semaphores(), suspects: 1}
 	// A leased hold keeps a failure count above zero. If its first message has not failed, a crash
 	// may have ended a turn, and any message of a set that was rolled back can be the cause.
 	if len(rows) > 0 && h.Failures > 0 && rows[0].Error == "" && i.config.MaxAttempts > 0 {

@@ -18,7 +18,7 @@ type setTx[Tx any] struct {
 	*Inbox[Tx]
 	members []*member
 	release func()      // lets another set start
-	gaveUp  atomic.Bool // it was cancelled because it kept several keys waiting
+	gaveUp  atomic.Bool // it was cancelled because it was slow
 
 	fresh, duplicates []*member
 	admitted          []*member // both, in order
@@ -40,6 +40,8 @@ func (t *setTx[Tx]) commit() (err error) {
 		ctx, stop = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer stop()
 	}
+	ctx, stop := t.whileUnchanged(ctx, rowsOf(t.members)...)
+	defer stop()
 	writes := (*wake.Bell)(t.store.Doorbell()).Hold()
 	defer func() { writes.End(err == nil) }()
 	options := t.txOptions(ctx)
@@ -52,7 +54,7 @@ func (t *setTx[Tx]) commit() (err error) {
 			err = t.sort(tx, claims)
 		}
 		if err == nil {
-			err = t.checkStored(ctx, tx)
+			err = t.checkRows(ctx, tx, rowsOf(t.fresh)...)
 		}
 		if err != nil || len(t.fresh) == 0 {
 			return err
@@ -61,6 +63,9 @@ func (t *setTx[Tx]) commit() (err error) {
 		writes.Watch(tx)
 		return t.callSet(ctx, tx, t.fresh)
 	}})
+	if context.Cause(ctx) == errRowChanged {
+		t.gaveUp.Store(true)
+	}
 	return withDeadline(ctx, err)
 }
 
@@ -73,15 +78,14 @@ func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
 	t.release()
 }
 
-// checkStored is checkRows for the fresh members.
-func (t *setTx[Tx]) checkStored(ctx context.Context, tx Tx) error {
-	var rows []*DeadMessage
-	for _, d := range t.fresh {
+// rowsOf returns the rows of those members that come from the database.
+func rowsOf(members []*member) (rows []*DeadMessage) {
+	for _, d := range members {
 		if d.pass.row != nil {
 			rows = append(rows, d.pass.row)
 		}
 	}
-	return t.checkRows(ctx, tx, rows...)
+	return rows
 }
 
 // claimAll returns each member's claim, or zero if it was not tried. It redispatches duplicates.

@@ -22,6 +22,14 @@ func (i *Inbox[Tx]) isUnknownVersion(m *outbox.Message) bool {
 	return i.names[m.Type] && i.routes[m.TypeName()] == nil
 }
 
+// ignoresStored reports whether PolicyIgnore applies to a stored message in an unknown version. It
+// does not if a handler has failed on the message, since another release then knows the version.
+// Older generated code cannot withdraw a replay.
+func (i *Inbox[Tx]) ignoresStored(p pass) bool {
+	return i.config.Unknown == PolicyIgnore && p.row != nil && p.row.Attempts == 0 &&
+		!(p.isReplay && (i.isOlder || p.row.Blocking))
+}
+
 // otherVersion returns another stored version of m's event that matches, or nil.
 func (i *Inbox[Tx]) otherVersion(
 	ctx context.Context, m *outbox.Message, matches func(*DeadMessage) bool,

@@ -32,6 +32,11 @@ type lane struct {
 	awaited []*awaited  // failed, and not yet delivered again
 	unknown *Delivery   // the last one that failed because its version is unknown
 
+	// watched was the current delivery at the last review, and has been since watchedAt.
+	watched   *Delivery
+	watchedAt time.Time
+	isSlow    bool // the current delivery takes so long that its successors use up no room
+
 	counted, extra int  // its share of lanes.active and lanes.extra
 	hasStored      bool // some of its messages have moved to the database
 }
@@ -68,7 +73,7 @@ type lanes struct {
 	account
 	source  Source
 	mayPass func(context.Context, *awaited) bool // decides on an overdue event; nil passes all
-	// While there is no room, each tick of reviews calls review, which may clear isTight.
+	// While there is no room, each tick of reviews calls review, which may make some.
 	reviews <-chan time.Time
 	review  func()
 
@@ -166,7 +171,10 @@ func (l *lanes) advance(ctx context.Context, at *lane, key laneKey) {
 // recount updates active after a lane has changed. The caller holds mu.
 func (l *lanes) recount(at *lane) {
 	l.active, l.extra = l.active-at.counted, l.extra-at.extra
-	if at.counted, at.extra = 0, 0; at.current != nil {
+	at.isSlow = at.isSlow && at.current == at.watched
+	if at.counted, at.extra = 0, 0; at.isSlow {
+		at.counted = 1
+	} else if at.current != nil {
 		if at.counted = 1 + len(at.queue); at.current.route.isKnown {
 			at.extra = max(0, at.counted-maxRoutedCount)
 		}
@@ -208,7 +216,7 @@ func (l *lanes) finish(ctx context.Context, at *lane, key laneKey, delay time.Du
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.noteResult(at, delay)
-	at.current = nil
+	at.current, at.watched, at.isSlow = nil, nil, false
 	l.advance(ctx, at, key)
 	select {
 	case l.freed <- struct{}{}:
@@ -239,6 +247,21 @@ func (l *lanes) waitForRoom(ctx context.Context) int {
 		}
 	}
 	return 0
+}
+
+// discountSlow frees the room that the successors of slow handlers take, so that a backlog behind
+// one of them does not stop the fetching for other keys. The budget still bounds their size.
+func (l *lanes) discountSlow() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, at := range l.byKey {
+		if at.watched != at.current {
+			at.watched, at.watchedAt = at.current, time.Now()
+		} else if at.current != nil && time.Since(at.watchedAt) >= storeAfter {
+			at.isSlow = true
+			l.recount(at)
+		}
+	}
 }
 
 // refillDelay is how long a fetch waits for the lanes to be half empty. One slow key could keep

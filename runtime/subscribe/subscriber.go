@@ -114,8 +114,10 @@ func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lane
 	})
 	l.source = part
 	l.mayPass = func(ctx context.Context, a *awaited) bool { return s.mayPass(ctx, part, a) }
-	if s.router != nil {
-		l.reviews, l.review = time.Tick(limitsInterval), func() { s.readAhead(ctx, l) }
+	l.reviews = time.Tick(limitsInterval)
+	l.review = func() {
+		l.discountSlow()
+		s.readAhead(ctx, l)
 	}
 	attach(l)
 	defer s.budget.join(l)()

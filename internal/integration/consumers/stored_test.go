@@ -114,7 +114,8 @@ func (s *suite[Tx]) testStoredVersionIsIgnored() {
 	expect(s.T, consumer(s.store, inbox.Config{Unknown: inbox.PolicyPark}, s.book), all[1],
 		inbox.OutcomeParked)
 	s.replay(all[1])
-	s.runUntil(ignoring, "[1 3]", 0)
+	s.runUntil(ignoring, "[1 3]", 1)
+	equal(s.T, "holds back later replays", s.dead(inbox.Filter{})[0].Replays > 0, false)
 	known := *all[1]
 	known.Version = 1
 	expect(s.T, ignoring, &known, inbox.OutcomeApplied) // ignoring a version claims nothing

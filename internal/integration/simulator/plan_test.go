@@ -222,7 +222,7 @@ func (c chooser) versions() versions {
 }
 
 func (c chooser) post(key, fault string) step {
-	n := cmp.Or(option(c, "bursts", 0, 12, 30), 1+c.IntN(3))
+	n := cmp.Or(option(c, "bursts", 0, 0, 12, 12, 30, 80), 1+c.IntN(3))
 	if key == "" {
 		n = min(n, 3) // each of these events can occupy a worker
 	}

@@ -190,9 +190,7 @@ func (w *world) do(s step) {
 		w.upset(0)
 		w.start(place, s.Versions)
 	case "pause":
-		if !w.Local {
-			w.pause(s.For)
-		}
+		w.pause(s.For)
 	case "status":
 		w.checkQuiet()
 	case "watch":

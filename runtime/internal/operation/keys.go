@@ -74,7 +74,9 @@ type keyedChange struct {
 
 // apply changes the next batch of rest.
 func (k *keyedChange) apply(ctx context.Context, batch []Row) (int, error) {
-	if len(batch) < len(k.rest) && time.Since(k.renewed) > reserveInterval {
+	isDue := time.Since(k.renewed) > reserveInterval || len(k.reserved) == 0 &&
+		slices.ContainsFunc(batch, func(row Row) bool { return row.key != messageKey{} })
+	if isDue && len(batch) < len(k.rest) {
 		k.renewed = time.Now()
 		if err := k.reserve(ctx, k.nextKeys(), true); err != nil {
 			return 0, err

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
@@ -55,7 +57,7 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			Page: list + "?topic=" + url.QueryEscape(t.Name),
 		})
 	}
-	switch list := "events list --topic " + t.Name; {
+	switch list := "events list --topic " + shellWord(t.Name); {
 	case t.Pending == 0:
 	case t.NoRelay && relayStarted:
 		add("no relay publishes it; one has started, and may be waiting for the broker", "verify",
@@ -70,7 +72,18 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		add("events have been pending for up to "+operation.Age(t.Oldest), list, "pending", true)
 	}
 	if t.Dead > 0 {
-		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay --topic "+t.Name, "dead", false)
+		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay --topic "+shellWord(t.Name), "dead", false)
 	}
 	return all
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:@=+,-]+$`)
+
+// shellWord quotes text if a shell would split or expand it, as it would the topic of an
+// independent consumer's copies.
+func shellWord(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
