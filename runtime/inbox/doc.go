@@ -86,8 +86,8 @@
 //   - Events gather for up to 1 ms, or while the consumer's two sets are running. Lifted versions
 //     form their own sets. Webhooks and in-process consumers receive one event of a key at a time,
 //     so their sets contain different keys.
-//   - If a set is too slow (see patience), uses half of HandleTimeout or exceeds a middleware's
-//     timeout, its events are handled singly. With max_attempts, so are all redeliveries.
+//   - If a set uses half of HandleTimeout, or exceeds a middleware's timeout, its events are
+//     handled singly. With max_attempts, so are all redeliveries.
 //   - If another delivery is handling one of the events, on PostgreSQL the set waits 100 ms, and
 //     then the first event of each key is handled singly. A single delivery waits for a set that
 //     has its event.

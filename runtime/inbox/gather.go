@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	maxSets    = 2 // running at a time, for each inbox
-	gatherTime = time.Millisecond
-	loneTime   = 50 * time.Millisecond // for which a lone message counts as a running set
-	maxSingled = 10_000
+	maxSets       = 2 // running at a time, for each inbox
+	gatherTime    = time.Millisecond
+	loneTime      = 50 * time.Millisecond // for which a lone message counts as a running set
+	maxRestricted = 10_000
 )
 
 // sets gathers runs into sets. A set contains one type of message, so it needs one handler call.
@@ -27,9 +27,9 @@ type sets struct {
 	waiting   []*run
 	queued    int // messages in waiting
 	running   int
-	gathering bool            // one of the running sets has not taken its runs yet
-	crowded   bool            // the last set had several runs
-	singled   map[chance]bool // events that failed alone, or were in a set that was too slow
+	gathering bool               // one of the running sets has not taken its runs yet
+	crowded   bool               // the last set had several runs
+	company   map[chance]company // of the events that have delayed others
 }
 
 // chance identifies an event until an operator replays it, which lets it join sets again.
@@ -47,6 +47,14 @@ func chanceOf(m *outbox.Message, p pass) chance {
 
 // decide returns once r has been in a set, or its first delivery has ended before that.
 func (s *sets) decide(r *run) {
+	if first := r.members[0]; s.companyOf(chanceOf(first.message, first.pass)) == ownKey {
+		go func() { // a handler may end the goroutine
+			defer close(r.decided)
+			s.apply(r.members, func() {})
+		}()
+		<-r.decided
+		return
+	}
 	s.mu.Lock()
 	r.queued = time.Now()
 	s.waiting, s.queued = append(s.waiting, r), s.queued+len(r.members)
@@ -126,18 +134,27 @@ func (s *sets) take() (runs []*run, members []*member) {
 	return runs, members
 }
 
-// single keeps an event out of sets, where it would probably delay the others again.
-func (s *sets) single(id chance) {
+// company says with which others an event may share a set.
+type company int
+
+const (
+	anyKey company = iota
+	ownKey         // it was in a set of several keys that was too slow
+	nobody         // it failed alone, or was in a set that timed out
+)
+
+// restrict keeps an event away from others, which it would probably delay again.
+func (s *sets) restrict(event chance, to company) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.singled == nil || len(s.singled) >= maxSingled {
-		s.singled = map[chance]bool{}
+	if s.company == nil || len(s.company) >= maxRestricted {
+		s.company = map[chance]company{}
 	}
-	s.singled[id] = true
+	s.company[event] = to
 }
 
-func (s *sets) isSingled(id chance) bool {
+func (s *sets) companyOf(event chance) company {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.singled[id]
+	return s.company[event]
 }

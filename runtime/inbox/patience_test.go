@@ -3,6 +3,7 @@ package inbox_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -89,6 +90,44 @@ func TestBatchesAndSetsThatAreAlwaysSlowMayFinish(t *testing.T) {
 		}
 		if got := s.cancelled.Load(); got > 4 {
 			s.t.Errorf("%d calls were cancelled, want only those before the limit had grown", got)
+		}
+	})
+}
+
+func TestKeysOfASetThatWasTooSlowStillFormSets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var calls atomic.Int64
+		handle := func(ctx context.Context, _ []inbox.Delivered[int]) error {
+			calls.Add(1)
+			select { // as a bulk request does, whatever its size
+			case <-time.After(8 * time.Second):
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		}
+		route := func(ctx context.Context, _ *memTx, m *outbox.Message) error {
+			return inbox.JoinSet(ctx, m, 0, handle)
+		}
+		i := inbox.New("books", inbox.Store[*memTx](newMemStore()),
+			map[string]inbox.Route[*memTx]{"x@1": route}).Configure(inbox.Config{Set: 100})
+		var running sync.WaitGroup
+		for _, key := range []string{"a", "b", "c", "d"} {
+			var attempts []func(context.Context) (inbox.Outcome, error)
+			for range 25 {
+				m := &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: key}
+				attempts = append(attempts,
+					func(ctx context.Context) (inbox.Outcome, error) { return i.Handle(ctx, m) })
+			}
+			running.Go(func() {
+				for len(attempts) > 0 {
+					attempts = attempts[len(inbox.HandleRun(t.Context(), slices.Values(attempts))):]
+				}
+			})
+			synctest.Wait()
+		}
+		running.Wait()
+		if got := calls.Load(); got > 10 {
+			t.Errorf("the handler was called %d times for four keys", got)
 		}
 	})
 }

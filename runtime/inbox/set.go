@@ -26,7 +26,7 @@ func (i *Inbox[Tx]) fitsSet(ctx context.Context, m *outbox.Message) bool {
 		return false
 	}
 	p := i.passOf(ctx, m)
-	return !p.isAlone && !i.sets.isSingled(chanceOf(m, p))
+	return !p.isAlone && i.sets.companyOf(chanceOf(m, p)) != nobody
 }
 
 // handleInSet is handle for a message that may share a call of its handler. The first message of a
@@ -58,7 +58,7 @@ func (i *Inbox[Tx]) handleInSet(
 		return outcome, nil
 	}
 	if failed.Called {
-		i.sets.single(chanceOf(m, d.pass))
+		i.sets.restrict(chanceOf(m, d.pass), nobody)
 	}
 	return i.fail(ctx, m, failed)
 }
@@ -80,11 +80,10 @@ func (i *Inbox[Tx]) applySet(members []*member, release func()) {
 			i.sets.refused.Store(&err)
 		}
 	case t.settleCommitted(err):
-	case t.gaveUp.Load(), errors.Is(err, context.DeadlineExceeded):
-		// The set is not bisected, because each half could take as long again.
-		for _, d := range t.fresh {
-			i.sets.single(chanceOf(d.message, d.pass))
-		}
+	case t.gaveUp.Load():
+		t.restrict(ownKey)
+	case errors.Is(err, context.DeadlineExceeded): // each half could take as long again
+		t.restrict(nobody)
 	default:
 		i.applySet(members[:len(members)/2], release)
 		i.applySet(members[len(members)/2:], release)

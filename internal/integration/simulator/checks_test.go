@@ -113,6 +113,9 @@ func (w *world) holdsKey(e *event) bool {
 	if e.failures == 0 && !(e.unknown() && w.Unknown == "wait") {
 		return false
 	}
+	if e.running > 0 && !e.waited { // a command cancels only the handlers of stored messages
+		return true
+	}
 	// The local transport retries an event after its delay, whatever has become of it in the inbox.
 	if e.inOutbox && e.state == storage.StatePending {
 		return true
@@ -137,6 +140,11 @@ func (w *world) checkProgress(l *lane) {
 		}
 		if !w.outstanding(e) {
 			continue
+		}
+		if e.running > 0 && w.Set > 0 && slices.ContainsFunc(l.events,
+			func(other *event) bool { return other.running > 0 && other.failures > 0 }) {
+			l.excused = time.Now() // a slow set of one key continues
+			return
 		}
 		// Only events of one version share a call. A subscriber reads a limited number of messages
 		// ahead, so the backlog of other keys counts too.

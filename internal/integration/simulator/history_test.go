@@ -60,6 +60,7 @@ type event struct {
 	running  int
 	ranAt    time.Time
 
+	waited    bool                // it has been a waiting or blocked message
 	left      bool                // it left its key's order, by being parked or a dead letter
 	rows      []inbox.DeadMessage // in the inbox's list
 	state     storage.State       // in the outbox, if inOutbox
@@ -157,7 +158,7 @@ func (w *world) observe(d *database) {
 			if row.ID != row.ReplayID { // as it is for some rows of events replay --again
 				e.published = row.ID
 			}
-			e.left = e.left || !row.Blocking
+			e.left, e.waited = e.left || !row.Blocking, e.waited || row.Blocking
 		}
 	}
 	var handled []*event
