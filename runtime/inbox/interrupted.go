@@ -44,6 +44,9 @@ func (i *Inbox[Tx]) handleSuspect(ctx context.Context, m *outbox.Message) (Outco
 	// A handler may give another message to an inbox, which would wait for this one.
 	ctx = context.WithValue(ctx, redeliveryKey{}, false)
 	p := BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
+	if err := i.repay(ctx); err != nil {
+		return OutcomeFailed, i.failure(m, false, err)
+	}
 	a := i.enter(ctx, p)
 	defer i.attempts.leave(a) // a handler may end the goroutine
 	begun, err := i.beginAttempt(ctx, p)
@@ -108,7 +111,9 @@ func (i *Inbox[Tx]) beginAttempt(
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, cancel) })()
-	return i.store.BeginAttempt(longer, p)
+	r, err := i.store.BeginAttempt(longer, p)
+	i.attempts.owe(err, endOf(p)) // perhaps only the reply was lost
+	return r, err
 }
 
 // errOnlyAsked rolls a transaction back.
@@ -125,23 +130,4 @@ func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (busy boo
 		err = nil
 	}
 	return busy, err
-}
-
-// refund takes back an attempt that was counted before it began. If that fails, the message looks
-// like one that has ended the process: it has used up one attempt, and is isolated the next time.
-func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
-	if len(all) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
-	defer cancel()
-	_, err := i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
-		for _, p := range all {
-			if _, err := i.store.EndAttempt(ctx, tx, p); err != nil {
-				return err
-			}
-		}
-		return nil
-	}})
-	return err
 }

@@ -18,6 +18,9 @@ const overlapped = "overlapped:"
 type attempts struct {
 	mu      sync.Mutex
 	running map[*attempt]bool
+	owed    map[EndAttemptParams]bool
+
+	repaying longlock.Mutex
 }
 
 type attempt struct {

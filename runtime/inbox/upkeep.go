@@ -95,7 +95,8 @@ func (i *Inbox[Tx]) Upkeep(ctx context.Context) error {
 	}
 	var all error
 	for _, task := range []func(context.Context) error{
-		i.reannounce, i.replay, i.sweep, i.resumeReplays, i.resumeHolds, i.measureDead, i.forget,
+		i.reannounce, i.repay, i.replay, i.sweep, i.resumeReplays, i.resumeHolds, i.measureDead,
+		i.forget,
 	} {
 		if err := task(ctx); !errors.Is(err, storage.ErrUnsupported) { // by an older store
 			all = errors.Join(all, err)

@@ -191,3 +191,26 @@ func (s *suite[Tx]) testDeadReplays() {
 	equal(s.T, "effects", s.effects(), "[1 1]")
 	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
 }
+
+// forgetful is a store that loses its first reply to BeginAttempt.
+type forgetful[Tx any] struct {
+	inbox.Store[Tx]
+	lost bool
+}
+
+func (f *forgetful[Tx]) BeginAttempt(
+	ctx context.Context, p inbox.BeginAttemptParams,
+) (inbox.BeginAttemptResult, error) {
+	r, err := f.Store.BeginAttempt(ctx, p)
+	if f.lost {
+		return r, err
+	}
+	f.lost = true
+	return inbox.BeginAttemptResult{}, inbox.ErrConnectionLost
+}
+
+func (s *suite[Tx]) testLostReplyIsRefunded() {
+	m, i := message(1), consumer(&forgetful[Tx]{Store: s.store}, parking, s.book)
+	expect(s.T, i, m, inbox.ErrConnectionLost)
+	expect(s.T, i, m, inbox.OutcomeApplied)
+}

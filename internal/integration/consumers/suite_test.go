@@ -27,6 +27,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 	for name, test := range map[string]func(*suite[Tx]){
 		"batch survives a handler that ends it":   (*suite[Tx]).testBatchEnded,
 		"crash is charged only to its cause":      (*suite[Tx]).testCrashAmongOthers,
+		"lost reply does not pass for a crash":    (*suite[Tx]).testLostReplyIsRefunded,
 		"dead replays of one event are all kept":  (*suite[Tx]).testDeadReplays,
 		"pause outlasts the pruning of attempts":  (*suite[Tx]).testPause,
 		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
