@@ -192,13 +192,13 @@ func (s *suite[Tx]) testDeadReplays() {
 	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
 }
 
-// forgetful is a store that loses its first reply to BeginAttempt.
-type forgetful[Tx any] struct {
+// losingReply is a store that loses its first reply to BeginAttempt.
+type losingReply[Tx any] struct {
 	inbox.Store[Tx]
 	lost bool
 }
 
-func (f *forgetful[Tx]) BeginAttempt(
+func (f *losingReply[Tx]) BeginAttempt(
 	ctx context.Context, p inbox.BeginAttemptParams,
 ) (inbox.BeginAttemptResult, error) {
 	r, err := f.Store.BeginAttempt(ctx, p)
@@ -210,7 +210,7 @@ func (f *forgetful[Tx]) BeginAttempt(
 }
 
 func (s *suite[Tx]) testLostReplyIsRefunded() {
-	m, i := message(1), consumer(&forgetful[Tx]{Store: s.store}, parking, s.book)
+	m, i := message(1), consumer(&losingReply[Tx]{Store: s.store}, parking, s.book)
 	expect(s.T, i, m, inbox.ErrConnectionLost)
 	expect(s.T, i, m, inbox.OutcomeApplied)
 }

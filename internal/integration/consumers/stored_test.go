@@ -274,3 +274,28 @@ func TestSlowReplayDelaysNoOtherKeyAndHasTheHandleTimeout(t *testing.T) {
 	eventually.True(t, "the slow replay has ended within the configured timeout",
 		func() bool { return time.Duration(limit.Load()) > time.Hour })
 }
+
+func TestDiscardCancelsARetryThatHangs(t *testing.T) {
+	t.Parallel()
+	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = 12 })
+	s := &suite[pgx.Tx]{T: t, store: events.NewStore(pool), db: db}
+	all := ofKey("k", 1, 2)
+	s.offer(all...)
+	s.command("retry-now --all")
+	started := make(chan string, 10)
+	subscriber, err := subscribe.New(nil, consumer(s.store, inbox.Config{},
+		func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
+			if started <- string(m.Payload); m.ID == all[0].ID {
+				<-ctx.Done()
+			}
+			return ctx.Err()
+		}), subscribe.Config{HandleTimeout: 24 * time.Hour, Logger: slog.New(slog.DiscardHandler)})
+	must(t, err)
+	servicetest.Go(t, func(ctx context.Context) error {
+		subscriber.Maintain(ctx)
+		return nil
+	})
+	equal(t, "first handler", eventually.Receive(t, "the first handler", started), "1")
+	s.command("discard " + all[0].ID.String())
+	equal(t, "next handler", eventually.Receive(t, "the next handler", started), "2")
+}

@@ -197,6 +197,11 @@ func (w *world) checkReplays(l *lane) {
 // checkAttempts checks that a listed event has been charged only for its own failures. A crash, or
 // a delivery that overlaps another, may cost any event an attempt.
 func (w *world) checkAttempts(e *event) {
+	// A relay counts attempts in advance when it takes over, and when it has lost its database.
+	if w.simulated && !w.crashed && w.databaseCalm.IsZero() && e.missed == 0 && !e.corrected &&
+		!e.lane.unsure && e.failures == 0 && e.charged > 1 {
+		w.fail("attempts", "the relay has counted %d attempts for %v", e.charged, e)
+	}
 	if e.applied() { // a set whose handler commits is parked as a whole
 		return
 	}

@@ -65,6 +65,7 @@ type event struct {
 	rows      []inbox.DeadMessage // in the inbox's list
 	state     storage.State       // in the outbox, if inOutbox
 	inOutbox  bool
+	charged   int       // the most attempts that a relay has counted for it
 	letter    outbox.ID // of its last dead letter, which may be a consumer's copy
 	replayDue time.Time // since when nothing has held back its replay
 	ban       *ban
@@ -144,9 +145,7 @@ func (w *world) observe(d *database) {
 	for _, e := range mine {
 		e.rows, e.inOutbox = nil, false
 	}
-	if w.Local { // only there does a handler's failure keep an event pending
-		w.readOutbox(d, storage.StatePending)
-	}
+	w.readOutbox(d, storage.StatePending)
 	w.readOutbox(d, storage.StateDead)
 	listed, err := d.store.ListDeadMessages(w.t.Context(), inbox.ListDeadMessagesParams{
 		Filter: inbox.Filter{State: inbox.StateAny}, Limit: 10_000, Payloads: true,
@@ -183,6 +182,10 @@ func (w *world) readOutbox(d *database, state storage.State) {
 	w.read(err)
 	for _, row := range r.Events {
 		if e := w.eventOf(row.Payload); e != nil {
+			e.charged = max(e.charged, int(row.Attempts))
+			if state == storage.StatePending && !w.Local { // no handler's failure keeps it there
+				continue
+			}
 			e.inOutbox, e.state = true, state
 			if state == storage.StateDead {
 				e.left, e.letter = true, row.ID

@@ -5,9 +5,11 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -156,7 +158,17 @@ func replayMessages(ctx context.Context, o storage.Operator, rows []Row) (int, e
 	return r.Replaying, err
 }
 
+// discardMessages first parks the messages that a consumer may be running. A discard has to wait
+// for a running handler, and parking cancels one that hangs.
 func discardMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	active := slices.DeleteFunc(slices.Clone(rows),
+		func(r Row) bool { return r.key == messageKey{} })
+	if len(active) > 0 {
+		_, err := parkMessages(ctx, o, active)
+		if err != nil && !errors.Is(err, storage.ErrUnsupported) && !handlertx.IsDenied(err) {
+			return 0, err
+		}
+	}
 	r, err := o.(inbox.Operator).DiscardDeadMessages(ctx,
 		inbox.DiscardDeadMessagesParams{Numbers: column(rows, number)})
 	return r.Discarded, err

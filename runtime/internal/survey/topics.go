@@ -72,7 +72,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		add("events have been pending for up to "+operation.Age(t.Oldest), list, "pending", true)
 	}
 	if t.Dead > 0 {
-		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay --topic "+shellWord(t.Name), "dead", false)
+		replay := "dead replay --topic " + shellWord(t.Name)
+		add(fmt.Sprint("dead letters: ", t.Dead), replay, "dead", false)
 	}
 	return all
 }
