@@ -25,7 +25,7 @@ FUZZTIME ?= 10s
 # Many tests wait for a server, so four run at a time even on fewer cores.
 PARALLEL ?= 4
 
-# FULL adds the random models and the tests of optional features to make test. Naming the modules does so too.
+# FULL adds the job model and the tests of optional features to make test. Naming the modules does so too.
 FULL ?= $(if $(findstring command line,$(origin MODULES)),1)
 
 TEST = FULL='$(FULL)' RACE='$(RACE)' RACED='$(RACED)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh

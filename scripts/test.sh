@@ -37,7 +37,7 @@ slow+='|TestGettingStartedCommandsWork|TestWrittenProgramsCompile'
 slow+='|TestAcceptedChangesAreReadableByGeneratedCode'
 # And these, which repeat a run or a crash many times.
 slow+='|TestTheNextRunCompletesOneThatWasKilled|TestFinishPaysOnceWhereverKilled'
-slow+='|Test(PostgreSQL|MySQL|SQLite)$/^model$|TestPlainStore/modernc/relays_publish_each'
+slow+='|TestPlainStore/modernc/relays_publish_each'
 slow+='|TestWhatACrashUndidIsPublishedAgain|TestCrashesOfTheDatabaseCostNoAttempts'
 slow+='|TestChangesToDifferentDeclarationsMerge|TestJobsAndEndpointsMerge'
 # The functions that declare those tests.

@@ -38,8 +38,7 @@ func testDatabaseSQL(t *testing.T, driver string) {
 			"COMMIT", "ROLLBACK", "COMMIT AND CHAIN", "ROLLBACK AND CHAIN",
 			"SELECT pg_terminate_backend(pg_backend_pid())",
 		},
-		setTenant: "SELECT set_config('app.tenant', 'north', true)",
-		month:     "interval '30 days'",
+		month: "interval '30 days'",
 	})
 	t.Run("batch clears state between handlers", func(t *testing.T) {
 		url, db := createDatabaseSQL(t)

@@ -27,7 +27,6 @@ type engine[Tx any] struct {
 	exec             func(ctx context.Context, tx Tx, statement string) error
 	commit, rollback func(ctx context.Context, tx Tx) error
 	endings          []string // statements that end a transaction
-	setTenant        string   // makes north the default tenant of a transaction, if possible
 	month            string   // subtracted from a time column
 }
 
@@ -47,8 +46,7 @@ func TestPostgreSQL(t *testing.T) {
 			"COMMIT", "ROLLBACK", "COMMIT AND CHAIN", "ROLLBACK AND CHAIN",
 			"SELECT pg_terminate_backend(pg_backend_pid())",
 		},
-		setTenant: "SELECT set_config('app.tenant', 'north', true)",
-		month:     "interval '30 days'",
+		month: "interval '30 days'",
 	})
 }
 

@@ -13,6 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
+var errRefused = errors.New("refused")
+
 // suite is one test's database.
 type suite[Tx any] struct {
 	*testing.T
@@ -23,7 +25,6 @@ type suite[Tx any] struct {
 
 func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 	t.Parallel()
-	t.Run("model", func(t *testing.T) { testModel(t, e) })
 	for name, test := range map[string]func(*suite[Tx]){
 		"batch survives a handler that ends it":   (*suite[Tx]).testBatchEnded,
 		"crash is charged only to its cause":      (*suite[Tx]).testCrashAmongOthers,

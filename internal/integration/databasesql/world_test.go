@@ -1,5 +1,5 @@
 // Package databasesql tests the PostgreSQL store on database/sql, with pgx's driver and lib/pq.
-// Package consumers runs its model on the same drivers.
+// Package consumers runs its suite on the same drivers.
 package databasesql_test
 
 import (

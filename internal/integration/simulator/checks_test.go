@@ -3,7 +3,6 @@ package simulator
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 	"slices"
 	"time"
@@ -22,7 +21,7 @@ const (
 
 // invoke checks the start of a handler, and returns the invocation's number. The caller holds w.mu.
 func (w *world) invoke(
-	ctx context.Context, r *replica, tx *sql.Tx, e *event, m *outbox.Message,
+	ctx context.Context, r *replica, tx dbTx, e *event, m *outbox.Message,
 ) int {
 	i := &invocation{event: e, record: m.RecordID()}
 	t := cmp.Or(w.open[tx], &transaction{time.Now(), map[outbox.ID]bool{}})

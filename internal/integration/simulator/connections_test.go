@@ -22,9 +22,15 @@ func (p *period) start(d time.Duration) { p.end.Store(time.Now().Add(d).UnixNano
 func (p *period) active() bool          { return time.Now().UnixNano() < p.end.Load() }
 func (p *period) strikes() bool         { return p.active() && rand.IntN(4) == 0 }
 
+// address locates a database. A store on pgx uses the URL, and all other stores use connect.
+type address struct {
+	url     string
+	connect func() (driver.Conn, error)
+}
+
 // link is one process's way to a database. Its faults are nil for the operator and the producer.
 type link struct {
-	connect     func() (driver.Conn, error)
+	address
 	down        func() bool
 	losesCommit func() bool
 }
@@ -107,28 +113,30 @@ func (t faultyTx) Commit() error {
 	return errLost
 }
 
-// brokerConn is a connection to Kafka that breaks while the broker is down, and loses replies.
-type brokerConn struct {
+// serverConn is a connection to Kafka, or from pgx to PostgreSQL. It breaks while the server is
+// down, and loses replies.
+type serverConn struct {
 	net.Conn
-	down, losesReply func() bool
+	down       func() bool
+	losesReply func([]byte) bool
 }
 
-func (c brokerConn) Read(p []byte) (int, error) {
+func (c serverConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	if c.down() || c.losesReply() {
+	if c.down() || c.losesReply(p[:n]) {
 		return 0, c.cut()
 	}
 	return n, err
 }
 
-func (c brokerConn) Write(p []byte) (int, error) {
+func (c serverConn) Write(p []byte) (int, error) {
 	if c.down() {
 		return 0, c.cut()
 	}
 	return c.Conn.Write(p)
 }
 
-func (c brokerConn) cut() error {
+func (c serverConn) cut() error {
 	_ = c.Close()
 	return &net.OpError{Op: "read", Net: "tcp", Err: io.EOF}
 }

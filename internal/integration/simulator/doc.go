@@ -16,7 +16,8 @@
 //   - resolved: after the repairs, every event is applied, discarded or ignored.
 //
 // On SQLite, plans run in simulated time; package simulate describes the traps. On PostgreSQL and
-// MySQL they run in real time, without the checks that measure durations. The order of goroutines
-// and the retry delays are random, so a seed that failed may pass when it is repeated.
-// docs/testing.md lists the commands.
+// MySQL they run in real time, where a busy machine can delay or repeat any delivery. Those runs
+// check only what holds at any speed: once, order, resolved, the handler's timeout, and that a
+// discarded message is not applied. The order of goroutines and the retry delays are random, so a
+// seed that failed may pass when it is repeated. docs/testing.md lists the commands.
 package simulator

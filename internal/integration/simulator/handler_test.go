@@ -3,7 +3,6 @@ package simulator
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"time"
@@ -18,7 +17,7 @@ var errBroken = errors.New("the handler is broken")
 // handle is the consumer's handler, for one event or a set. It writes the effects first, so that a
 // failure has something to roll back.
 func (w *world) handle(
-	ctx context.Context, r *replica, tx *sql.Tx, all []inbox.Delivered[sqlite.ThingHappenedV1],
+	ctx context.Context, r *replica, tx dbTx, all []inbox.Delivered[sqlite.ThingHappenedV1],
 ) error {
 	var fault, rows string
 	var repaired <-chan struct{}
@@ -37,8 +36,7 @@ func (w *world) handle(
 	}
 	isolated := w.isolated[all[0].Message.RecordID()]
 	w.mu.Unlock()
-	_, err := tx.ExecContext(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:])
-	if err != nil {
+	if err := tx.exec(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
 		return err
 	}
 	work := w.Latency
@@ -50,9 +48,9 @@ func (w *world) handle(
 	case "panic":
 		panic(errBroken)
 	case "commit":
-		return tx.Commit()
+		return tx.Commit(ctx)
 	case "rollback":
-		return tx.Rollback()
+		return tx.Rollback(ctx)
 	case "slow":
 		work = w.scaled(promptly + 4*tick)
 	case "hang":
@@ -65,7 +63,7 @@ func (w *world) handle(
 		return nil
 	}
 	if w.simulated {
-		if _, err := tx.ExecContext(ctx, suspend); err != nil {
+		if err := tx.exec(ctx, suspend); err != nil {
 			return err
 		}
 	}

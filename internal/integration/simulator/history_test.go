@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"database/sql"
-	"database/sql/driver"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -15,8 +14,8 @@ import (
 
 // database is one of the service's stores. Its pool has no faults.
 type database struct {
-	name    string
-	connect func() (driver.Conn, error)
+	name string
+	address
 	outage  period
 	db      *sql.DB
 	store   store

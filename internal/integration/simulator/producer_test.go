@@ -31,13 +31,14 @@ func (w *world) post(s step, original *event) *event {
 			things = append(things, thing{version: t.Version, Entity: e.key, N: int64(e.n)})
 		}
 	}
-	tx, err := e.lane.db.Begin()
+	ctx := w.t.Context()
+	tx, err := e.lane.store.begin(ctx)
 	if err == nil {
-		err = e.lane.store.enqueue(w.t.Context(), tx, things, options...)
+		err = e.lane.store.enqueue(ctx, tx, things, options...)
 		if err != nil || e.aborted {
-			err = errors.Join(err, tx.Rollback())
+			err = errors.Join(err, tx.Rollback(ctx))
 		} else {
-			err = tx.Commit()
+			err = tx.Commit(ctx)
 		}
 	}
 	w.locked(func() { w.read(err) })
@@ -62,8 +63,8 @@ func (w *world) add(e, original *event) {
 			e.beside++
 		}
 	}
-	// In real time, replicas may still be sharing the partitions, and a relay can miss a timeout.
-	e.repeats = time.Now().Before(w.calm) || !w.simulated && (w.Replicas > 1 || w.Local)
+	// In real time, a busy machine can make a relay miss its lease or a timeout at any moment.
+	e.repeats = time.Now().Before(w.calm) || !w.simulated
 	w.events, e.lane.events = append(w.events, e), append(e.lane.events, e)
 	w.noteReleases(e)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -78,7 +79,8 @@ func (w *world) config(r *replica) service.Config {
 	c.Subscriber.HandleTimeout, c.Subscriber.MaxWaiting = w.HandleTimeout, w.MaxWaiting
 	c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = w.MaxRetryDelay, w.MaxRetryDelay
 	c.Relay.MaxAttempts = relayAttempts
-	if !w.simulated {
+	if !w.simulated { // the default delays could outlast the wait for the end of a run
+		c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = 2*tick, 2*tick
 		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second
 	}
 	if w.Local {
@@ -93,7 +95,7 @@ func (w *world) config(r *replica) service.Config {
 	if w.Stores == 1 {
 		s := w.databases[0].store
 		if r != nil {
-			s = w.newStore(w, w.pool(w.link(w.databases[0], r)))
+			s = w.openStore(w.databases[0], r)
 		}
 		c.Store, c.Handlers = s, w.bind(s, r)
 		return c
@@ -106,11 +108,10 @@ func (w *world) config(r *replica) service.Config {
 	c.Stores = &stores.Config{
 		List: func(context.Context) ([]stores.Location, error) { return list, nil },
 		Open: func(_ context.Context, d *stores.Database) (stores.Opened, error) {
-			db, err := d.OpenDB("simulator")
+			s, err := w.newStore(w, d.URL, d)
 			if err != nil {
 				return stores.Opened{}, err
 			}
-			s := w.newStore(w, db)
 			return stores.Opened{Store: s, Handlers: w.bind(s, r)}, nil
 		},
 	}
@@ -119,7 +120,7 @@ func (w *world) config(r *replica) service.Config {
 
 // link returns the name under which a replica, or the operator if r is nil, opens a database.
 func (w *world) link(d *database, r *replica) (name string) {
-	l := &link{connect: d.connect}
+	l := &link{address: d.address}
 	if r != nil {
 		l.down = func() bool { return r.alive.Err() != nil || d.outage.active() }
 		l.losesCommit = w.lostCommits.strikes
@@ -128,6 +129,13 @@ func (w *world) link(d *database, r *replica) (name string) {
 	links.Store(name, l)
 	w.t.Cleanup(func() { links.Delete(name) })
 	return name
+}
+
+// openStore returns a store of a replica, or of the operator if r is nil, with a pool of its own.
+func (w *world) openStore(d *database, r *replica) store {
+	s, err := w.newStore(w, w.link(d, r), nil)
+	must(w.t, err)
+	return s
 }
 
 func (w *world) pool(link string) *sql.DB {
@@ -149,7 +157,7 @@ func (w *world) dialer(r *replica) func(context.Context, string, string) (net.Co
 			return nil, &net.OpError{Op: "dial", Net: network, Err: errLost}
 		}
 		conn, err := w.network.DialContext(ctx, network, address)
-		return brokerConn{conn, down, w.lostReplies.strikes}, err
+		return serverConn{conn, down, func([]byte) bool { return w.lostReplies.strikes() }}, err
 	}
 }
 
@@ -158,19 +166,28 @@ var policies = map[string]inbox.Policy{
 	"wait": inbox.PolicyWait, "ignore": inbox.PolicyIgnore,
 }
 
-// bind does the work of generated code. A route for an older version stands for a lift.
+// bind does the work of generated code.
 func (w *world) bind(s store, r *replica) binding.Set {
 	r = cmp.Or(r, &replica{release: both})
+	if onPgx, ok := s.(inbox.Store[pgx.Tx]); ok {
+		return bind(w, onPgx, r)
+	}
+	return bind(w, s.(inbox.Store[*sql.Tx]), r)
+}
+
+// bind returns the consumer of a replica's release. A route for an older version stands for a lift.
+func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 	type payload = sqlite.ThingHappenedV1
 	type events = []inbox.Delivered[payload]
-	route := func(ctx context.Context, tx *sql.Tx, m *outbox.Message, e payload) error {
+	route := func(ctx context.Context, raw Tx, m *outbox.Message, e payload) error {
+		tx := wrap(raw)
 		if w.Set == 0 {
 			return w.handle(ctx, r, tx, events{{Event: e, Message: m}})
 		}
 		return inbox.JoinSet(ctx, m, e,
 			func(ctx context.Context, all events) error { return w.handle(ctx, r, tx, all) })
 	}
-	routes := map[string]inbox.Route[*sql.Tx]{}
+	routes := map[string]inbox.Route[Tx]{}
 	for _, t := range types {
 		if r.release&versions(t.Version) != 0 {
 			routes[t.String()] = inbox.RouteTo(route)

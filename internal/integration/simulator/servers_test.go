@@ -3,98 +3,197 @@
 package simulator
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
+	"net"
+	"sync"
 	"testing"
+	"time"
 
-	_ "github.com/jackc/pgx/v5/stdlib"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/prefixed/events"
-	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	databasesql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/stores"
+	outboxpostgres "github.com/outboxgen/outboxgen/runtime/stores/postgres"
 )
 
 const effectTable = "CREATE TABLE effect (seq SERIAL, invocation INTEGER)"
 
 func TestServersPostgreSQL(t *testing.T) {
-	inRealTime(t, engine{
-		create: func(t *testing.T) func() (driver.Conn, error) {
-			url := postgresenv.New(t).URL
-			db, err := sql.Open("pgx", url)
-			must(t, err)
-			defer func() { _ = db.Close() }()
-			// The fixture reconciles the table charges.
-			_, err = db.Exec(fixtures.Schema("postgresql/databasesql") + ";" + effectTable +
-				"; CREATE TABLE charges (id uuid, created_at timestamptz)")
-			must(t, err)
-			return func() (driver.Conn, error) { return db.Driver().Open(url) }
-		},
-		newStore: func(w *world, db *sql.DB) store {
-			s := postgres.NewStore(db)
-			return postgresStore{s, &hooks{w, func() inbox.Store[*sql.Tx] { return s }}}
-		},
+	inRealTime(t, 3, engine{
+		create:   createPostgreSQL(fixtures.Schema("postgresql/prefixed")),
+		newStore: openPgx,
+	})
+}
+
+func TestServersDatabaseSQL(t *testing.T) {
+	inRealTime(t, 24, engine{
+		// The fixture reconciles the table charges.
+		create: createPostgreSQL(fixtures.Schema("postgresql/databasesql") +
+			"; CREATE TABLE charges (id uuid, created_at timestamptz)"),
+		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
+			s := databasesql.NewStore(p.db)
+			return databaseSQLStore{s, p, hooksOf[*sql.Tx](w, s)}
+		}),
 	})
 }
 
 func TestServersMySQL(t *testing.T) {
-	inRealTime(t, engine{
-		create: func(t *testing.T) func() (driver.Conn, error) {
+	inRealTime(t, 6, engine{
+		create: func(t *testing.T) address {
 			database := mysqlenv.Migrated(t, fixtures.Schema("mysql/prefixed")+effectTable)
 			d := database.Open(t).Driver()
-			return func() (driver.Conn, error) { return d.Open(database.DSN) }
+			return address{connect: func() (driver.Conn, error) { return d.Open(database.DSN) }}
 		},
-		newStore: func(w *world, db *sql.DB) store {
-			s := mysql.NewStore(db)
-			return mysqlStore{s, &hooks{w, func() inbox.Store[*sql.Tx] { return s }}}
-		},
+		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
+			s := mysql.NewStore(p.db)
+			return mysqlStore{s, p, hooksOf[*sql.Tx](w, s)}
+		}),
 	})
 }
 
-// inRealTime runs a sixth of the seeds, and does not shorten the plans that fail.
-func inRealTime(t *testing.T, e engine) {
+// inRealTime runs one in divisor of the seeds, and does not shorten the plans that fail. The plans
+// mostly wait, so the server's connections limit how many run at once, and -parallel does not.
+func inRealTime(t *testing.T, divisor uint64, e engine) {
 	t.Parallel()
-	for seed := *firstSeed; seed < *firstSeed+(*seeds+5)/6; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			p := planOf(t, seed)
-			p.Stores = min(p.Stores, 2) // a server's connections are limited
-			defer func() {
-				if t.Failed() {
-					t.Logf("the plan of seed %d: %v", seed, p)
-				}
-			}()
-			if f := run(t, e, p); f != nil {
-				t.Errorf("seed %d fails the check %q: %s", seed, f.check, f.reason)
-			}
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, 4)
+	for seed := *firstSeed; seed < *firstSeed+(*seeds+divisor-1)/divisor; seed++ {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, e, seed) })
 		})
 	}
 }
 
-type postgresStore struct {
-	*postgres.Store
-	*hooks
+func runOnServer(t *testing.T, e engine, seed uint64) {
+	p := planOf(t, seed)
+	p.Stores = min(p.Stores, 2) // a server's connections are limited
+	defer func() {
+		if t.Failed() {
+			t.Logf("the plan of seed %d: %v", seed, p)
+		}
+	}()
+	if f := run(t, e, p); f != nil {
+		t.Errorf("seed %d fails the check %q: %s", seed, f.check, f.reason)
+	}
 }
 
-func (s postgresStore) enqueue(
-	ctx context.Context, tx *sql.Tx, things []thing, o ...outbox.EnqueueOption,
+func createPostgreSQL(schema string) func(*testing.T) address {
+	return func(t *testing.T) address {
+		url := postgresenv.New(t).URL
+		db, err := sql.Open("pgx", url)
+		must(t, err)
+		defer func() { _ = db.Close() }()
+		_, err = db.Exec(schema + ";" + effectTable)
+		must(t, err)
+		connect := func() (driver.Conn, error) { return stdlib.GetDefaultDriver().Open(url) }
+		return address{url, connect}
+	}
+}
+
+// openPgx is the opener of a store on pgx.
+func openPgx(w *world, name string, shared *stores.Database) (store, error) {
+	found, _ := links.Load(name)
+	l := found.(*link)
+	var pool *pgxpool.Pool
+	config, err := pgxpool.ParseConfig(l.url)
+	if err != nil {
+		return nil, err
+	}
+	if shared != nil {
+		located := *shared
+		located.URL = l.url
+		pool, err = outboxpostgres.Pool(&located, l.addFaults)
+	} else {
+		l.addFaults(config)
+		// The pool outlives its replica, so it must soon return idle connections to the server.
+		config.MaxConns, config.MaxConnIdleTime, config.HealthCheckPeriod = 10, tick, time.Second
+		pool, err = pgxpool.NewWithConfig(w.t.Context(), config)
+	}
+	if err != nil {
+		return nil, err
+	}
+	w.t.Cleanup(pool.Close)
+	s := postgres.NewStore(pool)
+	return pgxStore{s, pool, hooksOf[pgx.Tx](w, s)}, nil
+}
+
+// addFaults gives a pool's connections the link's faults. It recognises the reply to a commit by
+// the command tag, so connections with TLS lose no replies.
+func (l *link) addFaults(c *pgxpool.Config) {
+	if l.down == nil {
+		return
+	}
+	dial := c.ConnConfig.DialFunc
+	c.ConnConfig.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		if l.down() {
+			return nil, &net.OpError{Op: "dial", Net: network, Err: errLost}
+		}
+		conn, err := dial(ctx, network, address)
+		return serverConn{conn, l.down, func(reply []byte) bool {
+			return bytes.Contains(reply, []byte("COMMIT\x00")) && l.losesCommit()
+		}}, err
+	}
+}
+
+func hooksOf[Tx any](w *world, s inbox.Store[Tx]) *hooks[Tx] {
+	return &hooks[Tx]{w, func() inbox.Store[Tx] { return s }}
+}
+
+type pgxStore struct {
+	*postgres.Store
+	pool *pgxpool.Pool
+	*hooks[pgx.Tx]
+}
+
+func (s pgxStore) begin(ctx context.Context) (dbTx, error) {
+	tx, err := s.pool.Begin(ctx)
+	return pgxTx{tx}, err
+}
+
+func (s pgxStore) enqueue(
+	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
 ) error {
-	_, err := s.EnqueueVersions(ctx, tx, asEvents[postgres.Event](things), o...)
+	_, err := s.EnqueueVersions(ctx, tx.(pgxTx).Tx, asEvents[postgres.Event](things), o...)
+	return err
+}
+
+type databaseSQLStore struct {
+	*databasesql.Store
+	sqlPool
+	*hooks[*sql.Tx]
+}
+
+func (s databaseSQLStore) enqueue(
+	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
+) error {
+	_, err := s.EnqueueVersions(ctx, tx.(sqlTx).Tx, asEvents[databasesql.Event](things), o...)
 	return err
 }
 
 type mysqlStore struct {
 	*mysql.Store
-	*hooks
+	sqlPool
+	*hooks[*sql.Tx]
 }
 
 func (s mysqlStore) enqueue(
-	ctx context.Context, tx *sql.Tx, things []thing, o ...outbox.EnqueueOption,
+	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
 ) error {
-	_, err := s.EnqueueVersions(ctx, tx, asEvents[mysql.Event](things), o...)
+	_, err := s.EnqueueVersions(ctx, tx.(sqlTx).Tx, asEvents[mysql.Event](things), o...)
 	return err
 }

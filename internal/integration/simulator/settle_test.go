@@ -38,7 +38,8 @@ func (w *world) settle() {
 		for _, p := range problems {
 			w.follow(p)
 		}
-		if len(left)+len(problems) == 0 || w.ctx.Err() != nil {
+		// Status can report a fault for minutes after its repair, which is too long in real time.
+		if len(left) == 0 && (len(problems) == 0 || !w.simulated) || w.ctx.Err() != nil {
 			return nil
 		}
 		return fmt.Errorf("status reports %v, and %d events are left: %v",

@@ -9,14 +9,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/prefixed/events"
-	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	databasesql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/prefixed/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
 // thing is the simulator's only event. It has two versions, and its key is optional.
@@ -27,17 +30,19 @@ type thing struct {
 	N       int64  `json:"n"`
 }
 
-// markers lets the three fixtures' stores enqueue a thing, so that the simulator needs no generated
+// markers lets the four fixtures' stores enqueue a thing, so that the simulator needs no generated
 // code of its own. The interfaces are nil.
 type (
 	markers struct {
 		sqliteEvent
 		postgresEvent
+		databaseSQLEvent
 		mysqlEvent
 	}
-	sqliteEvent   = sqlite.Event
-	postgresEvent = postgres.Event
-	mysqlEvent    = mysql.Event
+	sqliteEvent      = sqlite.Event
+	postgresEvent    = postgres.Event
+	databaseSQLEvent = databasesql.Event
+	mysqlEvent       = mysql.Event
 )
 
 func (t thing) EventKey() string { return t.Entity }
@@ -62,19 +67,80 @@ var types = []outbox.PayloadType{
 	outbox.PayloadTypeOf[thingV2]("entity", "n"),
 }
 
+// dbTx is a transaction of database/sql or pgx. Values that wrap the same transaction are equal.
+type dbTx interface {
+	exec(ctx context.Context, statement string) error
+	Commit(context.Context) error
+	Rollback(context.Context) error
+}
+
+func wrap(tx any) dbTx {
+	if tx, ok := tx.(*sql.Tx); ok {
+		return sqlTx{tx}
+	}
+	return pgxTx{tx.(pgx.Tx)}
+}
+
+type sqlTx struct{ *sql.Tx }
+
+func (t sqlTx) Commit(context.Context) error   { return t.Tx.Commit() }
+func (t sqlTx) Rollback(context.Context) error { return t.Tx.Rollback() }
+
+func (t sqlTx) exec(ctx context.Context, statement string) error {
+	_, err := t.ExecContext(ctx, statement)
+	return err
+}
+
+type pgxTx struct{ pgx.Tx }
+
+func (t pgxTx) exec(ctx context.Context, statement string) error {
+	_, err := t.Exec(ctx, statement)
+	return err
+}
+
 // store is a generated store whose method InTx comes from hooks.
 type store interface {
 	service.Store
-	inbox.Store[*sql.Tx]
-	enqueue(context.Context, *sql.Tx, []thing, ...outbox.EnqueueOption) error
+	Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error)
+	ListDeadMessages(
+		context.Context, inbox.ListDeadMessagesParams,
+	) (inbox.ListDeadMessagesResult, error)
+	begin(context.Context) (dbTx, error)
+	enqueue(context.Context, dbTx, []thing, ...outbox.EnqueueOption) error
 }
 
-// engine is a kind of database.
+// engine is a kind of database, with a driver.
 type engine struct {
 	simulated bool
-	// create returns a function that connects to a new database with the tables.
-	create   func(*testing.T) func() (driver.Conn, error)
-	newStore func(*world, *sql.DB) store
+	// create returns the address of a new database with the tables.
+	create   func(*testing.T) address
+	newStore opener
+}
+
+// opener returns a store that connects through the named link. In a service with several stores,
+// the pool must come from shared, which is otherwise nil.
+type opener func(w *world, link string, shared *stores.Database) (store, error)
+
+// onDatabaseSQL returns the opener of a store on database/sql.
+func onDatabaseSQL(newStore func(*world, sqlPool) store) opener {
+	return func(w *world, link string, shared *stores.Database) (store, error) {
+		if shared == nil {
+			return newStore(w, sqlPool{w.pool(link)}), nil
+		}
+		db, err := shared.OpenDB("simulator")
+		if err != nil {
+			return nil, err
+		}
+		return newStore(w, sqlPool{db}), nil
+	}
+}
+
+// sqlPool begins the producer's transactions on database/sql.
+type sqlPool struct{ db *sql.DB }
+
+func (p sqlPool) begin(context.Context) (dbTx, error) {
+	tx, err := p.db.Begin()
+	return sqlTx{tx}, err
 }
 
 func asEvents[E any](things []thing) (events []E) {
@@ -86,29 +152,30 @@ func asEvents[E any](things []thing) (events []E) {
 
 var onSQLite = engine{
 	simulated: true,
-	create: func(t *testing.T) func() (driver.Conn, error) {
+	create: func(t *testing.T) address {
 		f := newFile(t)
 		_, err := f.writer.run(statement{text: fixtures.Schema("sqlite/prefixed") +
 			"; CREATE TABLE effect (seq INTEGER PRIMARY KEY, invocation INTEGER)"})
 		must(t, err)
-		return func() (driver.Conn, error) { return &fileConn{file: f}, nil }
+		return address{connect: func() (driver.Conn, error) { return &fileConn{file: f}, nil }}
 	},
-	newStore: func(w *world, db *sql.DB) store {
+	newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 		// A generated store runs one transaction at a time, so each needs a store of its own.
-		return sqliteStore{sqlite.NewStore(db),
-			&hooks{w, func() inbox.Store[*sql.Tx] { return sqlite.NewStore(db) }}}
-	},
+		return sqliteStore{sqlite.NewStore(p.db), p,
+			&hooks[*sql.Tx]{w, func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }}}
+	}),
 }
 
 type sqliteStore struct {
 	*sqlite.Store
-	*hooks
+	sqlPool
+	*hooks[*sql.Tx]
 }
 
 func (s sqliteStore) enqueue(
-	ctx context.Context, tx *sql.Tx, things []thing, o ...outbox.EnqueueOption,
+	ctx context.Context, tx dbTx, things []thing, o ...outbox.EnqueueOption,
 ) error {
-	_, err := s.EnqueueVersions(ctx, tx, asEvents[sqlite.Event](things), o...)
+	_, err := s.EnqueueVersions(ctx, tx.(sqlTx).Tx, asEvents[sqlite.Event](things), o...)
 	return err
 }
 
@@ -121,7 +188,7 @@ func (sqliteStore) Listen(context.Context, storage.ListenParams) (storage.Listen
 func (s sqliteStore) Claim(
 	ctx context.Context, tx *sql.Tx, p inbox.ClaimParams,
 ) (inbox.ClaimResult, error) {
-	if s.w.isClaimed(p.Event, tx) {
+	if s.w.isClaimed(p.Event, sqlTx{tx}) {
 		return inbox.ClaimResult{Claim: inbox.ClaimInFlight}, nil
 	}
 	return s.Store.Claim(ctx, tx, p)
@@ -147,17 +214,18 @@ type transaction struct {
 
 // hooks record an inbox's transactions. A store embeds them beside the generated store, whose
 // methods lie deeper and so are overridden.
-type hooks struct {
+type hooks[Tx any] struct {
 	w     *world
-	inner func() inbox.Store[*sql.Tx]
+	inner func() inbox.Store[Tx]
 }
 
-func (h *hooks) InTx(ctx context.Context, p inbox.InTxParams[*sql.Tx]) (inbox.InTxResult, error) {
+func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
 	run := p.Run
-	p.Run = func(tx *sql.Tx) error {
+	p.Run = func(raw Tx) error {
+		tx := wrap(raw)
 		h.w.locked(func() { h.w.open[tx] = &transaction{time.Now(), map[outbox.ID]bool{}} })
 		defer h.w.locked(func() { delete(h.w.open, tx) })
-		return run(tx)
+		return run(raw)
 	}
 	r, err := h.inner().InTx(ctx, p)
 	if h.w.simulated && errors.Is(err, errLost) { // SQLite's adapter expects no lost connection
@@ -166,7 +234,7 @@ func (h *hooks) InTx(ctx context.Context, p inbox.InTxParams[*sql.Tx]) (inbox.In
 	return r, err
 }
 
-func (w *world) isClaimed(id outbox.ID, except *sql.Tx) bool {
+func (w *world) isClaimed(id outbox.ID, except dbTx) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for tx, t := range w.open {

@@ -3,7 +3,6 @@ package simulator
 import (
 	"cmp"
 	"context"
-	"database/sql"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -43,7 +42,7 @@ type world struct {
 	events       []*event
 	lanes        map[string]*lane
 	invocations  []*invocation
-	open         map[*sql.Tx]*transaction
+	open         map[dbTx]*transaction
 	isolated     map[outbox.ID]bool // see sqliteStore.BeginAttempt
 	broken       map[string]string  // the faults of whole keys
 	repairs      map[string]chan struct{}
@@ -93,7 +92,7 @@ func run(t *testing.T, e engine, p plan) *failure {
 	w := &world{
 		t: t, engine: e, settings: p.settings, alerts: readAlerts(t),
 		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
-		lanes: map[string]*lane{}, open: map[*sql.Tx]*transaction{},
+		lanes: map[string]*lane{}, open: map[dbTx]*transaction{},
 		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
 		repairs: map[string]chan struct{}{},
 	}
@@ -119,9 +118,9 @@ func run(t *testing.T, e engine, p plan) *failure {
 
 func (w *world) setUp() {
 	for i := range w.Stores {
-		d := &database{name: fmt.Sprint("s", i), connect: w.create(w.t)}
+		d := &database{name: fmt.Sprint("s", i), address: w.create(w.t)}
 		d.db = w.pool(w.link(d, nil))
-		d.store = w.newStore(w, d.db)
+		d.store = w.openStore(d, nil)
 		w.databases = append(w.databases, d)
 	}
 	if !w.Local {
