@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -32,6 +33,9 @@ var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 func (w *world) operate(command string) (lines []output, err error) {
 	config := w.config(nil)
 	defer func() { _ = config.Transport.Close() }()
+	if w.Stores > 1 && !w.simulated { // a busy machine can exceed the default
+		command += " --store-timeout " + eventually.Patience.String()
+	}
 	var stdout, stderr strings.Builder
 	p := operate.Process{Stdout: &stdout, Stderr: &stderr, User: "simulator"}
 	for _, arg := range shellWord.FindAllString(command+" --json", -1) {
