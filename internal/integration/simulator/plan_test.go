@@ -136,6 +136,13 @@ func choose(seed uint64, names []string, forced map[string]bool) plan {
 	for range 3 + c.IntN(4) {
 		p.steps = append(p.steps, c.episode(p.settings)...)
 	}
+	loads := 0 // the checks visit every event, so a plan with thousands of them would be slow
+	p.steps = slices.DeleteFunc(p.steps, func(s step) bool {
+		if s.Do == "load" {
+			loads++
+		}
+		return s.Do == "load" && loads > 2
+	})
 	if c.has["watch"] {
 		fault := pick(c, append(c.among(faults...), "hang", "fail")...)
 		p.steps = append(p.steps, step{Do: "watch", Key: "a", Fault: fault})
