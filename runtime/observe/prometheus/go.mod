@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261226174326-d44d039b6a3f
+	github.com/outboxgen/outboxgen v0.0.0-20261226212226-a6bba4525be7
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226174326-d44d039b6a3f
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226212226-a6bba4525be7
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
