@@ -45,6 +45,13 @@ type (
 	mysqlEvent       = mysql.Event
 )
 
+var (
+	_ sqliteEvent      = thing{}
+	_ postgresEvent    = thing{}
+	_ databaseSQLEvent = thing{}
+	_ mysqlEvent       = thing{}
+)
+
 func (t thing) EventKey() string { return t.Entity }
 
 func (t thing) EventType() outbox.EventType {
