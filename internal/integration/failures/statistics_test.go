@@ -139,6 +139,7 @@ func (w *world) arguments() map[string]any {
 		"InsertRelay.Relay": some, // a relay that has not joined
 		"Source":            "", "CreatedAt": time.Now(), "LastError": "", "Blocking": false,
 		"Below": int32(3), "Replaying": true,
+		"WaitedUs": int64(1000), "ReadMessageStates": []int64{1, 2, 3},
 		"After": int64(3000), "EventIds": dead, "RetentionUs": int64(1),
 		"AddDeadMessage.Attempts": int32(1), "ReplayDeadMessages.Ids": dead,
 		"DiscardDeadMessages.Ids": dead, "EndOfChunk.After": firstHandled,

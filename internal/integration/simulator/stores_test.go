@@ -46,6 +46,7 @@ type (
 )
 
 var (
+	_ markers          = thing{}.markers
 	_ sqliteEvent      = thing{}
 	_ postgresEvent    = thing{}
 	_ databaseSQLEvent = thing{}

@@ -197,7 +197,16 @@ func (c *consuming[Tx]) testPanicRollsBack() {
 			panic("outboxtest: panic")
 		})
 	}()
-	c.claim(consumer, event, inbox.ClaimFresh, nil)
+	// A store may close the connection, and the server then releases its locks a moment later.
+	eventually.Equal(c, "claim", func() (claim inbox.Claim) {
+		c.must(c.inTx(func(ctx context.Context, tx Tx) error {
+			r, err := c.InboxHarness.Store.Claim(ctx, tx,
+				inbox.ClaimParams{Consumer: consumer, Event: event})
+			claim = r.Claim
+			return err
+		}))
+		return claim
+	}, inbox.ClaimFresh)
 }
 
 func (c *consuming[Tx]) testTwoConsumers() {
