@@ -736,7 +736,7 @@ DELETE FROM "inbox_dead" WHERE number IN (SELECT m.value FROM json_each(CAST(@nu
 -- Without its count of replays, a message holds back no later replay.
 UPDATE "inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head));
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_dead" f WHERE f.number IN (SELECT h.head FROM "inbox_hold" h)));
 
 -- name: SetAttempts :exec
 UPDATE "inbox_attempt" SET attempts = @attempts WHERE consumer = @consumer AND event_id = @event_id AND version = 0;

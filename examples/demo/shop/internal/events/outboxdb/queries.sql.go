@@ -2744,7 +2744,7 @@ func (q *Queries) OwningService(ctx context.Context) (string, error) {
 const parkHeldMessages = `-- name: ParkHeldMessages :execrows
 UPDATE "inbox_dead" SET blocking = 0, replaying = 0, replays = 0, last_error = COALESCE(NULLIF(last_error, ''), 'parked by an operator')
 WHERE number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND ((blocking AND replaying AND replays = 0) OR blocking = 0 AND replays > 0
-    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_hold" h JOIN "inbox_dead" f ON f.number = h.head))
+    OR blocking AND (consumer, event_id) IN (SELECT f.consumer, f.event_id FROM "inbox_dead" f WHERE f.number IN (SELECT h.head FROM "inbox_hold" h)))
 `
 
 // A blocked message without a hold is still with the broker, so it cannot be parked. Another version may head the hold.
