@@ -46,11 +46,10 @@ type (
 )
 
 var (
-	_ markers          = thing{}.markers
-	_ sqliteEvent      = thing{}
-	_ postgresEvent    = thing{}
-	_ databaseSQLEvent = thing{}
-	_ mysqlEvent       = thing{}
+	_ sqliteEvent      = thing{}.markers.sqliteEvent
+	_ postgresEvent    = thing{}.markers.postgresEvent
+	_ databaseSQLEvent = thing{}.markers.databaseSQLEvent
+	_ mysqlEvent       = thing{}.markers.mysqlEvent
 )
 
 func (t thing) EventKey() string { return t.Entity }
