@@ -26,7 +26,8 @@
 //     goroutine wake-up and a write per event, but a slow message delays its batch by up to
 //     PublishTimeout.
 //   - If it deduplicates, give it cloudevents.MessageID, which has the form <id>/<name>@<version>.
-//     The event's id alone would drop other versions and replays.
+//     The event's id alone would drop other versions and replays. Add a hash of the payload, or
+//     the broker drops a correction that has the id of a recent event.
 //
 // # Start-up and verify
 //

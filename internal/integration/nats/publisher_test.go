@@ -97,6 +97,42 @@ func TestASecondPublishOfAnEventIsDropped(t *testing.T) {
 	}
 }
 
+func TestOnlyACorrectionPassesTheDuplicateWindow(t *testing.T) {
+	eachWay(t, func(t *testing.T, by way) {
+		w, m := newWorld(t), event("k", `{"n":1}`)
+		corrected, p := *m, by(publisher(t, w.js))
+		corrected.Payload = []byte(`{"n":2}`)
+		for _, m := range []*outbox.Message{m, m, &corrected, &corrected, m} {
+			check(t, p.Publish(t.Context(), m))
+		}
+		w.stored(t, 2)
+		raw, err := w.stream.GetMsg(t.Context(), 2)
+		check(t, err)
+		id := raw.Header.Get(jetstream.MsgIDHeader)
+		if string(raw.Data) != `{"n":2}` ||
+			!strings.HasPrefix(id, m.ID.String()+"/order.placed@1#outboxgen-") {
+			t.Errorf("got %s with the id %s, want the correction", raw.Data, id)
+		}
+	})
+}
+
+func TestCorrectionIsStoredWithoutTheRightToReadTheStream(t *testing.T) {
+	t.Parallel()
+	js := connectAs(t, &server.Permissions{
+		Publish: &server.SubjectPermission{Deny: []string{"$JS.API.STREAM.MSG.GET.>"}},
+	})
+	m, p := event("k", ""), publisher(t, js)
+	for _, payload := range []string{`{"n":1}`, `{"n":2}`, `{"n":2}`} {
+		m.Payload = []byte(payload)
+		check(t, p.Publish(t.Context(), m))
+	}
+	stream, err := js.Stream(t.Context(), "ORDERS")
+	check(t, err)
+	if n := stream.CachedInfo().State.Msgs; n != 2 {
+		t.Errorf("the stream has %d messages, want 2", n)
+	}
+}
+
 func TestAPublishUnderWayEndsWhenTheBrokerGoes(t *testing.T) {
 	eachWay(t, testAPublishUnderWayEndsWhenTheBrokerGoes)
 }

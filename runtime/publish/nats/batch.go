@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -96,6 +97,8 @@ type batch struct {
 // publish sends the messages of these numbers, and waits for their answers. It returns those that
 // nobody on the subject listened to, as happens for a moment while a stream elects a leader.
 func (b *batch) publish(numbers []int) (unheard []int) {
+	var corrections sync.WaitGroup
+	defer corrections.Wait()
 	for n, answer := range b.send(numbers) {
 		if answer == nil {
 			continue
@@ -109,6 +112,11 @@ func (b *batch) publish(numbers []int) (unheard []int) {
 		default: // whatever has become of the context or the connection since it came
 			ctx := context.Background()
 			b.errs[i] = b.outcome(ctx, ctx, b.messages[i].Topic, ack, err)
+			if isDropped(ack, b.errs[i]) {
+				corrections.Go(func() {
+					b.errs[i] = b.publishCorrection(b.ctx, b.connected, b.messages[i], ack)
+				})
+			}
 		}
 	}
 	return unheard

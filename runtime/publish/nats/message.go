@@ -32,7 +32,7 @@ func messageOf(m *outbox.Message) (*nats.Msg, error) {
 func eventOf(msg message, at *jetstream.MsgMetadata) (*outbox.Message, error) {
 	return binding.DecodeRecord(cloudevents.Record{
 		Topic: msg.Subject(), Headers: headers(msg.Headers()), Body: msg.Data(),
-		MessageID: msg.Headers().Get(jetstream.MsgIDHeader),
+		MessageID: withoutHash(msg.Headers().Get(jetstream.MsgIDHeader)),
 		Position:  fmt.Sprint(at.Stream, "/", at.Sequence.Stream), Time: at.Timestamp,
 	})
 }

@@ -43,9 +43,10 @@ func (c PublisherConfig) validate() error {
 }
 
 // Publisher publishes events to JetStream as CloudEvents 1.0 in binary mode, with the topic as the
-// subject. The message id (Nats-Msg-Id) contains the event's id and type, so a stream drops repeats
-// within its duplicate window but keeps every version of an event. A Publisher is safe for
-// concurrent use.
+// subject. The message id (Nats-Msg-Id) is <id>/<name>@<version>, so a stream drops repeats within
+// its duplicate window but keeps every version of an event. If the stream drops a message that has
+// another body, such as a correction, the Publisher sends it again with a hash of the body after
+// the message id. A Publisher is safe for concurrent use.
 type Publisher struct {
 	js         jetstream.JetStream
 	async      jetstream.JetStream // for batches
@@ -108,9 +109,18 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if err := p.ready(); err != nil {
 		return outbox.Unreachable(fmt.Errorf("outboxnats: publish: %w", err))
 	}
+	ack, err := p.send(ctx, connected, msg)
+	if isDropped(ack, err) {
+		return p.publishCorrection(ctx, connected, m, ack)
+	}
+	return err
+}
+
+// send publishes one message, and returns the stream's answer and its outcome.
+func (p *Publisher) send(ctx, connected context.Context, msg *nats.Msg) (*jetstream.PubAck, error) {
 	ack, err := p.js.PublishMsg(connected, msg,
 		jetstream.WithRetryAttempts(p.attempts-1), jetstream.WithRetryWait(p.retryDelay))
-	return p.outcome(ctx, connected, m.Topic, ack, err)
+	return ack, p.outcome(ctx, connected, msg.Subject, ack, err)
 }
 
 // outcome returns what an answer, or its absence, means to the relay.

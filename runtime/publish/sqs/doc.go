@@ -11,8 +11,8 @@
 // The body is a structured CloudEvent. AWS allows only ten attributes, so there are two:
 // outboxgen-topic, and outboxgen-headers with a JSON object. The message group is "key-" and the
 // key's SHA-256 in hex; an event without a key has its own group. A Message.KeyScope and a NUL
-// precede the key in that hash. The deduplication id is the SHA-256 of <id>/<name>@<version>, which
-// a replay extends with its consumer.
+// precede the key in that hash. The deduplication id is the SHA-256 of <id>/<name>@<version>, a NUL
+// and the payload. A replay adds its consumer after the version.
 //
 // # Queues and subscriptions
 //

@@ -47,13 +47,14 @@ func encode(m *outbox.Message) *outgoing {
 	if err == nil && !utf8.Valid(body) {
 		err = errors.New("the JSON payload is not valid UTF-8")
 	}
+	id := cloudevents.MessageID(m)
 	o := &outgoing{
-		body: escapeForXML(string(body)), attributes: attributes,
-		group: keyedGroup + hash(m.Key), deduplicationID: hash(cloudevents.MessageID(m)),
-		err: outbox.Permanent(err),
+		body: escapeForXML(string(body)), attributes: attributes, group: keyedGroup + hash(m.Key),
+		// Without the payload, AWS would drop a correction that has the id of a recent event.
+		deduplicationID: hash(id + "\x00" + string(m.Payload)), err: outbox.Permanent(err),
 	}
 	if m.Key == "" {
-		o.group = keylessGroup + o.deduplicationID
+		o.group = keylessGroup + hash(id)
 	} else if m.KeyScope != "" { // a group waits for its oldest message, whichever store has it
 		o.group = keyedGroup + hash(m.KeyScope+"\x00"+m.Key)
 	}
