@@ -267,7 +267,9 @@ func (r *reader) readResumed(ctx context.Context, p ledger.Plan) (int, error) {
 	if len(resumption.Keys) == 0 {
 		return 0, nil
 	}
+	began := time.Now()
 	read, err := r.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: resumption.Keys})
+	r.ledger.NoteKeyRead(time.Since(began))
 	if err != nil {
 		return 0, err
 	}

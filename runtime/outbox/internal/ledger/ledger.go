@@ -61,6 +61,7 @@ type Ledger struct {
 	changes     []TopicChange
 	gaveUp      bool // it was reported that the publisher has given up for good
 	rechecked   time.Time
+	keyReads    time.Duration // spent on reads of keys since then
 
 	// The shards are read again from their start (rewound) at intervals, and on demand.
 	rewindWanted bool // by demand, soon

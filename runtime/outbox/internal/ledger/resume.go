@@ -12,6 +12,9 @@ const (
 	// maxResumed is how many keys are read individually between two rewinds: each of these reads
 	// passes over all pending events of the shard.
 	maxResumed = 256
+	// The heads of held keys are read every recheckPeriod, unless that would take more than one
+	// part in recheckFactor of the reader's time.
+	recheckPeriod, recheckFactor = 3 * time.Second, 50
 )
 
 // Resumption is a read of keys that are no longer held.
@@ -114,15 +117,23 @@ func (l *Ledger) resumeLane(
 	}
 }
 
-// RecheckHeads has the heads of held lanes read again once per sweepPeriod: an operator or another
-// process may have removed them or made them due.
+// NoteKeyRead records how long a read of keys has taken.
+func (l *Ledger) NoteKeyRead(took time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.keyReads += took
+}
+
+// RecheckHeads has the heads of held lanes read again at intervals: an operator or another process
+// may have removed them or made them due. The interval grows with the time that those reads take,
+// up to sweepPeriod.
 func (l *Ledger) RecheckHeads(now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Sub(l.rechecked) < sweepPeriod {
+	if now.Sub(l.rechecked) < min(max(recheckPeriod, recheckFactor*l.keyReads), sweepPeriod) {
 		return
 	}
-	l.rechecked = now
+	l.rechecked, l.keyReads = now, 0
 	for _, s := range l.shards {
 		for _, lane := range s.lanes {
 			if lane.head != 0 && lane.inFlight == 0 {
