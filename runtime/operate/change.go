@@ -159,11 +159,5 @@ const changeSize = operation.BatchSize
 
 // counter returns a change.count for the events that are in a state and match a filter.
 func (c *call) counter(state storage.State, f storage.Filter) func(context.Context) (int, error) {
-	return func(ctx context.Context) (n int, err error) {
-		r, err := c.Store.CountEvents(ctx, storage.CountEventsParams{State: state, Filter: f})
-		for _, group := range r.Counts {
-			n += group.Events
-		}
-		return n, err
-	}
+	return func(ctx context.Context) (int, error) { return operation.Count(ctx, c.Store, state, f) }
 }

@@ -21,9 +21,10 @@
 // # Selection and audit
 //
 // An empty filter, or one given twice with different values, is an error. An id selects all
-// versions of an event. Replay, discard and retry commands select all their rows before changing
-// any, so they always end, and hold up to 64 bytes per row in memory. On SQLite, selecting
-// published events by age scans the table.
+// versions of an event, and its copies for independent consumers, except those that events replay
+// --again has caused. Replay, discard and retry commands select all their rows before changing any,
+// so they always end, and hold up to 64 bytes per row in memory. On SQLite, selecting published
+// events by age scans the table.
 //
 // The audit log omits the terms of --key and --error. The actor is --as, or else the caller of
 // sudo, or else the process's user. A killed command may have changed one page more than its
@@ -58,8 +59,9 @@
 //	UPDATE outbox SET attempts = 0, available_at = NULL WHERE id = '…'
 //
 // Relays find manual changes by rereading the outbox about once a minute, or less often if that
-// would take over 1% of their time. The first event of a held key is checked every minute
-// regardless.
+// would take over 1% of their time. The first event of a held key is checked every three seconds,
+// so events park frees the key within that time. With thousands of held keys, the interval grows to
+// keep these checks below 2% of the time, up to a minute.
 //
 // Relays move due delayed events into the outbox once a second. One that is locked, or that the
 // database refuses to move, holds only later delayed events of its key. Each pass skips up to 1,000

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -71,7 +72,7 @@ func (c *call) single(ctx context.Context, f storage.Filter) (*storage.EventStat
 		f.IDs[1] != c.enqueuedID(f.IDs[0])) {
 		return nil, fmt.Errorf("%s: expected exactly one id", c.command.name)
 	}
-	found, err := c.Store.FindEvents(ctx, storage.FindEventsParams{
+	found, err := operation.Find(ctx, c.Store, storage.FindEventsParams{
 		State: storage.StateDead, Filter: f, Limit: 2, Payloads: true,
 	})
 	switch {
@@ -79,6 +80,9 @@ func (c *call) single(ctx context.Context, f storage.Filter) (*storage.EventStat
 		return nil, err
 	case len(found.Events) == 0:
 		return nil, errors.New("dead letter not found")
+	case len(found.Events) > 1 && found.Events[0].ID != found.Events[1].ID:
+		return nil, fmt.Errorf("the event has several dead letters, such as %s and %s; "+
+			"choose one by its own id", found.Events[0].ID, found.Events[1].ID)
 	case len(found.Events) > 1:
 		return nil, fmt.Errorf("%s and %s share this id; choose one with --type",
 			found.Events[0].TypeName(), found.Events[1].TypeName())

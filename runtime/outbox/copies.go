@@ -2,24 +2,18 @@ package outbox
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"time"
 
-	"github.com/google/uuid"
-
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// A copy is an outbox row that delivers an event to one in-process consumer. It is in the event's
-// shard, but has its own id, topic and key. These constants and origin are a stored format.
-const (
-	copySeparator = " → "             // before the consumer, in a copy's topic and key
-	originHeader  = "ce-outboxorigin" // WithHeader refuses this prefix
-)
+// originHeader marks a copy, which is an outbox row that delivers an event to one in-process
+// consumer. The header and origin are a stored format. WithHeader refuses this prefix.
+const originHeader = "ce-outboxorigin"
 
 // origin holds the fields that a copy replaces.
 type origin struct {
@@ -59,25 +53,14 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 		policy := p.item.Policy
 		policy.OnlyFor, policy.ReplayID = consumer, m.RecordID()
 		rows[i] = Row{
-			Shard: p.item.Shard, ID: uuid.NewSHA1(m.RecordID(), []byte(copySeparator+consumer)),
-			Topic: m.Topic + copySeparator + consumer, Key: copyKey(m.Key, consumer),
+			Shard: p.item.Shard, ID: relayed.CopyID(m.RecordID(), consumer),
+			Topic: relayed.CopyTopic(m.Topic, consumer), Key: relayed.CopyKey(m.Key, consumer),
 			Type: m.Type, Version: m.Version, Payload: m.Payload, ContentType: m.ContentType,
 			Headers: encoded, CausationID: m.CausationID, Policy: policy.String(),
 		}
 	}
 	defer p.store.Doorbell().Ring()
 	return Unreachable(store.InsertCopies(ctx, rows))
-}
-
-func copyKey(key, consumer string) string {
-	if key == "" {
-		return ""
-	}
-	suffix := copySeparator + consumer
-	if len(key)+len(suffix) > MaxKeyBytes {
-		key = fmt.Sprintf("%x", sha256.Sum256([]byte(key)))
-	}
-	return key + suffix
 }
 
 // messageOf returns the message to publish for a row. For a copy, that is the original event,

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -42,7 +42,8 @@ func (p publication) CheckOvertaking(ctx context.Context) error {
 	keys := make([]storage.KeyRead, len(consumers))
 	for i, consumer := range consumers {
 		keys[i] = storage.KeyRead{
-			Shard: p.item.Shard, Key: copyKey(p.item.Key, consumer), To: math.MaxInt64, Limit: 1,
+			Shard: p.item.Shard, Key: relayed.CopyKey(p.item.Key, consumer),
+			To: math.MaxInt64, Limit: 1,
 		}
 	}
 	r, err := p.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: keys})
@@ -86,7 +87,7 @@ func findCopies(ctx context.Context, store storage.Operator) (map[int32][]string
 			return nil, err
 		}
 		for _, c := range r.Counts {
-			_, consumer, isCopy := strings.Cut(c.Topic, copySeparator)
+			consumer, isCopy := relayed.CopyConsumer(c.Topic)
 			if isCopy && (s == storage.StatePending || c.Holding > 0) &&
 				!slices.Contains(found[c.Shard], consumer) {
 				found[c.Shard] = append(found[c.Shard], consumer)

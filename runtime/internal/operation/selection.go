@@ -90,9 +90,20 @@ func Now(ctx context.Context, o storage.Operator, warn func(error)) (time.Time, 
 	return time.Now(), nil
 }
 
-// Find returns a page of events. A page has two lower bounds, its cursor and its filter's Since,
-// but a database may seek to only one of them and scan from there. Find sets both to the later one.
+// Find returns a page of events, including their copies for independent consumers.
 func Find(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
+) (storage.FindEventsResult, error) {
+	filters, err := withCopies(ctx, o, p.State, p.Filter)
+	if err != nil {
+		return storage.FindEventsResult{}, err
+	}
+	return findAny(ctx, o, p, filters)
+}
+
+// findPage calls FindEvents. A page has two lower bounds, its cursor and its filter's Since, but a
+// database may seek to only one of them and scan from there. findPage sets both to the later one.
+func findPage(
 	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
 ) (storage.FindEventsResult, error) {
 	if p.State == storage.StateDead || p.State == storage.StateDelayed { // always ordered by time
@@ -109,8 +120,12 @@ func EachPage(
 	ctx context.Context, o storage.Operator, p storage.FindEventsParams,
 	f func([]storage.EventStatus) (bool, error),
 ) error {
+	filters, err := withCopies(ctx, o, p.State, p.Filter)
+	if err != nil {
+		return err
+	}
 	for {
-		page, err := Find(ctx, o, p)
+		page, err := findAny(ctx, o, p, filters)
 		if err != nil || len(page.Events) == 0 {
 			return err
 		}
