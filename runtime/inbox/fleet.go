@@ -85,6 +85,7 @@ func (i *Inbox[Tx]) age(ctx context.Context, notice ReadAttemptsParams) (time.Du
 		}})
 	}
 	if err != nil && !errors.Is(err, errOnlyAsked) {
+		i.warnIfDenied(ctx, err)
 		return absent, fmt.Errorf("inbox: look for other releases: %w", err)
 	}
 	if r.Attempts == 0 {
@@ -113,6 +114,7 @@ func (i *Inbox[Tx]) renew(ctx context.Context, kind string, events ...string) er
 		_, err := i.store.CountFailure(ctx, tx, CountFailureParams(i.notice(overtakes, "")))
 		return err
 	}})
+	i.warnIfDenied(ctx, err)
 	return err
 }
 
@@ -226,9 +228,6 @@ func (i *Inbox[Tx]) deliverUnhandled(ctx context.Context, m *outbox.Message) (Ou
 	case isDenied(err), errors.Is(err, storage.ErrUnsupported): // no replica can leave notices
 		if i.isNew(m) {
 			return i.handle(ctx, m)
-		}
-		if isDenied(err) {
-			i.warnOfRights(ctx, m)
 		}
 	case err != nil:
 		return i.fail(ctx, m, i.failure(m, false, err))

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // probes is the kind of a notice that is never committed.
@@ -33,14 +33,21 @@ func (i *Inbox[Tx]) probeNotices(ctx context.Context) error {
 	return err
 }
 
-// warnedOfRights holds the names of the consumers that warnOfRights has logged.
+// warnedOfRights holds when warnIfDenied last logged, by consumer. A consumer can have an inbox in
+// each of many stores.
 var warnedOfRights sync.Map
 
-// warnOfRights logs the first event that a consumer acknowledges without being able to ask whether
-// another release handles it. An inbox has no logger of its own.
-func (i *Inbox[Tx]) warnOfRights(ctx context.Context, m *outbox.Message) {
-	if _, warned := warnedOfRights.LoadOrStore(i.consumer, true); !warned {
-		slog.WarnContext(ctx, roster.NoticesDenied.Risk, "fix", roster.NoticesDenied.Fix,
-			"consumer", i.consumer, "event", m.TypeName(), "id", m.ID)
+// warnIfDenied logs, once an hour, that the role may not leave or read notices. Every use of the
+// notices calls it, so that a program without a service or Maintain reports the missing grant too.
+// An inbox has no logger of its own.
+func (i *Inbox[Tx]) warnIfDenied(ctx context.Context, err error) {
+	if !isDenied(err) {
+		return
 	}
+	if last, ok := warnedOfRights.Load(i.consumer); ok && time.Since(last.(time.Time)) < time.Hour {
+		return
+	}
+	warnedOfRights.Store(i.consumer, time.Now())
+	slog.WarnContext(ctx, roster.NoticesDenied.Risk, "fix", roster.NoticesDenied.Fix,
+		"consumer", i.consumer)
 }

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
@@ -12,22 +13,25 @@ import (
 // because the consumers may use another database role than this command.
 func (v *verification) rights(ctx context.Context) error {
 	reader := survey.NewReader(v.Store, nil)
-	names := reader.ConsumerNames()
-	if len(names) == 0 {
-		return nil
-	}
 	_, receives := v.Service.Transport.(broker.Receiving)
-	rights := roster.NewRights(reader.Pauser(names[0]), receives || v.sharesReceiver())
-	if rights == nil {
-		return nil
-	}
-	missing, _ := rights.Check(ctx) // the database may be a read-only replica
-	if len(missing) == 0 {
-		return nil
-	}
 	var warnings []string
-	for _, g := range missing {
-		warnings = append(warnings, g.Risk+"; "+g.Fix)
+	for n, name := range reader.ConsumerNames() {
+		announces := n == 0 && (receives || v.sharesReceiver())
+		rights := roster.NewRights(reader.Pauser(name), announces)
+		// The program may have given the consumer its own connection.
+		if c := v.Service.Handlers.Consumer(name); c != nil && c.Handled && v.member == nil {
+			rights = cmp.Or(roster.NewRights(c.Inbox, announces), rights)
+		}
+		if rights == nil {
+			continue
+		}
+		missing, _ := rights.Check(ctx) // the database may be a read-only replica
+		for _, g := range missing {
+			warnings = append(warnings, "consumer "+name+": "+g.Risk+"; "+g.Fix)
+		}
+	}
+	if len(warnings) == 0 {
+		return nil
 	}
 	return v.warn("rights", warnings)
 }

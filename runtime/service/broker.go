@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -50,49 +51,62 @@ func (s *Service) ensureTopology(ctx context.Context) error {
 	if s.config.Codec != nil {
 		s.background.Go(func() { w.watch(ctx, "a schema", s.config.Codec.Check) })
 	}
-	if rights := s.consumersRights(); rights != nil {
+	if rights := s.consumersRights(); len(rights) > 0 {
 		s.background.Go(func() { w.watch(ctx, "the database", s.findMissingGrants(rights)) })
 	}
 	return nil
 }
 
-// consumersRights returns the check of the consumers' grants, or nil if this process calls no
-// consumer. A relay cannot run without rights on outbox_relay, so only receivers need that checked.
-func (s *Service) consumersRights() *roster.Rights {
+// consumersRights returns the checks of the grants of the consumers that this process calls, by
+// name. Each consumer may have its own connection. Without a broker, the first consumer's
+// connection also announces all of them.
+func (s *Service) consumersRights() map[string]*roster.Rights {
 	_, direct := s.config.Transport.(broker.Brokerless)
 	_, receives := s.config.Transport.(broker.Receiving)
 	if !s.runs("consume") && (!direct || receives) {
 		return nil
 	}
-	for _, c := range s.topology.Consumers {
-		rights := roster.NewRights(c.Handler, receives)
+	isWiredByHand := !slices.ContainsFunc(s.topology.Consumers,
+		func(c transport.Consumer) bool { return c.Handler != nil })
+	all := map[string]*roster.Rights{}
+	for n, c := range s.topology.Consumers {
+		isSelected := len(s.config.Consumers) == 0 || slices.Contains(s.config.Consumers, c.Name)
+		if !isWiredByHand && (c.Handler == nil || !direct && !isSelected) {
+			continue
+		}
+		announces := direct && n == 0
+		rights := roster.NewRights(c.Handler, announces)
 		if rights == nil && s.stores == nil { // the program has wrapped or wired the inbox by hand
 			declared := survey.NewReader(s.config.Store, nil).Pauser(c.Name)
-			rights = roster.NewRights(declared, receives)
+			rights = roster.NewRights(declared, announces)
 		}
 		if rights != nil {
-			return rights
+			all[c.Name] = rights
 		}
 	}
-	return nil
+	return all
 }
 
 func (s *Service) findMissingGrants(
-	rights *roster.Rights,
+	rights map[string]*roster.Rights,
 ) func(context.Context) ([]transport.Finding, error) {
-	return func(ctx context.Context) (findings []transport.Finding, _ error) {
+	return func(ctx context.Context) (findings []transport.Finding, failed error) {
 		// The first check would otherwise pass because no store has opened yet.
 		for s.stores != nil && !s.stores.Usable() {
 			if !sleep(ctx, time.Second) {
 				return nil, nil // the stores report their own failures
 			}
 		}
-		missing, err := rights.Check(ctx)
-		for _, g := range missing {
-			findings = append(findings,
-				transport.Finding{Severity: transport.Problem, Message: g.Risk, Fix: g.Fix})
+		for _, name := range slices.Sorted(maps.Keys(rights)) {
+			missing, err := rights[name].Check(ctx)
+			failed = cmp.Or(failed, err)
+			for _, g := range missing {
+				findings = append(findings, transport.Finding{
+					Severity: transport.Problem, Consumer: name, Message: g.Risk, Fix: g.Fix,
+				})
+			}
 		}
-		return findings, err
+		return findings, failed
 	}
 }
 
