@@ -139,7 +139,7 @@ func (r *request) readMessages(
 		case waiting && m.Error == "":
 			v.State, v.Blocking, v.Actions = "queued", false, l.Actions[1:]
 		case waiting:
-			v.State, v.Blocking = "retrying", m.Key != ""
+			v.State, v.Blocking = operation.WaitingState(&m), m.Key != ""
 		case m.Replaying:
 			v.State = "replaying"
 		}

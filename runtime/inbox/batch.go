@@ -121,7 +121,8 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []ticket) error {
 	claims := make([]ClaimParams, len(batch))
 	for n, d := range batch {
 		p.Events = append(p.Events, d.message.ID)
-		if claims[n] = i.claimOf(d.ctx, d.message); claims[n].Hold != (outbox.ID{}) {
+		claims[n] = i.claimOf(d.ctx, d.message)
+		if claims[n].Hold != (outbox.ID{}) {
 			p.Holds = append(p.Holds, claims[n].Hold)
 		}
 	}
@@ -147,7 +148,8 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*delivery, turns []ticket) error {
 		turns[n].applied = true // if the batch commits
 		started := time.Now()
 		if err := i.call(d.shared, tx, d.message); err != nil {
-			if turns[n].wasSlow = d.shared.Err() != nil; d.ctx.Err() != nil {
+			turns[n].wasSlow = d.shared.Err() != nil
+			if d.ctx.Err() != nil {
 				turns[n].failed = i.failure(d.message, hadItsTime(d.ctx, started), err)
 			}
 			return err

@@ -56,7 +56,8 @@ func (b *batches) enter(ctx context.Context, m *outbox.Message) *delivery {
 	d := &delivery{ctx: ctx, message: m, turn: make(chan ticket, 1)}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.waiting = append(b.waiting, d); b.running < minBatches {
+	b.waiting = append(b.waiting, d)
+	if b.running < minBatches {
 		b.start(len(b.waiting))
 	}
 	return d
@@ -117,7 +118,8 @@ func (b *batches) leave(batch []*delivery, conflicted bool) {
 // start makes a batch of up to n waiting deliveries. The caller holds mu.
 func (b *batches) start(n int) {
 	first := b.waiting[0]
-	if n = min(n, b.size); n > 1 && !b.unlimited.Load() {
+	n = min(n, b.size)
+	if n > 1 && !b.unlimited.Load() {
 		n = admit(n)
 		first.admitted = n
 	}

@@ -19,13 +19,16 @@
 //
 // # Dead messages
 //
-// A dead message has no claim, so a redelivery is handled normally. A dead message keeps the time
-// of its first death and any requested replay when it fails again. If another delivery applies the
-// event, the consumer removes it from the list (it checks 1,000 every five seconds). A replay that
-// waits for another release holds back later replays of its key. Keys over 2,600 bytes, NUL,
-// invalid UTF-8 and years outside 1 to 9999 are stored as substitutes, with the originals in the
-// header outboxgen-original. --key finds the message by its original key, and a replay delivers the
-// originals.
+// A dead message has no claim, so a broker's redelivery is handled normally. Webhooks and the local
+// transport repeat an event for the sake of other consumers, so there a parked message stays
+// parked. That costs a query per delivery while the consumer has dead messages.
+//
+// A dead message keeps the time of its first death and any requested replay when it fails again. If
+// another delivery applies the event, the consumer removes it from the list (it checks 1,000 every
+// five seconds). A replay that waits for another release holds back later replays of its key. Keys
+// over 2,600 bytes, NUL, invalid UTF-8 and years outside 1 to 9999 are stored as substitutes, with
+// the originals in the header outboxgen-original. --key finds the message by its original key, and
+// a replay delivers the originals.
 //
 // # Messages that crash the process
 //
@@ -55,8 +58,9 @@
 // by about 5%.
 //
 // A replay bypasses the wrappers of the inbox, because the dead inbox holds the message as they
-// passed it on. Only the first replay of a page is marked as begun. A replay that crashes the
-// process later in its page is therefore started once more than the usual three times.
+// passed it on. Only the first replay of a page is marked as begun. A replay that keeps
+// crashing the process normally fails after three starts. If it is not the first of its page, its
+// first crash is not counted, so it starts four times.
 //
 // On MySQL above READ COMMITTED, a consumer checks a message's key on a second connection. If none
 // is free within a second, the handler's transaction checks it, and can delay the storing of

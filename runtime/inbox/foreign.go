@@ -64,7 +64,8 @@ func (i *Inbox[Tx]) claimWithFormerID(
 		if err != nil || c.Claim == ClaimInFlight {
 			return ClaimInFlight, err
 		}
-		if seen[n] = c.Claim == ClaimDuplicate; c.Claim == ClaimHeld {
+		seen[n] = c.Claim == ClaimDuplicate
+		if c.Claim == ClaimHeld {
 			unseen = ClaimHeld
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
-	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -44,13 +43,7 @@ func (i *Inbox[Tx]) measure(
 		}
 		return
 	}
-	if outcome == OutcomeIgnored && !i.excludes(m) {
-		kind := ambient.Ignored{Consumer: i.consumer, Topic: m.Topic, Type: m.TypeName()}
-		if external.IsUndeclared(m.Type) {
-			kind.Type = external.WireType(m.Type)
-		}
-		ambient.CountIgnored(ctx, kind)
-	}
+	i.countIgnored(ctx, m, outcome)
 	if o == nil {
 		return
 	}

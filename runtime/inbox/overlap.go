@@ -56,7 +56,8 @@ func (all *attempts) add(a *attempt) []*attempt {
 	if all.running == nil {
 		all.running = map[*attempt]bool{}
 	}
-	switch all.running[a] = true; len(all.running) {
+	all.running[a] = true
+	switch len(all.running) {
 	case 1:
 		return nil
 	case 2:

@@ -17,7 +17,7 @@ const (
 )
 
 // SetPaused pauses or resumes the consumer in every process that runs it with package service.
-// The inbox itself still handles the messages that it is given.
+// The inbox itself still handles the messages that it is given, but Upkeep runs no handlers.
 func (i *Inbox[Tx]) SetPaused(ctx context.Context, paused bool) error {
 	notice := CountFailureParams(i.notice(pauses, ""))
 	_, err := i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
@@ -48,10 +48,18 @@ func (i *Inbox[Tx]) KeepPause(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	// The next call repeats a failed write.
-	if _ = i.reannounce(ctx); r.Age > pauseRenewal {
+	_ = i.reannounce(ctx)
+	if r.Age > pauseRenewal {
 		_ = i.renew(ctx, pauses, "", "")
 	}
 	return true, nil
+}
+
+// checkPause is Paused with a time limit, for Upkeep to call before it runs a handler.
+func (i *Inbox[Tx]) checkPause(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	return i.Paused(ctx)
 }
 
 func (i *Inbox[Tx]) readPause(ctx context.Context) (ReadAttemptsResult, error) {

@@ -106,7 +106,8 @@ func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool,
 	for p.Limit, p.Payloads = k.limit, true; ; {
 		r, err := inTime(ctx, recordTimeout, k.store.ListDeadMessages, p)
 		at := slices.IndexFunc(r.Messages, func(d DeadMessage) bool { return d.Replaying })
-		switch isLast = len(r.Messages) < p.Limit; {
+		isLast = len(r.Messages) < p.Limit
+		switch {
 		case err != nil, at < 0 && isLast:
 			return nil, true, err
 		case at < 0:
@@ -126,7 +127,8 @@ func (k *keyReplay[Tx]) runnable(
 ) (requested []*DeadMessage, isCut bool, _ error) {
 	k.unknown = nil
 	for _, d := range rows {
-		if d = d.delivered(); !d.Replaying && !k.holdsBack(d) {
+		d = d.delivered()
+		if !d.Replaying && !k.holdsBack(d) {
 			continue
 		}
 		switch known, err := k.knownVersion(ctx, &d); {

@@ -27,8 +27,7 @@ type router interface {
 }
 
 func maintainRouted(ctx context.Context, logger *slog.Logger, r router) {
-	r.Each(ctx, func(ctx context.Context, m Maintained) { maintain(ctx, logger, m) },
-		func(ctx context.Context, m Maintained) error { return m.Upkeep(ctx) })
+	r.Each(ctx, func(ctx context.Context, m Maintained) { maintain(ctx, logger, m) }, upkeepOf)
 }
 
 // routedRetrier gives each inbox of a router its own Retrier.

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -30,7 +31,8 @@ func HandleRun(
 	var places []*place
 	for attempt := range attempts {
 		p := r.start(ctx, attempt)
-		if places = append(places, p); !r.admits(p) {
+		places = append(places, p)
+		if !r.admits(p) {
 			break
 		}
 	}
@@ -46,17 +48,15 @@ func HandleRun(
 		if errors.Is(p.Err, errHeldBack) && len(results) > 0 {
 			break
 		}
-		if results = append(results, p.Result); p.Err != nil {
+		results = append(results, p.Result)
+		if p.Err != nil {
 			break
 		}
 	}
 	return results
 }
 
-var (
-	errHeldBack = fmt.Errorf("the message must follow an earlier one of its key: %w", ErrInFlight)
-	errGoexit   = errors.New("inbox: the handler called runtime.Goexit")
-)
+var errHeldBack = fmt.Errorf("the message must follow an earlier one of its key: %w", ErrInFlight)
 
 // run is a sequence of messages of one type that must be applied in order.
 type run struct {
@@ -89,7 +89,7 @@ type placeKey struct{}
 
 func (r *run) start(ctx context.Context, attempt func(context.Context) (Outcome, error)) *place {
 	p := &place{
-		Result: Result{Err: errGoexit}, run: r,
+		Result: Result{Err: goexit.Err}, run: r,
 		joined: make(chan struct{}), released: make(chan struct{}), done: make(chan struct{}),
 	}
 	go func() {

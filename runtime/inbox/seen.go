@@ -18,7 +18,8 @@ func (i *Inbox[Tx]) LastSeen(ctx context.Context) (ago time.Duration, seen bool,
 		if err != nil {
 			return 0, false, err
 		}
-		if ago = min(ago, age); ago < announceLease {
+		ago = min(ago, age)
+		if ago < announceLease {
 			break
 		}
 	}

@@ -66,7 +66,8 @@ func (i *Inbox[Tx]) handleInSet(
 // applySet applies members in one transaction, and bisects them if the handler fails. It leaves
 // those pending that must be handled singly, and their successors. It calls release if it is slow.
 func (i *Inbox[Tx]) applySet(members []*member, release func()) {
-	if members = eligible(members); len(members) < 2 {
+	members = eligible(members)
+	if len(members) < 2 {
 		return
 	}
 	t := &setTx[Tx]{Inbox: i, members: members, release: release}

@@ -102,7 +102,8 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
 	}
 	r, err := t.store.ClaimSet(ctx, tx, ClaimSetParams{Consumer: t.consumer, Events: params})
 	claims, bulk := make([]Claim, len(params)), !errors.Is(err, storage.ErrUnsupported)
-	if t.due = r.Due; bulk {
+	t.due = r.Due
+	if bulk {
 		for n, p := range params {
 			claims[n] = r.Claims[p.Event]
 		}
@@ -113,7 +114,8 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
 			continue
 		}
 		c, err := t.store.Claim(ctx, tx, params[n])
-		if claims[n] = c.Claim; err == nil && c.Claim == ClaimDuplicate {
+		claims[n] = c.Claim
+		if err == nil && c.Claim == ClaimDuplicate {
 			var r RedispatchResult
 			r, err = t.store.Redispatch(ctx, tx, RedispatchParams{Causation: d.message.ID})
 			t.due += r.Due
@@ -133,7 +135,8 @@ func (t *setTx[Tx]) sort(tx Tx, claims []Claim) (excluded error) {
 		ok := isAdmissible(claims[n]) && d.mayFollow(t.admitted)
 		if ok && claims[n] == ClaimFresh {
 			err := t.checkHorizon(d.ctx, tx)
-			if ok = err == nil; !ok && err != errForgotten {
+			ok = err == nil
+			if !ok && err != errForgotten {
 				return err
 			}
 		}

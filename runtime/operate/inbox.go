@@ -105,10 +105,8 @@ func (c *call) printMessage(t table, d *inbox.DeadMessage, now time.Time, first 
 // messageNote says what is special about a dead message.
 func messageNote(d *inbox.DeadMessage) string {
 	switch {
-	case d.Waiting() && d.Error == "":
-		return "queued"
 	case d.Waiting():
-		return "retrying"
+		return operation.WaitingState(d)
 	case d.Replaying:
 		return "replaying"
 	case d.Blocking:

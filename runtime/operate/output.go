@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -17,14 +18,38 @@ import (
 // table prints aligned columns.
 type table struct{ w *tabwriter.Writer }
 
-func newTable(w io.Writer) table { return table{tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)} }
+func newTable(w io.Writer) table {
+	return table{tabwriter.NewWriter(&trimmer{w: w}, 0, 0, 2, ' ', 0)}
+}
+
+// trimmer removes the spaces at the end of each line. A row has to keep its empty last cells, since
+// a tabwriter aligns a column only among consecutive rows that have it.
+type trimmer struct {
+	w    io.Writer
+	line []byte
+}
+
+func (t *trimmer) Write(p []byte) (int, error) {
+	for part := range bytes.Lines(p) {
+		t.line = append(t.line, part...)
+		if part[len(part)-1] != '\n' {
+			break
+		}
+		_, err := fmt.Fprintf(t.w, "%s\n", bytes.TrimRight(t.line, " \n"))
+		t.line = t.line[:0]
+		if err != nil {
+			return 0, err
+		}
+	}
+	return len(p), nil
+}
 
 func (t table) row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, cell := range cells {
 		texts[i] = oneLine(fmt.Sprint(cell))
 	}
-	fmt.Fprintln(t.w, strings.TrimRight(strings.Join(texts, "\t"), "\t"))
+	fmt.Fprintln(t.w, strings.Join(texts, "\t"))
 }
 
 func (t table) flush() { _ = t.w.Flush() }

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -17,4 +18,18 @@ type publication struct {
 
 func (p publication) send(ctx context.Context) error {
 	return p.publisher.Publish(relayed.With(ctx, p), p.outgoing(p.item))
+}
+
+// retryWhenResolved makes the row due once an operator has replayed or discarded the message by
+// which an in-process consumer blocks it. If that fails, the row waits for its next retry.
+func (p publication) retryWhenResolved(refusal error) {
+	store, ok := p.store.(storage.Operator)
+	if !ok {
+		return
+	}
+	at := []storage.Position{p.item.Position}
+	delay := cmp.Or(p.item.Policy.MaxRetryDelay, p.config.MaxRetryDelay)
+	relayed.WhenResolved(p.session, refusal, delay, func(ctx context.Context) {
+		_, _ = store.RetryEvents(ctx, storage.RetryEventsParams{At: at})
+	})
 }

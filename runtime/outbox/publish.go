@@ -119,9 +119,12 @@ func (w worker) publishOne(ctx context.Context, e *ledger.Event) (o ledger.Outco
 			o = ledger.Outcome{Result: ledger.Refused, Err: err}
 		}
 	}()
-	if o = outcomeOf(ctx, row.publish(ctx)); o.Err == nil {
+	err := row.publish(ctx)
+	o = outcomeOf(ctx, err)
+	if o.Err == nil {
 		return o
 	}
+	row.retryWhenResolved(err)
 	outcomes := []ledger.Outcome{o}
 	cleanOutcomes([]*ledger.Event{e}, outcomes)
 	return outcomes[0]

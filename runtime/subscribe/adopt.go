@@ -18,7 +18,8 @@ type unreadableHandler interface {
 
 // admit reports whether a delivery goes to the handler, and adopts it if necessary.
 func (s *Subscriber) admit(d *Delivery) bool {
-	switch d.Message, d.Err = s.Recognise(d.Message, d.Err); {
+	d.Message, d.Err = s.Recognise(d.Message, d.Err)
+	switch {
 	case d.Err == nil:
 		return true
 	case d.Message == nil:

@@ -173,7 +173,8 @@ func (l *lanes) usage() (u usage) {
 			u.bytes, u.isBusy = u.bytes+at.current.size, true
 		}
 		for _, d := range at.queue {
-			if u.bytes += d.size; len(at.awaited) > 0 {
+			u.bytes += d.size
+			if len(at.awaited) > 0 {
 				u.blocked += d.size
 			}
 		}

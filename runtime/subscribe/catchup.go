@@ -57,7 +57,8 @@ func (s *Subscriber) catchUp(
 		}
 		again, keyed, keyless := 0, 0, 0
 		err = l.fetch(ctx, source, size, func(d *Delivery) {
-			switch d.Message, d.Err = s.Recognise(d.Message, d.Err); {
+			d.Message, d.Err = s.Recognise(d.Message, d.Err)
+			switch {
 			case d.Attempt > 1:
 				again++
 			case d.Message != nil && d.Message.Key != "":
@@ -77,7 +78,8 @@ func (s *Subscriber) catchUp(
 			l.resume(ctx)
 			return nil
 		case keyless > 0 && keyed == 0:
-			if size = min(2*size, l.waitForRoom(ctx)); size > 0 {
+			size = min(2*size, l.waitForRoom(ctx))
+			if size > 0 {
 				continue
 			}
 		}

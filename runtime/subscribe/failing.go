@@ -53,8 +53,17 @@ func failureKey(d *Delivery) any {
 	if d.Message == nil {
 		return d.Topic
 	}
-	return struct {
-		outbox.ID
-		route
-	}{d.Message.ID, d.route}
+	return failedEvent{d.Message.ID, d.route}
+}
+
+type failedEvent struct {
+	outbox.ID
+	route
+}
+
+// release records that the failed messages of stopped lanes are left to the part's next owner.
+func (f *failing) release(ctx context.Context, l *lanes) {
+	for a, key := range l.find(func(*awaited) bool { return true }) {
+		f.in(ctx).Release(failedEvent{a.id, key.route})
+	}
 }

@@ -115,7 +115,8 @@ func (h *holder) add(ctx context.Context, batch ...*Delivery) {
 	defer h.moving.Unlock()
 	for _, d := range batch {
 		m := &held{holder: h, original: *d, arrived: time.Now()}
-		if m.admitted = h.owner.screen(h.lanes.ctx, &m.original); m.admitted {
+		m.admitted = h.owner.screen(h.lanes.ctx, &m.original)
+		if m.admitted {
 			bare := *m.original.Message
 			m.payload, bare.Payload = h.spool.put(bare.Payload), nil
 			if o := incoming.OriginalOf(&bare); o != nil {
@@ -197,7 +198,8 @@ func (m *held) id() outbox.ID {
 // deliver passes the message to its lane, or refuses it.
 func (m *held) deliver(ctx context.Context, retries int) {
 	d := m.original
-	if d.Receipt, d.Attempt = m, d.Attempt+retries; !m.admitted {
+	d.Receipt, d.Attempt = m, d.Attempt+retries
+	if !m.admitted {
 		m.holder.owner.refuse(ctx, m.holder.lanes, &d)
 		return
 	}
@@ -257,6 +259,15 @@ func (m *held) Nack(ctx context.Context, delay time.Duration) error {
 		}
 	})
 	return nil
+}
+
+// RetryNow ends the delay of Nack.
+func (m *held) RetryNow() {
+	m.holder.mu.Lock()
+	defer m.holder.mu.Unlock()
+	if m.retry != nil && m.retry.Stop() {
+		m.retry.Reset(0)
+	}
 }
 
 // Release implements Receipt. RunHolding releases the message once all handlers have finished.

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
 // script is a source, handler and log that records all calls. A message named "a1" is event 1 of
@@ -139,6 +140,27 @@ func TestHoldingRetriesFromMemoryInOrder(t *testing.T) {
 	s.run(t, subscribe.Holding{MaxMessages: 2, MaxAge: day})
 	s.expect(t, "handle", "a1 a1 a1 a2 a3")
 	s.expect(t, "ack", "a1 a2 a3")
+}
+
+func TestHoldingRetriesABlockedMessageOnceItIsResolved(t *testing.T) {
+	s := &script{pending: []string{"a1", "a2"}}
+	var blockedAt time.Time
+	var waited time.Duration
+	s.handle = func(context.Context, string) error {
+		if !blockedAt.IsZero() {
+			waited = time.Since(blockedAt)
+			return nil
+		}
+		blockedAt = time.Now()
+		return relayed.Mark(inbox.ErrBlocked, &relayed.Blocked{
+			IsResolved: func(context.Context) bool { return true },
+		})
+	}
+	s.run(t, subscribe.Holding{MaxMessages: 2, MaxAge: day})
+	s.expect(t, "handle", "a1 a1 a2")
+	if waited > time.Minute { // of simulated time
+		t.Errorf("the key waited for %v, want seconds", waited)
+	}
 }
 
 func TestHoldingExtendsAndReportsAFullWindow(t *testing.T) {

@@ -64,6 +64,7 @@ func (at *lane) pop() *Delivery {
 type lanes struct {
 	ctx     context.Context                       // of Run: nothing is begun once it has ended
 	handle  func(*Delivery) (delay time.Duration) // until it comes again; 0 if it does not
+	exited  func(*Delivery) (delay time.Duration) // follows a handle that called runtime.Goexit
 	ackWait time.Duration
 	limit   int           // of deliveries that wait for nothing but a free slot
 	slots   chan struct{} // one for each handler that may run, here or in other lanes
@@ -172,10 +173,12 @@ func (l *lanes) advance(ctx context.Context, at *lane, key laneKey) {
 func (l *lanes) recount(at *lane) {
 	l.active, l.extra = l.active-at.counted, l.extra-at.extra
 	at.isSlow = at.isSlow && at.current == at.watched
-	if at.counted, at.extra = 0, 0; at.isSlow {
+	at.counted, at.extra = 0, 0
+	if at.isSlow {
 		at.counted = 1
 	} else if at.current != nil {
-		if at.counted = 1 + len(at.queue); at.current.route.isKnown {
+		at.counted = 1 + len(at.queue)
+		if at.current.route.isKnown {
 			at.extra = max(0, at.counted-maxRoutedCount)
 		}
 	}
@@ -192,10 +195,22 @@ func (l *lanes) run(ctx context.Context, at *lane, key laneKey) {
 		l.releaseQueue(ctx, at)
 		return
 	}
-	delay := l.handle(at.current)
-	<-l.slots
-	l.finish(ctx, at, key, delay)
-	l.releaseQueue(ctx, at)
+	var delay time.Duration
+	returned := false
+	// Deferring this costs less than goexit.Catch, which needs another goroutine for each message.
+	defer func() {
+		if value := recover(); value != nil {
+			panic(value)
+		}
+		if !returned {
+			delay = l.exited(at.current)
+		}
+		<-l.slots
+		l.finish(ctx, at, key, delay)
+		l.releaseQueue(ctx, at)
+	}()
+	delay = l.handle(at.current)
+	returned = true
 }
 
 // takeSlot waits for a free slot. It reports false, and has taken none, once the lanes are stopped.

@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -80,6 +81,9 @@ func (s *Subscriber) handle(
 	if s.router != nil && d.Message.Key != "" && !d.route.isKnown {
 		return s.route(ctx, l, d, stop)
 	}
+	if d.Attempt > 1 || d.Redelivered {
+		s.failing.in(ctx).Retrying(failureKey(d))
+	}
 	if s.sets && l.successor([]*Delivery{d}) != nil {
 		return s.handleRun(ctx, l, d, stop)
 	}
@@ -147,11 +151,22 @@ func (s *Subscriber) attempt(ctx context.Context, d *Delivery) (outcome inbox.Ou
 	d = copyOf(d) // the original may be stored or retried
 	// A message in a batch also waits for the others, whose timeouts may have started later.
 	limit := max(s.config.HandleTimeout, 2*s.config.HandleTimeout) // in case of overflow
-	delivery := health.Watch(ctx, "subscriber delivery", limit)
+	defer health.Watch(ctx, "subscriber delivery", limit).Done()
 	running := s.beginAttempt(handling, d.Message)
-	defer func() { running.End(err) }() // also if the handler calls runtime.Goexit
-	outcome, err = s.callHandler(handling, d)
-	delivery.Done()
+	err = goexit.Err // unless the handler returns
+	defer func() { running.End(err) }()
+	return s.callHandler(handling, d)
+}
+
+// attemptApart is attempt in another goroutine. If the handler ends that goroutine, it has failed.
+func (s *Subscriber) attemptApart(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
+	outcome, err := goexit.Catch(func() (inbox.Outcome, error) { return s.attempt(ctx, d) })
+	if h, ok := s.handler.(interface{ Consumer() string }); ok && err == goexit.Err {
+		err = &inbox.HandlerError{
+			Consumer: h.Consumer(), Type: d.Message.TypeName(), ID: d.Message.ID,
+			Err: err, Called: true,
+		}
+	}
 	return outcome, err
 }
 
@@ -213,6 +228,9 @@ func (s *Subscriber) nack(
 	}
 	f.record(ctx, s.withOrigin(log, d.Message), d, err)
 	logFailure(ctx, log, l.nack(ctx, d, f.delay))
+	sequence, receipt := d.Sequence, d.Receipt
+	relayed.WhenResolved(l.ctx, err, f.delay,
+		func(context.Context) { l.retryNow(sequence, receipt) })
 	return wait
 }
 

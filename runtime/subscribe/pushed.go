@@ -117,7 +117,7 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		return pausing.RetryDelay, err
 	}
 	defer leave()
-	outcome, err := p.s.attempt(admitted, d)
+	outcome, err := p.s.attemptApart(relayed.WithShared(admitted), d)
 	log := p.s.config.Logger.With("event", d.Message.TypeName(), "id", d.Message.ID)
 	switch {
 	case err == nil:
@@ -137,7 +137,8 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 func (p *Pushed) enter() (values context.Context, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if ok = p.accepting.Err() == nil && p.values.Err() == nil; ok {
+	ok = p.accepting.Err() == nil && p.values.Err() == nil
+	if ok {
 		p.running.Add(1)
 	}
 	return p.values, ok

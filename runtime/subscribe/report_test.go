@@ -59,7 +59,7 @@ func TestDecoderOutageIsReportedUntilItsMessageIsDecoded(t *testing.T) {
 
 func TestRejectedMessagesAreCounted(t *testing.T) {
 	var got ambient.Ignored
-	ctx := ambient.WithIgnored(t.Context(), func(kind ambient.Ignored) { got = kind })
+	ctx := ambient.WithIgnored(t.Context(), func(kind ambient.Ignored, _ int64) { got = kind })
 	s := newStockSubscriber(t, inbox.Config{}, Config{Logger: slog.New(slog.DiscardHandler)})
 	s.recordUnreadable(ctx, &Delivery{Topic: "t", Err: cloudevents.ErrForeign})
 	if got.Consumer != "stock" || got.Topic != "t" || !strings.Contains(got.Type, "rejected") {

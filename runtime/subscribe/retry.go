@@ -146,6 +146,19 @@ func (l *lanes) nack(ctx context.Context, d *Delivery, delay time.Duration) erro
 	}
 }
 
+// retryNow ends the delay of a delivery that was passed to nack. The lanes have the delivery, or
+// else a source that keeps failed messages in memory.
+func (l *lanes) retryNow(sequence uint64, r Receipt) {
+	l.mu.Lock()
+	p := l.postponed[sequence]
+	l.mu.Unlock()
+	if p != nil {
+		p.timer.Reset(0)
+	} else if keeper, ok := r.(interface{ RetryNow() }); ok {
+		keeper.RetryNow()
+	}
+}
+
 // postpone hands a delivery back later, or retries it from memory. The caller holds mu.
 func (l *lanes) postpone(ctx context.Context, d *Delivery, delay time.Duration) {
 	p := &postponed{Delivery: d}

@@ -47,7 +47,8 @@ func (s *spool) put(payload []byte) spooled {
 		if err == nil {
 			return p
 		}
-		if s.free = append(s.free, p.blocks...); !s.warned {
+		s.free = append(s.free, p.blocks...)
+		if !s.warned {
 			s.warned = true
 			s.log.Warn("large messages are held in memory; set TMPDIR to a writable directory",
 				"error", err)

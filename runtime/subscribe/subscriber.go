@@ -9,6 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -112,6 +113,9 @@ func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lane
 	l = newLanes(ctx, s.slots, part.AckWait(), func(d *Delivery) time.Duration {
 		return s.handle(work, l, d, stop)
 	})
+	l.exited = func(d *Delivery) time.Duration {
+		return s.answer(work, l, d, inbox.Result{Err: goexit.Err}, stop)
+	}
 	l.source = part
 	l.mayPass = func(ctx context.Context, a *awaited) bool { return s.mayPass(ctx, part, a) }
 	l.reviews = time.Tick(limitsInterval)
@@ -129,6 +133,7 @@ func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lane
 	defer time.AfterFunc(s.config.DrainTimeout, cancelWork).Stop()
 	defer endUpkeep(work)
 	l.running.Wait()
+	s.failing.release(ctx, l)
 	if shared, ok := part.(SharedSource); ok && err == nil {
 		logFailure(answering, s.config.Logger, shared.Flush(answering))
 	}
@@ -170,7 +175,8 @@ func (s *Subscriber) fetch(ctx context.Context, source Source, l *lanes) error {
 			caughtUp = err == nil
 		}
 		if caughtUp {
-			if room = s.budget.await(ctx, l, room); room == 0 {
+			room = s.budget.await(ctx, l, room)
+			if room == 0 {
 				return nil
 			}
 			err = l.fetch(s.readAhead(ctx, l), source, room, deliver)

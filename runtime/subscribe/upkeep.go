@@ -34,13 +34,15 @@ func (s *Subscriber) maintain(ctx, work context.Context) {
 func (u *upkeep) begin(ctx context.Context, s *Subscriber) (end func(drain context.Context)) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.parts++; u.parts == 1 {
+	u.parts++
+	if u.parts == 1 {
 		u.start(ctx, s)
 	}
 	return func(drain context.Context) {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		if u.parts--; u.parts == 0 {
+		u.parts--
+		if u.parts == 0 {
 			u.stop(drain)
 		}
 	}

@@ -101,7 +101,8 @@ func messagesOf(queued []*Delivery) (all []*outbox.Message) {
 			break
 		}
 		if m, ok := d.Receipt.(*held); ok {
-			if d = copyOf(d); m.load(d) != nil {
+			d = copyOf(d)
+			if m.load(d) != nil {
 				break
 			}
 		}
@@ -166,5 +167,5 @@ func (s *Subscriber) attemptStored(ctx context.Context, d *Delivery) (inbox.Outc
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
 	defer context.AfterFunc(s.upkeep.work, cancel)()
-	return s.attempt(ctx, d)
+	return s.attemptApart(ctx, d)
 }

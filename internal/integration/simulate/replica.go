@@ -126,14 +126,17 @@ func (v *lastValues) Observe(m metrics.Measurement) {
 	v.Store(fmt.Sprint(m.Name, m.LabelValues), m.Value)
 }
 
+// Gauge returns the replica's last measurement of a metric, or nil if there is none.
+func (r *Replica) Gauge(m *metrics.Metric, labels ...string) any {
+	got, _ := r.values.Load(fmt.Sprint(m.Name, labels))
+	return got
+}
+
 // AwaitGauge waits until the replica's last measurement of a metric is want.
 func (r *Replica) AwaitGauge(m *metrics.Metric, want float64, labels ...string) {
 	r.w.Helper()
-	key := fmt.Sprint(m.Name, labels)
-	eventually.Equal(r.w, key, func() any {
-		got, _ := r.values.Load(key)
-		return got
-	}, any(want))
+	eventually.Equal(r.w, fmt.Sprint(m.Name, labels),
+		func() any { return r.Gauge(m, labels...) }, any(want))
 }
 
 // Console returns a function that sends a request to a web console, as an operator who may write.

@@ -13,6 +13,9 @@ const (
 	// failingGrace is how long a message is remembered after its retry was due. It may have hung,
 	// or been handled by another replica.
 	failingGrace = 10 * time.Minute
+	// overdueAfter is how long a message is reported after its retry was due, unless the retry has
+	// started in this process. The broker has probably given the message to another replica.
+	overdueAfter = 20 * time.Second
 )
 
 // Failing tracks a consumer's messages that have failed and are still with the broker. The zero
@@ -22,7 +25,10 @@ type Failing struct {
 	messages map[any]failingSpan
 }
 
-type failingSpan struct{ first, retry time.Time }
+type failingSpan struct {
+	first, retry time.Time
+	isRunning    bool // its retry has started
+}
 
 // Add is AddAttempt for a failure that took no time.
 func (f *Failing) Add(message any, delay time.Duration) time.Duration {
@@ -42,9 +48,28 @@ func (f *Failing) AddAttempt(message any, began time.Time, delay time.Duration) 
 		}
 		s.first = cmp.Or(began, now)
 	}
-	s.retry = now.Add(delay)
+	s.retry, s.isRunning = now.Add(delay), false
 	f.messages[message] = s
 	return s.retry.Sub(s.first)
+}
+
+// Retrying records the start of an attempt, if the message has failed before.
+func (f *Failing) Retrying(message any) {
+	f.change(message, func(s *failingSpan) { s.isRunning = true })
+}
+
+// Release records that the message has been handed over, so that its retry is due at once.
+func (f *Failing) Release(message any) {
+	f.change(message, func(s *failingSpan) { s.retry, s.isRunning = time.Now(), false })
+}
+
+func (f *Failing) change(message any, edit func(*failingSpan)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s, found := f.messages[message]; found {
+		edit(&s)
+		f.messages[message] = s
+	}
 }
 
 // Since returns the start of a failing message's first attempt, or the zero time if no failure of
@@ -84,7 +109,9 @@ func (f *Failing) Longest() (longest time.Duration) {
 	maps.DeleteFunc(f.messages,
 		func(_ any, s failingSpan) bool { return time.Since(s.retry) > failingGrace })
 	for _, s := range f.messages {
-		longest = max(longest, min(time.Since(s.first), s.retry.Sub(s.first)))
+		if s.isRunning || time.Since(s.retry) <= overdueAfter {
+			longest = max(longest, min(time.Since(s.first), s.retry.Sub(s.first)))
+		}
 	}
 	return longest
 }

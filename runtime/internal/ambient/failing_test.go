@@ -22,6 +22,11 @@ func TestFailingReportsAMessageUntilItLeaves(t *testing.T) {
 		}
 		expect(6 * time.Minute)
 		f.Remove("failing")
+		expect(0)
+
+		f.Add("hanging", time.Second)
+		f.Retrying("hanging")
+		time.Sleep(time.Minute)
 		expect(time.Second)
 		time.Sleep(failingGrace)
 		expect(0)

@@ -11,14 +11,19 @@ type Ignored struct {
 
 type ignoredKey struct{}
 
-// WithIgnored returns a context in which CountIgnored calls count.
-func WithIgnored(ctx context.Context, count func(Ignored)) context.Context {
-	return context.WithValue(ctx, ignoredKey{}, count)
+// WithIgnored returns a context in which CountIgnored and UncountIgnored call add, with 1 or -1.
+func WithIgnored(ctx context.Context, add func(Ignored, int64)) context.Context {
+	return context.WithValue(ctx, ignoredKey{}, add)
 }
 
 // CountIgnored adds a message to the process's counts, if it keeps them.
-func CountIgnored(ctx context.Context, kind Ignored) {
-	if count, ok := ctx.Value(ignoredKey{}).(func(Ignored)); ok {
-		count(kind)
+func CountIgnored(ctx context.Context, kind Ignored) { addIgnored(ctx, kind, 1) }
+
+// UncountIgnored undoes CountIgnored.
+func UncountIgnored(ctx context.Context, kind Ignored) { addIgnored(ctx, kind, -1) }
+
+func addIgnored(ctx context.Context, kind Ignored, n int64) {
+	if add, ok := ctx.Value(ignoredKey{}).(func(Ignored, int64)); ok {
+		add(kind, n)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -88,4 +89,17 @@ func Age(d time.Duration) string {
 		return fmt.Sprintf("%dm", d/time.Minute)
 	}
 	return fmt.Sprintf("%ds", max(0, d/time.Second))
+}
+
+// WaitingState says why a waiting message waits. No handler runs for an unknown version, which
+// waits for another version of its event or for another release.
+func WaitingState(d *inbox.DeadMessage) string {
+	switch {
+	case d.Error == "":
+		return "queued"
+	case strings.Contains(d.Error, inbox.ErrUnknownVersion.Error()):
+		return "unknown version"
+	default:
+		return "retrying"
+	}
 }

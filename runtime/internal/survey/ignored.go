@@ -39,21 +39,23 @@ func addIgnored(all []IgnoredCount, n IgnoredCount) []IgnoredCount {
 	return append(all, n)
 }
 
-// Ignored counts a message that a consumer has ignored.
-func (r *Reporter) Ignored(kind ambient.Ignored) {
+// Ignored adds n to the count of the messages that a consumer has ignored.
+func (r *Reporter) Ignored(kind ambient.Ignored, n int64) {
 	for _, text := range []*string{&kind.Topic, &kind.Type} {
 		*text = storage.Text((*text)[:min(len(*text), maxIgnoredText)])
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.process.Ignored = addIgnored(r.process.Ignored, IgnoredCount{kind, 1})
+	r.process.Ignored = addIgnored(r.process.Ignored, IgnoredCount{kind, n})
 }
 
 // Ignored returns the sums of the processes' counts, by consumer and then largest first.
 func (s *Survey) Ignored() (all []IgnoredCount) {
 	for _, p := range s.Processes {
 		for _, n := range p.Ignored {
-			all = addIgnored(all, n)
+			if n.Messages > 0 {
+				all = addIgnored(all, n)
+			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b IgnoredCount) int {

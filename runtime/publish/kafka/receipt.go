@@ -80,6 +80,19 @@ func (r receipt) Nack(_ context.Context, delay time.Duration) error {
 	return nil
 }
 
+// RetryNow ends the delay of Nack. Package subscribe calls it.
+func (r receipt) RetryNow() {
+	defer r.signal()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	i := slices.IndexFunc(r.waiting, func(w retry) bool { return w.offset == r.offset })
+	if i >= 0 {
+		again := r.waiting[i]
+		again.due = time.Time{}
+		r.waiting = slices.Insert(slices.Delete(r.waiting, i, i+1), 0, again)
+	}
+}
+
 // Release implements subscribe.Receipt. What is not handled is not committed.
 func (r receipt) Release(context.Context) error { return nil }
 

@@ -2,7 +2,7 @@
 // a service whose modules share one database.
 //
 // An event stays in the outbox until every consumer has applied it. If one fails, the relay retries
-// the event for all of them, and those that already applied it see a duplicate. After
+// the event for all of them, and those that already applied or parked it see a duplicate. After
 // outbox.Config.MaxAttempts it becomes a dead letter, which an operator can replay. Events of a key
 // are handled in order, including during retries. With PublisherConfig.Independent, all of this
 // applies to each consumer separately.
@@ -15,12 +15,11 @@
 // # Failures
 //
 // A consumer whose max_attempts is lower than the relay's gives up first. With on_failure: block,
-// the event stays in the outbox and is retried after MaxRetryDelay, or by the command events
-// retry-now.
+// the event stays in the outbox. It is retried after MaxRetryDelay, by the command events
+// retry-now, or once an operator has replayed or discarded the consumer's message.
 //
 // A program that passes NewPublisher to a relay itself must also run inbox.Maintain, which replays
-// dead messages and applies the inbox's retention. The publisher follows a consumer's pause, but
-// inbox.Maintain does not, so stop it while the inbox's KeepPause returns true.
+// dead messages and applies the inbox's retention. Both follow a consumer's pause.
 //
 // # Independent consumers
 //

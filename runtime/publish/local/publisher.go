@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -127,6 +128,9 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	if paused {
 		err = relayed.Mark(err, relayed.ErrPaused)
 	}
+	if blocked := new(relayed.Blocked); errors.As(all, &blocked) {
+		err = relayed.Mark(err, blocked)
+	}
 	switch {
 	case errors.Is(all, inbox.ErrBlocked):
 		return outbox.Held(err)
@@ -164,7 +168,9 @@ func (p *Publisher) handle(ctx context.Context, h gated, m *outbox.Message, left
 	if c, ok := h.Handler.(consumer); ok {
 		attempt = ambient.BeginAttempt(ctx, c.Consumer(), m)
 	}
-	outcome, err := h.Handle(ctx, m)
+	outcome, err := goexit.Catch(func() (inbox.Outcome, error) {
+		return h.Handle(relayed.WithShared(ctx), m)
+	})
 	attempt.End(err)
 	if outcome == inbox.OutcomeParked {
 		log := p.log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)

@@ -1,0 +1,23 @@
+// Package goexit turns a handler's call of runtime.Goexit into an error. Such a call, as from
+// testing.T.FailNow, would otherwise end a worker without any result.
+package goexit
+
+import "errors"
+
+// Err is the result of a handler that ended its goroutine.
+var Err = errors.New("the handler called runtime.Goexit")
+
+// Catch calls f in another goroutine, and returns Err if f ends that goroutine. If f panics, Catch
+// panics with the same value, so that its caller can still recover.
+func Catch[T any](f func() (T, error)) (result T, err error) {
+	err = Err
+	ended := make(chan any)
+	go func() {
+		defer func() { ended <- recover() }()
+		result, err = f()
+	}()
+	if value := <-ended; value != nil {
+		panic(value)
+	}
+	return result, err
+}

@@ -1,0 +1,54 @@
+package relayed
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	blockedPoll = 5 * time.Second
+	// maxWatched limits the blocked messages of a process that are polled for at one time. The keys
+	// of further ones continue at their next retry.
+	maxWatched = 1000
+)
+
+var watched atomic.Int32
+
+// Blocked marks the error for a message that blocks its key while a broker or an outbox keeps it.
+// An operator resolves such a message in the consumer's database, which its keeper cannot see.
+type Blocked struct {
+	// IsResolved reports whether the message has been applied or discarded.
+	IsResolved func(context.Context) bool
+}
+
+func (*Blocked) Error() string { return "the message blocks its key" }
+
+// WhenResolved calls retry, in another goroutine, if err is marked as Blocked and its message is
+// resolved before the delay has passed or ctx has ended.
+func WhenResolved(
+	ctx context.Context, err error, delay time.Duration, retry func(context.Context),
+) {
+	var b *Blocked
+	if !errors.As(err, &b) || delay <= blockedPoll || watched.Load() >= maxWatched {
+		return
+	}
+	watched.Add(1)
+	go func() {
+		defer watched.Add(-1)
+		ctx, cancel := context.WithTimeout(ctx, delay)
+		defer cancel()
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(blockedPoll):
+			}
+			if b.IsResolved(ctx) {
+				retry(ctx)
+				return
+			}
+		}
+	}()
+}
