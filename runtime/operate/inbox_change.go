@@ -65,6 +65,8 @@ var stateAdvice = map[string]string{
 	"-": "parked: use inbox replay or inbox discard",
 	"retrying": "waiting for a retry: use inbox retry-now, inbox park or " +
 		"inbox discard --waiting",
+	"unknown version": "in a version that the consumer does not know: deploy a release that " +
+		"does, or use inbox park or inbox discard --waiting",
 	"queued": "queued behind a failing message: use inbox retry-now --key KEY, inbox park or " +
 		"inbox discard --waiting",
 	"replaying":  "marked for replay: use inbox park or inbox discard",

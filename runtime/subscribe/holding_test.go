@@ -14,9 +14,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
 // script is a source, handler and log that records all calls. A message named "a1" is event 1 of
