@@ -75,7 +75,7 @@ func (w *world) firing() (name string) {
 // watch stalls one event in a healthy service, and checks that an operator gets to know.
 func (w *world) watch(s step) {
 	w.settle()
-	s.Versions = w.replicas[0].release.one()
+	s.Versions = w.replica(0).release.one()
 	e := w.post(s, nil)
 	for began := time.Now(); w.pass(4 * tick); {
 		w.postHealthy()

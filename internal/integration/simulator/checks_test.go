@@ -62,18 +62,25 @@ func (w *world) invoke(
 
 // passedBy returns an earlier event of e's key that e must not pass in the transaction t.
 func (w *world) passedBy(e *event, t *transaction) *event {
-	if e.left {
-		return nil
-	}
 	for _, earlier := range e.lane.events {
 		if earlier == e {
 			break
 		}
-		if w.outstanding(earlier) && !t.claims[earlier.published] {
+		precedes := !e.left && w.outstanding(earlier) || w.isReplayedBefore(earlier, e)
+		if precedes && !t.claims[earlier.published] {
 			return earlier
 		}
 	}
 	return nil
+}
+
+// isReplayedBefore reports whether e's replay must wait for that of an earlier event of its key.
+func (w *world) isReplayedBefore(earlier, e *event) bool {
+	isPlain := func(e *event) bool {
+		return e.requested > 0 && len(e.rows) > 0 && !e.repeats && !e.corrected && e.missed == 0
+	}
+	return isPlain(earlier) && isPlain(e) && !w.ended(earlier) &&
+		earlier.requested <= e.requested && earlier.rows[0].Number < e.rows[0].Number
 }
 
 // checkEffect checks an invocation that has committed.
@@ -97,6 +104,7 @@ func (w *world) checkLanes() {
 	for _, l := range w.lanes {
 		for _, e := range l.events {
 			w.checkAttempts(e)
+			w.checkCancelled(e)
 		}
 		if w.simulated && w.MaxWaiting == 0 { // beyond that limit, any key may have to wait
 			w.checkProgress(l)
@@ -109,6 +117,9 @@ func (w *world) checkLanes() {
 
 // holdsKey reports whether e gives its key a reason to wait.
 func (w *world) holdsKey(e *event) bool {
+	if w.isStrict(e) && e.inOutbox && e.state == storage.StateDead {
+		return true
+	}
 	if e.failures == 0 && !(e.unknown() && w.Unknown == "wait") {
 		return false
 	}
@@ -190,6 +201,36 @@ func (w *world) checkReplays(l *lane) {
 			w.fail("progress", "the replay of %v has not started after %v; it is listed as %v",
 				e, waited, e.rows)
 		}
+	}
+}
+
+// checkRetry checks that the consumer has not given a faulty event more calls than its settings
+// allow. The caller holds w.mu.
+func (w *world) checkRetry(e *event) {
+	if !w.simulated || w.OnFailure == "block" || w.parked || e.replayed || e.corrected ||
+		e.lane.unsure {
+		return
+	}
+	// Only a redelivery is counted in advance, so the first crash is free.
+	if e.crashes > w.MaxAttempts {
+		w.fail("attempts", "%v is tried again after %d crashes", e, e.crashes)
+	}
+	// A failed batch or set is repeated in parts, and each version has its own attempts.
+	if w.Batch > 0 || w.Set > 0 || e.repeats || e.versions == both {
+		return
+	}
+	if e.refused || w.MaxAttempts > 0 && e.failures >= w.MaxAttempts {
+		w.fail("attempts", "%v is tried again after %d failures (permanent: %t)",
+			e, e.failures, e.refused)
+	}
+}
+
+// checkCancelled checks that the handler of a stored message ends soon after a command has parked
+// or discarded the message.
+func (w *world) checkCancelled(e *event) {
+	if b := e.ban; w.simulated && b != nil && e.waited && e.running > 0 && !e.repeats &&
+		time.Since(b.from) > 2*tick {
+		w.fail("command", "the handler of %v still runs after %q", e, b.command)
 	}
 }
 

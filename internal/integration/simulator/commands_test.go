@@ -144,6 +144,7 @@ func (w *world) command(s step) {
 			func(row inbox.DeadMessage) bool { return row.Blocking || row.Replaying })
 		switch {
 		case !ok:
+			e.requested = 0
 		case is("inbox discard") && e.lane.unsure && len(e.rows) == 0:
 			e.discarded = !e.applied() // after --again, the inbox records another id
 		case is("inbox park") && parked && !e.repeats && !e.corrected && e.versions != both:
@@ -157,6 +158,8 @@ func (w *world) command(s step) {
 	}
 }
 
+func isBlocking(row inbox.DeadMessage) bool { return row.Blocking }
+
 // prepare notes what a command is about to allow. The command may also select those events in scope
 // that are listed only after the selection was noted. The caller holds w.mu.
 func (w *world) prepare(command string, scope, selected []*event) {
@@ -165,16 +168,22 @@ func (w *world) prepare(command string, scope, selected []*event) {
 	for _, e := range scope {
 		switch {
 		case is("inbox discard"):
-			e.doomed = true
+			e.doomed, e.requested = true, 0
+		case is("inbox park"): // it withdraws replays too
+			e.requested = 0
 		case is("inbox replay") && !e.discarded:
-			e.ban = nil
+			e.ban, e.replayed = nil, true
 		case is("events park"): // a relay looks for changes to held keys once a minute
 			e.lane.excused = time.Now().Add(time.Minute)
 		case is("events replay"):
 			e.repeats, e.lane.unsure, e.ban = true, true, nil
 		}
 	}
+	w.commands++
 	for _, e := range selected {
+		if is("inbox replay") && e.requested == 0 && !slices.ContainsFunc(e.rows, isBlocking) {
+			e.requested = w.commands
+		}
 		e.repeats = e.repeats || is("dead replay")
 		e.discarded = e.discarded || is("dead discard")
 	}
@@ -188,7 +197,9 @@ func (w *world) pause(d time.Duration) {
 	}
 	w.locked(func() { w.paused = time.Now() })
 	w.upset(d)
-	w.pass(d)
+	w.pass(d / 2)
+	w.postHealthy()
+	w.pass(d / 2)
 	w.locked(func() { w.paused = time.Time{} })
 	_, err := w.operate("inbox resume " + consumer + " --write --reason simulation")
 	w.locked(func() { w.read(err) })

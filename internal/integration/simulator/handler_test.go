@@ -28,7 +28,12 @@ func (w *world) handle(
 		e.running++
 		defer w.locked(func() { e.running, e.ranAt = e.running-1, time.Now() })
 		if own := cmp.Or(e.fault, w.broken[e.key]); own != "" {
+			w.checkRetry(e)
 			e.failures++
+			e.refused = e.refused || own == "permanent"
+			if own == "poison" {
+				e.crashes++
+			}
 			if fault == "" {
 				fault, repaired = own, w.repairOf(e.key)
 			}
@@ -47,6 +52,9 @@ func (w *world) handle(
 		return outbox.Permanent(errBroken)
 	case "panic":
 		panic(errBroken)
+	case "poison":
+		w.crash(r)
+		return errLost
 	case "commit":
 		return tx.Commit(ctx)
 	case "rollback":

@@ -54,6 +54,8 @@ type event struct {
 
 	fault    string
 	failures int      // the calls of its handler that met a fault
+	refused  bool     // one of those faults was a permanent error
+	crashes  int      // the calls that crashed a replica
 	missed   versions // the versions that some release did not handle
 	repeats  bool     // the transport may deliver it again after it was parked
 	running  int
@@ -66,6 +68,8 @@ type event struct {
 	inOutbox  bool
 	charged   int       // the most attempts that a relay has counted for it
 	letter    outbox.ID // of its last dead letter, which may be a consumer's copy
+	replayed  bool      // a command may have requested its replay
+	requested int       // the number of the command whose request for its replay stands
 	replayDue time.Time // since when nothing has held back its replay
 	ban       *ban
 }
@@ -86,6 +90,9 @@ func (w *world) ended(e *event) bool {
 
 // outstanding reports whether later events of the key must wait for e.
 func (w *world) outstanding(e *event) bool { return !w.ended(e) && !e.left }
+
+// isStrict reports whether e would block its key as a dead letter.
+func (w *world) isStrict(e *event) bool { return w.Strict && e.key != "" }
 
 func (w *world) noteReleases(e *event) {
 	for _, r := range w.running {
@@ -187,10 +194,12 @@ func (w *world) readOutbox(d *database, state storage.State) {
 			}
 			e.inOutbox, e.state = true, state
 			if state == storage.StateDead {
-				e.left, e.letter = true, row.ID
+				e.letter = row.ID
 			}
 			// After the last attempt, a relay goes on before it has stored the dead letter.
-			e.left = e.left || row.Attempts >= relayAttempts-1
+			if !w.isStrict(e) && (state == storage.StateDead || row.Attempts >= relayAttempts-1) {
+				e.left = true
+			}
 		}
 	}
 }

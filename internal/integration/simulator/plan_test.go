@@ -21,6 +21,7 @@ func (v versions) one() versions { return min(v, v2) }
 // settings describe the service.
 type settings struct {
 	Local, Independent bool // the transport is Kafka unless Local is set
+	Strict             bool // a dead letter blocks its key
 	Replicas, Stores   int
 	Release            versions
 	Batch, Set         int
@@ -93,9 +94,10 @@ var features = map[string]int{
 	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
 	"room": 10, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
 	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
+	"strict": 25, "poison": 30,
 	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20,
 	"commit": 10, "rollback": 10,
-	"database": 15, "commits": 15, "broker": 15, "acks": 15, "crash": 15, "deploy": 25, "pause": 10,
+	"database": 15, "commits": 15, "broker": 15, "acks": 15, "crash": 15, "deploy": 25, "pause": 20,
 	"replay": 70, "park": 60, "discard": 50, "retry": 50, "republish": 15,
 }
 
@@ -145,6 +147,10 @@ func choose(seed uint64, names []string, forced map[string]bool) plan {
 	})
 	if c.has["watch"] {
 		fault := pick(c, append(c.among(faults...), "hang", "fail")...)
+		// Only max_attempts can end a series of crashes.
+		if c.has["poison"] && p.MaxAttempts > 0 && p.OnFailure == "park" {
+			fault = "poison"
+		}
 		p.steps = append(p.steps, step{Do: "watch", Key: "a", Fault: fault})
 	}
 	return p
@@ -156,6 +162,7 @@ func (c chooser) settings() settings {
 		Replicas: 1 + option(c, "replicas", 1, 1, 2), Stores: 1 + option(c, "stores", 1, 1, 2),
 		Release: cmp.Or(option(c, "versions", v1, v2, v2, both), v1),
 		Batch:   option(c, "batch", 3, 10), Set: option(c, "set", 10, 50),
+		Strict:        c.has["strict"],
 		MaxAttempts:   option(c, "attempts", 1, 2, 3, 5),
 		OnFailure:     cmp.Or(option(c, "block", "block"), "park"),
 		Unknown:       cmp.Or(option(c, "unknown", "park", "ignore"), "wait"),

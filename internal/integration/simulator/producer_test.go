@@ -28,7 +28,8 @@ func (w *world) post(s step, original *event) *event {
 	var things []thing
 	for _, t := range types {
 		if e.versions&versions(t.Version) != 0 {
-			things = append(things, thing{version: t.Version, Entity: e.key, N: int64(e.n)})
+			things = append(things,
+				thing{version: t.Version, strict: w.Strict, Entity: e.key, N: int64(e.n)})
 		}
 	}
 	ctx := w.t.Context()
@@ -71,7 +72,7 @@ func (w *world) add(e, original *event) {
 
 // postHealthy enqueues an event for a key that never has a fault.
 func (w *world) postHealthy() {
-	w.post(step{Key: "healthy", Versions: w.replicas[0].release.one()}, nil)
+	w.post(step{Key: "healthy", Versions: w.replica(0).release.one()}, nil)
 }
 
 func (w *world) firstParked(key string) *event {

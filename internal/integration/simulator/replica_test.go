@@ -32,6 +32,7 @@ const (
 
 // replica is a process of the service.
 type replica struct {
+	place   int
 	release versions
 	stop    context.CancelFunc
 	alive   context.Context // ends with a crash, after which nothing reaches a database or broker
@@ -45,12 +46,32 @@ func (r *replica) Observe(m metrics.Measurement) {
 	}
 }
 
+// replica returns the replica that was last started in a place.
+func (w *world) replica(place int) *replica {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.replicas[place]
+}
+
+// crash cuts a replica off at once, and starts another in its place.
+func (w *world) crash(r *replica) {
+	w.upset(0)
+	var wasAlive bool
+	w.locked(func() {
+		w.crashed, wasAlive = true, r.alive.Err() == nil
+		r.crash()
+	})
+	if wasAlive && w.replica(r.place) == r {
+		w.start(r.place, r.release)
+	}
+}
+
 // start runs a replica in the given place, and shuts down the one that was there.
 func (w *world) start(place int, release versions) {
-	if old := w.replicas[place]; old != nil {
+	if old := w.replica(place); old != nil {
 		old.stop()
 	}
-	r := &replica{release: release}
+	r := &replica{place: place, release: release}
 	r.alive, r.crash = context.WithCancel(w.ctx)
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(r.alive)

@@ -26,6 +26,7 @@ import (
 type thing struct {
 	markers
 	version int
+	strict  bool
 	Entity  string `json:"entity"`
 	N       int64  `json:"n"`
 }
@@ -59,6 +60,8 @@ func (t thing) EventType() outbox.EventType {
 	e.Version = t.version
 	if t.Entity == "" {
 		e.Ordering = outbox.OrderingNone
+	} else if t.strict {
+		e.Ordering = outbox.OrderingStrict
 	}
 	return e
 }

@@ -52,6 +52,7 @@ type world struct {
 	paused       time.Time // when the current pause began
 	crashed      bool
 	parked       bool // a command may have parked messages
+	commands     int  // the number of commands so far
 }
 
 func must(t *testing.T, err error) {
@@ -180,11 +181,9 @@ func (w *world) do(s step) {
 			"database": &w.databases[s.N%w.Stores].outage, "commits": &w.lostCommits,
 			"broker": &w.brokerOutage, "acks": &w.lostReplies,
 		}[s.Do].start(w.scaled(s.For))
+		w.postHealthy()
 	case "crash":
-		w.upset(0)
-		w.locked(func() { w.crashed = true })
-		w.replicas[place].crash()
-		w.start(place, w.replicas[place].release)
+		w.crash(w.replica(place))
 	case "deploy":
 		w.upset(0)
 		w.start(place, s.Versions)
