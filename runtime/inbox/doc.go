@@ -52,10 +52,10 @@
 // after it has seen the previous one applied or parked, so two processes on one key keep its order.
 //
 // A key waits only within its topic, unless one queue or NATS durable carries several. Retries and
-// replays that are handled singly take at most half of the connections. The first message of a hold
-// joins no set or batch, since it has usually failed. If a rollback leaves waiting messages that no
-// release handles, they are parked. Each further replica can exceed the limits on waiting messages
-// by about 5%.
+// replays that are handled singly leave at least an eighth of the connections, and some for each
+// other consumer. The first message of a hold joins no set or batch, since it has usually failed.
+// If a rollback leaves waiting messages that no release handles, they are parked. Each further
+// replica can exceed the limits on waiting messages by about 5%.
 //
 // A replay bypasses the wrappers of the inbox, because the dead inbox holds the message as they
 // passed it on. Only the first replay of a page is marked as begun. A replay that keeps

@@ -13,7 +13,7 @@ const (
 	holdPoll = 500 * time.Millisecond
 	// A pause after each failure, which grows with the database's load, keeps many failing keys
 	// from slowing the healthy ones.
-	minFailurePause, maxFailurePause = 250 * time.Millisecond, time.Second
+	minFailurePause, maxFailurePause = 450 * time.Millisecond, 1750 * time.Millisecond
 )
 
 // Run retries due messages until ctx is done, and then waits for the running attempts.
@@ -26,7 +26,7 @@ func (r *Retrier) Run(ctx context.Context) {
 	defer running.Wait()
 	var busy sync.Map // by Hold.ID, since an attempt can outlast its lease
 	slots := make(chan struct{}, r.config.Concurrency)
-	slowSlots := make(chan struct{}, (cap(slots)+1)/2)
+	slowSlots := make(chan struct{}, max(1, cap(slots)/3))
 	if r.config.Replay != nil {
 		running.Go(func() { r.runReplays(ctx, slots) })
 	}
@@ -80,7 +80,7 @@ func (r *Retrier) retry(ctx context.Context, h Hold) {
 			"consumer", h.Consumer, "error", err)
 		pause(ctx, UpkeepInterval, nil)
 	} else if stuck {
-		pause(ctx, min(max(20*time.Since(began), minFailurePause), maxFailurePause), nil)
+		pause(ctx, min(max(35*time.Since(began), minFailurePause), maxFailurePause), nil)
 	}
 }
 

@@ -38,9 +38,10 @@ type routedRetrier struct {
 }
 
 func newRoutedRetrier(r router, config RetryConfig) *routedRetrier {
-	// Each store may use Concurrency, and all together half as much again. One store's slow retries
-	// then leave room for those of others, and the retries of all stores leave room for deliveries.
-	config.ofAllStores = make(chan struct{}, max(1, config.Concurrency*3/2))
+	// All stores share Concurrency. Each leaves some of it, so that one store's slow retries do not
+	// stop those of others.
+	config.ofAllStores = make(chan struct{}, max(1, config.Concurrency))
+	config.Concurrency -= max(1, config.Concurrency/7)
 	all := &routedRetrier{router: r, config: config}
 	r.Prepare(func(m Maintained) { all.of(m) }) // RetryConfig.ByTopic affects every claim
 	return all

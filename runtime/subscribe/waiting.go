@@ -29,9 +29,10 @@ type TopicSource interface {
 
 func (s *Subscriber) newRetrier() *inbox.Retrier {
 	source, ok := s.source.(TopicSource)
+	kept := max(1, s.config.Concurrency/8) // for new messages, since all retries may hang
 	return inbox.NewRetrier(s.handler, inbox.RetryConfig{
 		Attempt: s.retryStored, Replay: s.replay, Logger: s.config.Logger,
-		Concurrency: s.config.Concurrency / 2, Slots: s.slots,
+		Concurrency: s.config.Concurrency - kept, Slots: s.slots,
 		MaxMessages: int64(s.config.MaxWaiting), MaxBytes: s.config.MaxWaitingBytes,
 		ByTopic: ok && source.OrdersByTopic(),
 	})

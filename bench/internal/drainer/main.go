@@ -37,6 +37,7 @@ var (
 	sets        = flag.Bool("sets", false, "use the consumer of sets")
 	keys        = flag.Int("keys", 100, "the number of keys")
 	count       = flag.Int("events", 20_000, "the number of events")
+	work        = flag.Duration("work", 0, "how long each call of the handler waits")
 	profile     = flag.String("cpuprofile", "", "write a profile of the drain to this `file`")
 )
 
@@ -72,6 +73,7 @@ func (h *handler) apply(ctx context.Context, tx pgx.Tx, n int) error {
 		now := time.Now()
 		h.began.CompareAndSwap(nil, &now)
 	}
+	time.Sleep(*work)
 	_, err := tx.Exec(ctx, "INSERT INTO effect SELECT generate_series(1, $1::integer)", n)
 	h.applied.Add(int64(n))
 	return err
@@ -163,8 +165,10 @@ func (s *service) open(ctx context.Context) error {
 // newConsumer returns the consumer as a new process has it.
 func (s *service) newConsumer() transport.Consumer {
 	c, store := transport.Consumer{Topics: s.topology.Topics}, events.NewStore(s.pool)
-	if c.Name, c.Handler = "stock", events.NewStock(store, &s.handler); *sets {
+	if *sets {
 		c.Name, c.Handler = "tally", events.NewTally(store, &s.handler)
+	} else {
+		c.Name, c.Handler = "stock", events.NewStock(store, &s.handler)
 	}
 	return c
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
@@ -23,18 +24,22 @@ type backlogShape struct {
 	name         string
 	sets         bool
 	keys, events int
+	work         time.Duration // how long each call of the handler waits
 }
 
 func backlogShapes(l *lab.Lab) []backlogShape {
 	return []backlogShape{
-		{"single messages", false, 100, lab.Pick(l, 20_000, 5000)},
-		{"sets", true, 100, lab.Pick(l, 60_000, 20_000)},
+		{"single messages", false, 100, lab.Pick(l, 20_000, 5000), 0},
+		{"sets", true, 100, lab.Pick(l, 60_000, 20_000), 0},
 	}
 }
 
 // storedMessages compares draining waiting messages and replays with a drain from the broker.
 func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
-	shapes := append(backlogShapes(l), backlogShape{"one message per key", false, 900, 900})
+	shapes := append(backlogShapes(l),
+		backlogShape{"single messages that take 20 ms", false, 100, 3000, 20 * time.Millisecond},
+		backlogShape{"one message per key", false, 900, 900, 0},
+		backlogShape{"one per key that takes 20 ms", false, 900, 900, 20 * time.Millisecond})
 	err = withDrainers(l, func(d drainers) error {
 		program, err := d.build(ctx, ".")
 		if err != nil {
@@ -157,7 +162,7 @@ func (d drainers) variant(
 		defer db.Drop()
 		out, err := outputOf(ctx, ".", program, "-database", db.URL, "-nats", d.nats, "-from", from,
 			fmt.Sprint("-sets=", shape.sets), fmt.Sprint("-keys=", shape.keys),
-			fmt.Sprint("-events=", shape.events))
+			fmt.Sprint("-events=", shape.events), fmt.Sprint("-work=", shape.work))
 		if err != nil {
 			return 0, err
 		}

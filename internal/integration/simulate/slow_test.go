@@ -207,3 +207,35 @@ func TestHangingRetriesLeaveRoomForAKeyThatRecovers(t *testing.T) {
 		w.Want("effects", store.Applied(label), 1)
 	})
 }
+
+func TestWaitingMessagesUseMostOfTheConcurrency(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var failed sync.Map // the ids of the events whose first attempt has failed
+		var running atomic.Int64
+		var isRepaired atomic.Bool
+		w.Start(slowWork(w, func(ctx context.Context) error {
+			if !isRepaired.Load() {
+				failed.Store(ctx.Value(eventKey{}), true)
+				return errors.New("a failure")
+			}
+			if _, hasWaited := failed.Load(ctx.Value(eventKey{})); !hasWaited {
+				return nil
+			}
+			running.Add(1)
+			return simulate.Sleep(ctx, 4*time.Minute)
+		}))
+		for range 20 {
+			store.Event()
+		}
+		simulate.Pass(15 * time.Second)
+		w.Want("waiting messages", store.Int("SELECT count(*) FROM inbox_dead"), 20)
+		isRepaired.Store(true)
+		simulate.Pass(2 * time.Minute)
+		w.Want("retries at once", running.Load(), int64(14))
+		label := store.Event()
+		simulate.Pass(10 * time.Second)
+		w.Want("effects of a new event", store.Applied(label), 1)
+	})
+}

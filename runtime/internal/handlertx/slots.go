@@ -15,7 +15,7 @@ import (
 // Slots shares a pool's connections between owners. An owner that has a slot leaves one for each
 // owner that has none, up to a third of all slots. A freed slot goes to the waiting owner with the
 // fewest. The owner "" is the store itself, which may take any slot and has none kept for it.
-// A consumer's retries have none kept either, and take at most half of the slots.
+// A consumer's retries have none kept either; see retryLimit.
 type Slots struct {
 	size func() int
 
@@ -206,8 +206,25 @@ func (o *owner) isConsumer() bool { return isConsumer(o.name) }
 
 func (o *owner) isRetries() bool { return strings.HasSuffix(o.name, retries) }
 
+// retryLimit returns how many slots one consumer's retries may hold, given that they may all hang.
+// They leave an eighth of the slots. They also leave one for the consumer's new messages, and two
+// for each other consumer, which may have retries too. They can always have half of the slots.
+func (s *Slots) retryLimit() int {
+	consumers := map[string]bool{}
+	for _, o := range s.owners {
+		if o.isConsumer() || o.isRetries() {
+			consumers[strings.TrimSuffix(o.name, retries)] = true
+		}
+	}
+	left := max(s.size()/8, 2*len(consumers)-1)
+	if len(consumers) < s.declared { // another consumer may appear
+		left += 2
+	}
+	return max(1, s.size()/2, s.size()-left)
+}
+
 func (s *Slots) admits(o *owner) bool {
-	if o.isRetries() && o.held >= max(1, s.size()/2) || o.account.Room() == 0 {
+	if o.isRetries() && o.held >= s.retryLimit() || o.account.Room() == 0 {
 		return false
 	}
 	if o.name != "" && o.name != Jobs && o.held > 0 && s.forJobs > 0 &&

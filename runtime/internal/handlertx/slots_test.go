@@ -100,6 +100,14 @@ func TestHangingRetriesLeaveSlotsForNewMessages(t *testing.T) {
 	if want := [4]int{3, 1, 0, 1}; got != want {
 		t.Errorf("the owners took %v slots, want %v", got, want)
 	}
+	if got := fill(slots(16, 1, "a"), "a"+retries); got != 14 {
+		t.Errorf("the retries of the only consumer took %d of 16 slots, want 14", got)
+	}
+	s = slots(16, 2, "a")
+	fill(s, "a"+retries)
+	if !s.TryTake("b" + retries) {
+		t.Error("one consumer's retries left no slot for those of a consumer that appeared later")
+	}
 	if !slots(1, 2, "a").TryTake("a" + retries) {
 		t.Error("a retry cannot use the only slot")
 	}
