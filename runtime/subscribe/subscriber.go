@@ -47,7 +47,8 @@ type Subscriber struct {
 	sets    bool          // the handler takes consecutive events of a key together
 	slots   chan struct{} // one for each handler that may run
 	budget  *budget
-	upkeep  upkeep
+	upkeep  sharedTask
+	retries sharedTask
 	retrier *inbox.Retrier // nil unless the handler is an inbox
 	router  router         // nil unless the handler has several stores
 	pacer   pacer
@@ -103,7 +104,7 @@ func (s *Subscriber) RunPart(ctx context.Context, part Source) error {
 
 // runPart passes the part's lanes to attach before the first fetch.
 func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lanes)) error {
-	endUpkeep := s.upkeep.begin(ctx, s)
+	endUpkeep := s.beginUpkeep(ctx)
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	answering := context.WithoutCancel(ctx) // also while it drains
@@ -131,12 +132,13 @@ func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lane
 	l.consumerGone.Store(err != nil)
 	l.stop(answering)
 	defer time.AfterFunc(s.config.DrainTimeout, cancelWork).Stop()
-	defer endUpkeep(work)
-	l.running.Wait()
-	s.failing.release(ctx, l)
-	if shared, ok := part.(SharedSource); ok && err == nil {
-		logFailure(answering, s.config.Logger, shared.Flush(answering))
-	}
+	endUpkeep(work, func() {
+		l.running.Wait()
+		s.failing.release(ctx, l)
+		if shared, ok := part.(SharedSource); ok && err == nil {
+			logFailure(answering, s.config.Logger, shared.Flush(answering))
+		}
+	})
 	if cause := context.Cause(ctx); errors.Is(cause, outbox.ErrUnusable) {
 		err = errors.Join(err, cause)
 	}

@@ -6,15 +6,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 )
-
-// upkeep maintains the inbox and retries its waiting messages while any part is subscribed.
-type upkeep struct {
-	mu    sync.Mutex
-	parts int
-	work  context.Context // ends when running retries must be cancelled
-	stop  func(drain context.Context)
-}
 
 // Maintain runs the inbox's upkeep, retries and replays until ctx is done, and then waits for their
 // handlers as Run does. It is for a consumer that has no source, since Run includes this work.
@@ -22,43 +15,72 @@ func (s *Subscriber) Maintain(ctx context.Context) { s.maintain(ctx, context.Bac
 
 // maintain is Maintain, but also cancels the running handlers when work ends.
 func (s *Subscriber) maintain(ctx, work context.Context) {
-	end := s.upkeep.begin(ctx, s)
+	end := s.beginUpkeep(ctx)
 	<-ctx.Done()
 	drain, cancel := context.WithTimeout(work, s.config.DrainTimeout)
 	defer cancel()
-	end(drain)
+	end(drain, func() {})
 }
 
-// begin is called when a part starts, and end when it stops. For the last part, end waits for the
-// running retries, and cancels them when drain is done.
-func (u *upkeep) begin(ctx context.Context, s *Subscriber) (end func(drain context.Context)) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.parts++
-	if u.parts == 1 {
-		u.start(ctx, s)
+// beginUpkeep is called when a part starts, and end when the part stops fetching. If it was the
+// last part, no further retry starts, and the running ones are cancelled when drain is done. The
+// inbox's upkeep continues until those retries have ended, and awaitDeliveries has returned.
+func (s *Subscriber) beginUpkeep(
+	ctx context.Context,
+) (end func(drain context.Context, awaitDeliveries func())) {
+	ctx = incoming.WithSubscriber(ctx, &s.reader)
+	endUpkeep := s.upkeep.begin(ctx,
+		func(ctx context.Context) { inbox.Maintain(ctx, s.config.Logger, s.handler) })
+	endRetries := s.retries.begin(ctx, func(ctx context.Context) {
+		if s.retrier != nil {
+			s.retrier.Run(ctx)
+		}
+	})
+	return func(drain context.Context, awaitDeliveries func()) {
+		var retries sync.WaitGroup
+		retries.Go(func() { endRetries(drain) })
+		awaitDeliveries()
+		retries.Wait()
+		endUpkeep(drain)
+	}
+}
+
+// sharedTask is a function that runs once for all parts, while any part needs it.
+type sharedTask struct {
+	mu    longlock.Mutex // held while the task stops
+	parts int
+	work  context.Context // ends when the handlers that the task has started must be cancelled
+	stop  func(drain context.Context)
+}
+
+// begin starts run for the first part. For the last part, end cancels run's context and waits for
+// it to return.
+func (t *sharedTask) begin(
+	ctx context.Context, run func(context.Context),
+) (end func(drain context.Context)) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.parts++
+	if t.parts == 1 {
+		t.start(ctx, run)
 	}
 	return func(drain context.Context) {
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		u.parts--
-		if u.parts == 0 {
-			u.stop(drain)
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.parts--
+		if t.parts == 0 {
+			t.stop(drain)
 		}
 	}
 }
 
-func (u *upkeep) start(ctx context.Context, s *Subscriber) {
+func (t *sharedTask) start(ctx context.Context, run func(context.Context)) {
 	work, abort := context.WithCancel(context.WithoutCancel(ctx))
 	ctx, cancel := context.WithCancel(work)
-	u.work = work
+	t.work = work
 	var running sync.WaitGroup
-	decoding := incoming.WithSubscriber(ctx, &s.reader)
-	running.Go(func() { inbox.Maintain(decoding, s.config.Logger, s.handler) })
-	if s.retrier != nil {
-		running.Go(func() { s.retrier.Run(decoding) })
-	}
-	u.stop = func(drain context.Context) {
+	running.Go(func() { run(ctx) })
+	t.stop = func(drain context.Context) {
 		defer abort()
 		defer context.AfterFunc(drain, abort)()
 		cancel()

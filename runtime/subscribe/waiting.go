@@ -167,6 +167,6 @@ func (s *Subscriber) replay(
 func (s *Subscriber) attemptStored(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()
-	defer context.AfterFunc(s.upkeep.work, cancel)()
+	defer context.AfterFunc(s.retries.work, cancel)()
 	return s.attemptApart(ctx, d)
 }

@@ -239,3 +239,32 @@ func TestWaitingMessagesUseMostOfTheConcurrency(t *testing.T) {
 		w.Want("effects of a new event", store.Applied(label), 1)
 	})
 }
+
+func TestPauseStopsRetriesWhileADeliveryHangs(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var hangs atomic.Bool
+		var calls atomic.Int64
+		w.Start(slowWork(w, func(ctx context.Context) error {
+			calls.Add(1)
+			if hangs.CompareAndSwap(true, false) {
+				return simulate.Sleep(ctx, time.Hour)
+			}
+			return errors.New("a failure")
+		}), func(c *service.Config) { c.Subscriber.MaxRetryDelay = time.Minute })
+		store.Event()
+		simulate.Pass(5 * time.Minute)
+		// The waiting message is not due while the next event takes the turn to hang.
+		store.Exec("UPDATE inbox_hold SET due_at = due_at + 3600000000")
+		hangs.Store(true)
+		store.Event()
+		simulate.Pass(2 * time.Second)
+		w.Command(0, "inbox pause capturer"+write)
+		simulate.Pass(5 * time.Second)
+		before := calls.Load()
+		w.Command(0, "inbox retry-now --all"+write)
+		simulate.Pass(time.Minute)
+		w.Want("calls during the pause", calls.Load()-before, int64(0))
+	})
+}
