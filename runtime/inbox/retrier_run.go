@@ -28,7 +28,7 @@ func (r *Retrier) Run(ctx context.Context) {
 	slots := make(chan struct{}, r.config.Concurrency)
 	slowSlots := make(chan struct{}, max(1, cap(slots)/3))
 	if r.config.Replay != nil {
-		running.Go(func() { r.runReplays(ctx, slots) })
+		running.Go(func() { r.runReplays(ctx, newReplayWindow(cap(slowSlots), slots)) })
 	}
 	for ctx.Err() == nil {
 		limit := duePage + cap(slots) + r.slow.count()
@@ -85,19 +85,19 @@ func (r *Retrier) retry(ctx context.Context, h Hold) {
 }
 
 // runReplays starts the requested replays of each key until ctx is done, and waits for them.
-func (r *Retrier) runReplays(ctx context.Context, slots chan struct{}) {
+func (r *Retrier) runReplays(ctx context.Context, window *replayWindow) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var busy sync.Map // by Hold.ID
 	start := func(d DeadMessage) {
 		id := r.inbox.holdOf(&d.Message).ID
-		if _, isBusy := busy.Load(id); isBusy || !take(ctx, slots) {
+		if _, isBusy := busy.Load(id); isBusy || !window.enter(ctx) {
 			return
 		}
 		busy.Store(id, true)
 		running.Go(func() {
 			defer busy.Delete(id)
-			r.replay(ctx, d, slots)
+			r.replay(ctx, d, window)
 		})
 	}
 	for search := new(replaySearch); ctx.Err() == nil; pause(ctx, UpkeepInterval, nil) {
@@ -105,18 +105,20 @@ func (r *Retrier) runReplays(ctx context.Context, slots chan struct{}) {
 	}
 }
 
-// replay runs the replays of a key, for which the caller has taken a slot.
-func (r *Retrier) replay(ctx context.Context, first DeadMessage, slots chan struct{}) {
-	hasSlot := true
+// replay runs the replays of a key, for which the caller has entered the window.
+func (r *Retrier) replay(ctx context.Context, first DeadMessage, window *replayWindow) {
+	hasEntered := true
 	defer func() {
-		if hasSlot {
-			<-slots
+		if hasEntered {
+			window.leave()
 		}
 	}()
-	err := r.inbox.replayKey(ctx, first, r.config, func() bool {
-		<-slots
-		hasSlot = take(ctx, slots)
-		return hasSlot
+	config := r.config
+	config.Replay = window.observe(config.Replay)
+	err := r.inbox.replayKey(ctx, first, config, func() bool {
+		window.leave()
+		hasEntered = window.enter(ctx)
+		return hasEntered
 	})
 	if err != nil && ctx.Err() == nil {
 		r.config.Logger.WarnContext(ctx, "replaying dead messages failed; retrying",
