@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -54,11 +55,19 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	if now.failed != nil {
 		return i.fail(ctx, m, now.failed)
 	}
-	if now.wasSlow { // that time was its own, so a timeout must still cost an attempt
-		ctx = withArrival(ctx)
+	outcome, failed := i.apply(ctx, m, i.call)
+	if failed == nil {
+		return outcome, nil
 	}
-	return i.handle(ctx, m)
+	// The handler is slow, so the message may wait in the database, where it gets a whole timeout.
+	if now.wasSlow && !failed.Called && ctx.Err() == context.DeadlineExceeded {
+		failed.Called, failed.Err = true, fmt.Errorf("%w: %w", errShortOfTime, failed.Err)
+	}
+	return i.fail(ctx, m, failed)
 }
+
+// errShortOfTime marks a timeout that costs no attempt.
+var errShortOfTime = errors.New("the message spent part of its time in a batch that was too slow")
 
 // applyAll handles the fresh events among the deliveries in one transaction, and tells each of them
 // whether it is applied. If one fails, none is; nor if the batch is too slow, or if a handler ends

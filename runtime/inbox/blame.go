@@ -23,7 +23,7 @@ func isDenied(err error) bool { return handlertx.IsDenied(err) }
 // long is, even if the server closed its connection for that. A conflict's victim is not, nor is a
 // handler whose process is stopping.
 func (e *HandlerError) isTheMessages(ctx context.Context) bool {
-	if !e.Called || errors.Is(ctx.Err(), context.Canceled) ||
+	if !e.Called || errors.Is(ctx.Err(), context.Canceled) || errors.Is(e, errShortOfTime) ||
 		errors.Is(e, handlertx.ErrConflict) || handlertx.IsConflict(e) {
 		return false
 	}

@@ -153,6 +153,12 @@ func (s *sets) restrict(event chance, to company) {
 	s.company[event] = to
 }
 
+func (s *sets) restrictAll(members []*member, to company) {
+	for _, d := range members {
+		s.restrict(chanceOf(d.message, d.pass), to)
+	}
+}
+
 func (s *sets) companyOf(event chance) company {
 	s.mu.Lock()
 	defer s.mu.Unlock()

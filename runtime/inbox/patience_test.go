@@ -2,6 +2,7 @@ package inbox_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -129,5 +130,78 @@ func TestKeysOfASetThatWasTooSlowStillFormSets(t *testing.T) {
 		if got := calls.Load(); got > 10 {
 			t.Errorf("the handler was called %d times for four keys", got)
 		}
+	})
+}
+
+func TestSetWhoseHalvesFailSlowlyGivesUpOtherKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		handle := func(_ context.Context, all []inbox.Delivered[string]) error {
+			for _, d := range all {
+				if d.Event == "locked" {
+					time.Sleep(3 * time.Second)
+					return errors.New("lock timeout")
+				}
+			}
+			return nil
+		}
+		route := func(ctx context.Context, _ *memTx, m *outbox.Message) error {
+			return inbox.JoinSet(ctx, m, m.Key, handle)
+		}
+		i := inbox.New("books", inbox.Store[*memTx](newMemStore()),
+			map[string]inbox.Route[*memTx]{"x@1": route}).Configure(inbox.Config{Set: 500})
+		var running sync.WaitGroup
+		var applied atomic.Int64
+		for n := range 500 {
+			m := &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: fmt.Sprint(n)}
+			if n == 250 {
+				m.Key = "locked"
+			}
+			running.Go(func() {
+				if _, err := i.Handle(t.Context(), m); err == nil {
+					applied.Add(1)
+				}
+			})
+			synctest.Wait()
+		}
+		time.Sleep(10 * time.Second)
+		if got := applied.Load(); got != 499 {
+			t.Errorf("%d events of other keys were applied, want 499", got)
+		}
+		running.Wait()
+	})
+}
+
+func TestMessageIsNotParkedForTheTimeThatItLostInABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		route := func(ctx context.Context, _ *memTx, m *outbox.Message) error {
+			work := time.Millisecond
+			if m.Key == "slow" {
+				work = 6 * time.Second
+			}
+			select {
+			case <-time.After(work):
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		}
+		i := inbox.New("books", inbox.Store[*memTx](newMemStore()),
+			map[string]inbox.Route[*memTx]{"x@1": route}).
+			Configure(inbox.Config{Batch: 10, MaxAttempts: 1})
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
+		defer cancel()
+		var running sync.WaitGroup
+		for _, key := range []string{"a", "b", "c", "slow"} { // the last two share a batch
+			running.Go(func() {
+				m := &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: key}
+				outcome, err := i.Handle(ctx, m)
+				var failed *inbox.HandlerError
+				mayWait := errors.As(err, &failed) && failed.Called
+				if key == "slow" && (outcome != inbox.OutcomeFailed || !mayWait) {
+					t.Errorf("got %v, %v; want a failure that lets the message wait", outcome, err)
+				}
+			})
+			synctest.Wait()
+		}
+		running.Wait()
 	})
 }

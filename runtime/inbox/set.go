@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -66,28 +67,41 @@ func (i *Inbox[Tx]) handleInSet(
 // applySet applies members in one transaction, and bisects them if the handler fails. It leaves
 // those pending that must be handled singly, and their successors. It calls release if it is slow.
 func (i *Inbox[Tx]) applySet(members []*member, release func()) {
+	i.applyPart(members, release, time.Now())
+}
+
+// applyPart is applySet for a part of a set that began at the given time. If the parts fail slowly,
+// each key continues by itself.
+func (i *Inbox[Tx]) applyPart(members []*member, release func(), began time.Time) {
 	members = eligible(members)
 	if len(members) < 2 {
 		return
 	}
 	t := &setTx[Tx]{Inbox: i, members: members, release: release}
+	if time.Since(began) > minPatience {
+		t.giveUp(func() {})
+	}
+	if t.gaveUp.Load() {
+		i.sets.restrictAll(members, ownKey)
+		return
+	}
 	switch err := t.commit(); {
 	case err == nil:
 		t.settle()
 	case errors.Is(err, errExcluded):
-		i.applySet(t.admitted, release)
+		i.applyPart(t.admitted, release, began)
 	case !t.called: // such as an outage, or a claim that waited for another delivery
 		if isDenied(err) {
 			i.sets.refused.Store(&err)
 		}
 	case t.settleCommitted(err):
 	case t.gaveUp.Load():
-		t.restrict(ownKey)
+		i.sets.restrictAll(t.fresh, ownKey)
 	case errors.Is(err, context.DeadlineExceeded): // each half could take as long again
-		t.restrict(nobody)
+		i.sets.restrictAll(t.fresh, nobody)
 	default:
-		i.applySet(members[:len(members)/2], release)
-		i.applySet(members[len(members)/2:], release)
+		i.applyPart(members[:len(members)/2], release, began)
+		i.applyPart(members[len(members)/2:], release, began)
 	}
 }
 

@@ -78,12 +78,6 @@ func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
 	t.release()
 }
 
-func (t *setTx[Tx]) restrict(to company) {
-	for _, d := range t.fresh {
-		t.sets.restrict(chanceOf(d.message, d.pass), to)
-	}
-}
-
 // rowsOf returns the rows of those members that come from the database.
 func rowsOf(members []*member) (rows []*DeadMessage) {
 	for _, d := range members {
