@@ -14,8 +14,10 @@ import (
 
 // A producer may correct an event by sending another payload under the same id. The dead inbox has
 // one row for each event and version, and a message may be acknowledged only if that row holds it.
-// A correction therefore replaces a parked message. It cannot replace one that is waiting or
-// blocked, which may yet be applied in its place in the key, and stays with the broker until then.
+// A correction therefore replaces a parked message. It cannot replace one that waits in the
+// database, which may yet be applied in its place in the key, and stays with the broker until then.
+// If the key has no hold, the correction reaches its handler, and can block the key in place of the
+// first message.
 
 var errRowTaken = fmt.Errorf("another payload with this id is waiting: %w", ErrHeld)
 
@@ -26,7 +28,7 @@ func (d *DeadMessage) corrects(row *DeadMessage) bool {
 		!d.CreatedAt.Before(row.CreatedAt.Add(-time.Microsecond))
 }
 
-// findCorrected returns how many of the first messages can be stored, and the parked rows that they
+// findCorrected returns how many of the first messages can be stored, and the rows that they
 // replace.
 func (i *Inbox[Tx]) findCorrected(
 	ctx context.Context, all []DeadMessage,
@@ -54,7 +56,7 @@ func (i *Inbox[Tx]) findCorrected(
 		for _, row := range rows[d.ID] {
 			switch {
 			case d.ReplayID != uuid.Nil, !d.corrects(row): // for replays, see withOwnRow
-			case row.Blocking, row.Number == 0:
+			case row.Waiting(), row.Blocking && !d.Blocking, row.Number == 0:
 				return n, replaced, nil
 			default:
 				replaced = append(replaced, row)
