@@ -28,6 +28,7 @@ func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err erro
 	if err != nil {
 		return 0, err
 	}
+	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
 	return edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
 		if cmp.Or(r.Outcome, r.State) != StateDead {
 			return false, nil
@@ -98,13 +99,12 @@ func valueFromArgs(
 	return uuid.Nil, nil
 }
 
-// edit locks each job and calls f, and returns how often f returned true. It waits for a lock only
-// while it holds no other, so that it cannot deadlock with a business transaction.
+// edit locks each job in turn and calls f, and returns how often f returned true. It waits for a
+// lock only while it holds no other, so that it cannot deadlock with a business transaction.
 func edit(
 	ctx context.Context, db jobstore.DB, jobs []jobstore.Job,
 	f func(jobstore.Statements, *record) (bool, error),
 ) (total int, _ error) {
-	slices.SortFunc(jobs, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
 	for size := 100; len(jobs) > 0; {
 		var seen, n int
 		err := db.Transact(ctx, operatorIdle, func(s jobstore.Statements) error {

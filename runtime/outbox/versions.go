@@ -114,12 +114,27 @@ func (p publication) followAbandonedVersion(ctx context.Context, refusal error) 
 		return refusal // the next attempt looks again
 	}
 	for _, e := range dead.Events {
-		if e.Version != p.item.Version {
+		if e.Version == p.item.Version {
+			continue
+		}
+		if isOnlyUnknown(refusal) || !p.wasReplayedAfter(ctx, store, e.Replays) {
 			return Permanent(fmt.Errorf("%v; version %d of the event is a dead letter",
 				refusal, e.Version))
 		}
 	}
 	return refusal
+}
+
+// wasReplayedAfter reports whether an operator has replayed this row more than the given number of
+// times, and so has given it fresh attempts without its other version.
+func (p publication) wasReplayedAfter(
+	ctx context.Context, store storage.Operator, replays int32,
+) bool {
+	own, err := store.FindEvents(ctx, storage.FindEventsParams{
+		State: storage.StatePending, Limit: 1,
+		Filter: storage.Filter{IDs: []ID{p.item.ID}, Type: p.item.Type, Version: p.item.Version},
+	})
+	return err != nil || len(own.Events) > 0 && own.Events[0].Replays > replays
 }
 
 // discardMemory is how long a relay remembers a discarded row. The event's next version is tried as

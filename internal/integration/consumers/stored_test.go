@@ -104,6 +104,15 @@ func (s *suite[Tx]) testBlockedVersionIsParked() {
 	s.runUntil(i, "[2]", 2)
 }
 
+func (s *suite[Tx]) testRetryNowFindsTheFailingVersion() {
+	s.offer(inBothVersions(ofKey("k", 1)...)...)
+	execute(s.T, s.db, "UPDATE inbox_dead SET last_error = 'no stock' WHERE version = 1")
+	s.command("retry-now --error stock")
+	r, err := s.store.ListHolds(s.Context(), inbox.ListHoldsParams{Consumer: "books", Limit: 1})
+	must(s.T, err)
+	equal(s.T, "due", r.Holds[0].Due, true)
+}
+
 func (s *suite[Tx]) testStoredVersionIsIgnored() {
 	all := ofKey("k", 1, 2, 3)
 	all[1].Version = 2
@@ -147,6 +156,18 @@ func (s *suite[Tx]) testCorrections() {
 	equal(s.T, "acknowledged behind a waiting payload", s.offer(corrected(4)), 0)
 	equal(s.T, "waiting", stored(), "[3:true 9:true]")
 	s.runUntil(consumer(s.store, inbox.Config{}, s.book), "[3 9]", 0)
+}
+
+// testCorrectionBlocksInPlace has no hold, as with webhooks and the local transport.
+func (s *suite[Tx]) testCorrectionBlocksInPlace() {
+	first, corrected := ofKey("k", 1)[0], ofKey("k", 2)[0]
+	corrected.ID, corrected.CreatedAt = first.ID, first.CreatedAt
+	failing := consumer(s.store, blocking,
+		func(context.Context, Tx, *outbox.Message) error { return outbox.Permanent(errRefused) })
+	expect(s.T, failing, first, inbox.ErrBlocked)
+	expect(s.T, failing, corrected, inbox.ErrBlocked)
+	s.command("replay --all")
+	s.runUntil(consumer(s.store, blocking, s.book), "[2]", 0)
 }
 
 // measuringSets returns a set consumer that records the size of its largest set.

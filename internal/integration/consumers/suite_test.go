@@ -49,6 +49,8 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"versions are parked and replayed together": (*suite[Tx]).testVersionsAreOneUnit,
 		"blocked version behind another is parked":  (*suite[Tx]).testBlockedVersionIsParked,
 		"stored unknown version is ignored":         (*suite[Tx]).testStoredVersionIsIgnored,
+		"correction blocks in place of the first":   (*suite[Tx]).testCorrectionBlocksInPlace,
+		"retry-now finds the failing version":       (*suite[Tx]).testRetryNowFindsTheFailingVersion,
 		"correction is stored or not acknowledged":  (*suite[Tx]).testCorrections,
 		"stored messages drain in sets":             (*suite[Tx]).testStoredSets,
 		"claim checks its row":                      (*suite[Tx]).testClaimChecksRow,

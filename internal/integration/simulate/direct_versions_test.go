@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
@@ -92,6 +93,18 @@ func TestDirectEventInTwoVersionsDiesAndIsReplayedAsOne(t *testing.T) {
 		awaitEmptyOutbox(w, store)
 		w.Want("order after the replay", order(store, r.name, "a"), 21)
 		w.Want("dead letters after the replay", deadLetters(store), 0)
+	})
+}
+
+func TestDirectVersionThatIsReplayedAloneGetsItsAttempts(t *testing.T) {
+	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
+		store := startFailing(w, direct, r, outbox.OrderingKey)
+		awaitEmptyOutbox(w, store)
+		w.Command(0, "dead replay --type "+r.handles+write)
+		simulate.Pass(5 * time.Second)
+		r.failWith(nil)
+		awaitEmptyOutbox(w, store)
+		w.Want("order after the replay", order(store, r.name, "a"), 21)
 	})
 }
 

@@ -28,6 +28,8 @@ type Row struct {
 	Revision int64
 
 	key messageKey // set if changing the row could let later messages of its key run
+	// lastFirst is set for a job that is to be cancelled, which would let later jobs of its key run.
+	lastFirst bool
 }
 
 // sortRows puts rows in the order in which to change them. The store lists dead letters by time
@@ -57,7 +59,7 @@ var Changes = map[string]Change{
 	"inbox discard":    {"dead message", "discarded", deadMessages, discardAndRelease},
 	"inbox retry-now":  {"failing message", "made due", retryCandidates, retryMessages},
 	"inbox park":       {"message", "parked", heldMessages(parkable), parkAndRelease},
-	"jobs cancel":      {"job", "cancelled", jobsWhere(unfinished), onJobs(jobs.Cancel)},
+	"jobs cancel":      {"job", "cancelled", unfinishedJobs, onJobs(jobs.Cancel)},
 	"jobs run-now":     {"waiting job", "made due", waitingJobs, onJobs(jobs.RunNow)},
 	"jobs replay":      {"dead job", "replayed", jobsWhere(replayable), onJobs(jobs.Replay)},
 	"jobs discard":     {"dead job", "discarded", jobsWhere(dead), onJobs(jobs.Discard)},
@@ -175,8 +177,12 @@ func discardMessages(ctx context.Context, o storage.Operator, rows []Row) (int, 
 }
 
 func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	numbers, err := withOtherVersions(ctx, o, rows) // any of them may be first in the key
+	if err != nil {
+		return 0, err
+	}
 	r, err := o.(inbox.Operator).RetryWaitingMessages(ctx,
-		inbox.WaitingMessagesParams{Numbers: column(rows, number)})
+		inbox.WaitingMessagesParams{Numbers: numbers})
 	return r.Changed, err
 }
 
@@ -204,6 +210,14 @@ func waitingJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, e
 		return j.State == jobs.StateReady && j.At.After(now) &&
 			(j.Attempts > 0 || len(s.IDs) > 0 || s.Delayed)
 	})(ctx, o, s)
+}
+
+func unfinishedJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
+	rows, err := jobsWhere(unfinished)(ctx, o, s)
+	for n := range rows {
+		rows[n].lastFirst = true
+	}
+	return rows, err
 }
 
 func jobsWhere(

@@ -84,3 +84,28 @@ func heldAmong(
 		}
 	}
 }
+
+// withOtherVersions returns the numbers of the rows, and of those other versions of their events
+// that wait for the same consumer.
+func withOtherVersions(ctx context.Context, o storage.Operator, rows []Row) ([]int64, error) {
+	selected := map[int64]bool{}
+	for _, row := range rows {
+		selected[row.Seq] = true
+	}
+	events, versions := map[messageKey]bool{}, map[messageKey][]int64{}
+	s := Selection{Filter: storage.Filter{IDs: column(rows, id)}, MessageState: inbox.StateAny}
+	_, err := messagesWhere(ctx, o, s, func(m inbox.DeadMessage) bool {
+		event := messageKey{consumer: m.Consumer, event: m.ID}
+		if selected[m.Number] {
+			events[event] = true
+		} else if m.Blocking {
+			versions[event] = append(versions[event], m.Number)
+		}
+		return false
+	})
+	numbers := column(rows, number)
+	for event := range events {
+		numbers = append(numbers, versions[event]...)
+	}
+	return numbers, err
+}

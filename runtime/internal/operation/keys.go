@@ -53,7 +53,10 @@ func sortByKey(rows []Row) {
 		first[row.key] = row.Seq
 	}
 	place := func(r Row) int64 {
-		if r.key == (messageKey{}) {
+		switch {
+		case r.lastFirst:
+			return 0
+		case r.key == messageKey{}:
 			return r.Seq
 		}
 		return first[r.key]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -42,6 +43,14 @@ type Step func(ctx context.Context, limit int) (changed int, more bool, err erro
 func InBatches[T any](
 	selectAll func(context.Context) ([]T, error), apply func(context.Context, []T) (int, error),
 ) Step {
+	return inBatches(selectAll, apply, func(_ []T, limit int) int { return limit })
+}
+
+// inBatches is InBatches with a function that may make the next batch larger than its limit.
+func inBatches[T any](
+	selectAll func(context.Context) ([]T, error), apply func(context.Context, []T) (int, error),
+	size func(rest []T, limit int) int,
+) Step {
 	var rows []T
 	return func(ctx context.Context, limit int) (n int, more bool, err error) {
 		if rows == nil {
@@ -49,7 +58,7 @@ func InBatches[T any](
 				return 0, false, err
 			}
 		}
-		batch := rows[:min(limit, len(rows))]
+		batch := rows[:size(rows, min(limit, len(rows)))]
 		rows = rows[len(batch):]
 		n, err = apply(ctx, batch)
 		return n, len(rows) > 0, err
@@ -59,12 +68,25 @@ func InBatches[T any](
 // Step returns a Step that applies the change to the rows that selectAll returns.
 func (c Change) Step(o storage.Operator, selectAll func(context.Context) ([]Row, error)) Step {
 	k := &keyedChange{Change: c, store: o}
-	return InBatches(func(ctx context.Context) (_ []Row, err error) {
+	return inBatches(func(ctx context.Context) (_ []Row, err error) {
 		k.rest, err = selectAll(ctx)
 		sortRows(k.rest)
 		sortByKey(k.rest)
 		return k.rest, err
-	}, k.apply)
+	}, k.apply, wholeEvents)
+}
+
+// wholeEvents extends a batch of the first rows until it splits no event's versions. Rows of other
+// keys can lie between the versions, so it looks some way ahead.
+func wholeEvents(rows []Row, size int) int {
+	const reach = 64
+	for next := size; next < min(len(rows), size+reach); next++ {
+		isSameEvent := func(r Row) bool { return r.Event == rows[next].Event }
+		if slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
+			size = next + 1
+		}
+	}
+	return size
 }
 
 // Run calls next until no rows remain, changing at most rate rows a second unless rate is 0. After

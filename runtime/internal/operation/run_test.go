@@ -1,0 +1,45 @@
+package operation
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// batchesOf returns the batches in which a change with a limit of two visits rows of these events.
+func batchesOf(t *testing.T, lastFirst bool, events ...byte) string {
+	var rows []Row
+	for n, event := range events {
+		at := storage.Position{Seq: int64(n + 1), Event: outbox.ID{event}}
+		rows = append(rows, Row{Position: at, lastFirst: lastFirst})
+	}
+	var batches [][]int64
+	c := Change{Apply: func(_ context.Context, _ storage.Operator, batch []Row) (int, error) {
+		batches = append(batches, column(batch, number))
+		return len(batch), nil
+	}}
+	next := c.Step(nil, func(context.Context) ([]Row, error) { return rows, nil })
+	for more := true; more; {
+		var err error
+		if _, more, err = next(t.Context(), 2); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return fmt.Sprint(batches)
+}
+
+func TestABatchHoldsAllVersionsOfAnEvent(t *testing.T) {
+	got := batchesOf(t, false, 'a', 'b', 'c', 'b', 'd', 'e', 'f')
+	if want := "[[1 2 3 4] [5 6] [7]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestJobsAreCancelledFromTheLastToTheFirst(t *testing.T) {
+	if got, want := batchesOf(t, true, 'a', 'b', 'c'), "[[3 2] [1]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
