@@ -92,7 +92,7 @@ var (
 var features = map[string]int{
 	"local": 25, "independent": 30, "replicas": 40, "stores": 15, "batch": 35, "set": 35,
 	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
-	"room": 10, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
+	"room": 15, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
 	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
 	"strict": 25, "poison": 30,
 	"fail": 70, "permanent": 60, "slow": 25, "hang": 35, "panic": 20,
@@ -169,7 +169,7 @@ func (c chooser) settings() settings {
 		Retention:     option(c, "retention", 2*time.Hour),
 		HandleTimeout: option(c, "timeout", 20*time.Second, 2*time.Minute),
 		MaxRetryDelay: option(c, "patient", 10*time.Second),
-		MaxWaiting:    option(c, "room", -1, 10),
+		MaxWaiting:    option(c, "room", -1, 3, 10),
 		Latency:       option(c, "latency", 20*time.Millisecond, 250*time.Millisecond),
 	}
 	if s.Set > 0 {
@@ -189,7 +189,11 @@ func (c chooser) episode(s settings) (steps []step) {
 		keys[0] = ""
 	}
 	for _, key := range keys {
-		add(c.post(key, c.fault()))
+		first := c.post(key, c.fault())
+		add(first)
+		if first.Fault == "hang" && c.IntN(2) == 0 { // until the message has been stored
+			steps[len(steps)-1].Then += cmp.Or(s.HandleTimeout, 5*time.Minute)
+		}
 		if c.has["load"] && key != "" && c.IntN(4) == 0 {
 			add(step{
 				Do: "load", Key: key, N: s.load(), For: time.Minute, Versions: s.Release.one(),
@@ -219,7 +223,12 @@ func (c chooser) episode(s settings) (steps []step) {
 		case n < 14 && c.has["aborts"]:
 			add(step{Do: "abort", Key: key, N: 1, Versions: c.versions()})
 		default:
-			add(c.command(key))
+			command := c.command(key)
+			add(command)
+			if strings.HasPrefix(command.Do, "inbox park") && c.has["replay"] && c.IntN(2) == 0 {
+				steps[len(steps)-1].Then += pick(c, 0, 4*tick)
+				add(step{Do: "inbox replay", Key: key}) // perhaps before the repair
+			}
 		}
 	}
 	if c.IntN(3) == 0 {
