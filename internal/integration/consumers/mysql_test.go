@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
@@ -68,4 +69,21 @@ func TestMySQLStrictHandlerDoesNotBlockANewHold(t *testing.T) {
 		expect(t, books, first, inbox.OutcomeDuplicate)
 		expect(t, books, second, inbox.ErrHeld)
 	}
+}
+
+func TestMySQLStrictRetryDoesNotLockItsRow(t *testing.T) {
+	t.Parallel()
+	db := mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t)
+	s := &suite[*sql.Tx]{T: t, store: events.NewStore(db), db: db}
+	s.offer(ofKey("k", 1)...)
+	s.command("retry-now --all")
+	locking := make(chan error, 1)
+	i := consumer(s.store, inbox.Config{Isolation: "serializable"},
+		func(ctx context.Context, _ *sql.Tx, _ *outbox.Message) error {
+			_, err := db.ExecContext(ctx, "SELECT number FROM inbox_dead FOR UPDATE NOWAIT")
+			locking <- err
+			return nil
+		})
+	must(t, i.Upkeep(t.Context()))
+	must(t, eventually.Receive(t, "the retry", locking))
 }

@@ -98,7 +98,7 @@ func (s *Store) ChangeHeld(
 func (s *Store) ReadStates(
 	ctx context.Context, tx Tx, p inbox.WaitingMessagesParams,
 ) (inbox.ReadHeldResult, error) {
-	rows, err := queriesOn(tx).ReadMessageStates(ctx, toList(p.Numbers))
+	rows, err := s.readStates(ctx, queriesOn(tx), toList(p.Numbers))
 	states := adapter.Map(rows, func(r *outboxdb.ReadMessageStatesRow) inbox.DeadMessage {
 		return inbox.DeadMessage{
 			Number: r.Number, Blocking: fromBool(r.Blocking), Replays: int32(r.Replays),

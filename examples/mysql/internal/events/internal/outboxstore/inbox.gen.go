@@ -288,6 +288,21 @@ func (s *Store) isHeld(ctx context.Context, db *queries, p inbox.ClaimParams) (h
 	return held, known
 }
 
+// readStates reads on another connection if db is above READ COMMITTED, where the read would lock
+// the rows or start the handler's snapshot.
+func (s *Store) readStates(
+	ctx context.Context, db *queries, numbers []int64,
+) (rows []*outboxdb.ReadMessageStatesRow, err error) {
+	read := func(ctx context.Context, conn innodb.Querier) (err error) {
+		rows, err = queriesOn(conn).ReadMessageStates(ctx, numbers)
+		return err
+	}
+	if innodb.MayHaveSnapshot(db.conn.Querier) && s.server.Aside(ctx, read) {
+		return rows, nil
+	}
+	return db.ReadMessageStates(ctx, numbers)
+}
+
 func (s *Store) claimEvents(
 	ctx context.Context, db *queries, p inbox.ClaimAllParams,
 ) (fresh [][]byte, err error) {
