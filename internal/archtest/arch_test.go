@@ -68,6 +68,7 @@ var imports = []struct {
 		root + "/runtime/internal/external"}},
 	{"runtime/subscribe", []string{root + "/runtime/backoff", root + "/runtime/cloudevents",
 		root + "/runtime/internal/logs", root + "/runtime/internal/ambient",
+		root + "/runtime/internal/longlock",
 		"github.com/google/uuid", root + "/runtime/internal/external",
 		root + "/runtime/inbox", root + "/runtime/outbox", root + "/runtime/payload",
 		root + "/runtime/health", root + "/runtime/internal/broker",

@@ -28,7 +28,7 @@ func Cancel(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	// A key's first job comes last, or runners would start its successors before they are cancelled.
+	// A key's first job comes last, or its successors would start before they are cancelled.
 	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(b.Seq, a.Seq) })
 	n, err := edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
 		if !r.State.Unfinished() {

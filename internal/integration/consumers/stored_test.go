@@ -104,7 +104,7 @@ func (s *suite[Tx]) testBlockedVersionIsParked() {
 	s.runUntil(i, "[2]", 2)
 }
 
-func (s *suite[Tx]) testRetryNowFindsTheFailingVersion() {
+func (s *suite[Tx]) testRetryNowFindsAnyVersion() {
 	s.offer(inBothVersions(ofKey("k", 1)...)...)
 	execute(s.T, s.db, "UPDATE inbox_dead SET last_error = 'no stock' WHERE version = 1")
 	s.command("retry-now --error stock")

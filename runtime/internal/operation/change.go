@@ -28,7 +28,7 @@ type Row struct {
 	Revision int64
 
 	key messageKey // set if changing the row could let later messages of its key run
-	// lastFirst is set for a job that is to be cancelled, which would let later jobs of its key run.
+	// lastFirst is set for a job whose cancellation would let later jobs of its key run.
 	lastFirst bool
 }
 
