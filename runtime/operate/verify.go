@@ -143,7 +143,8 @@ func (v *verification) clock(now time.Time) error {
 	return v.report("clock")
 }
 
-// notifications checks that a relay here would be woken by other processes.
+// notifications checks that a relay here would be woken by other processes. Polling loses nothing,
+// and is the only choice behind a pooler, so a failure is a warning.
 func (v *verification) notifications(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
 	defer cancel()
@@ -155,8 +156,8 @@ func (v *verification) notifications(ctx context.Context) error {
 	if arrived || errors.Is(err, storage.ErrUnsupported) {
 		return v.report("notifications")
 	}
-	return v.report("notifications", fmt.Sprintf("%v; events from other processes arrive up "+
-		"to one PollInterval late", err))
+	return v.warn("notifications", []string{fmt.Sprintf("%v; events from other processes arrive "+
+		"up to one PollInterval late", err)})
 }
 
 // payloads reads what is in the database with the code of this release: what waits, what is dead,

@@ -87,8 +87,9 @@ func TestOperatorsPauseShowAndVerify(t *testing.T) {
 		w.want("paused", jobstest.Drain(t, w.store, w.chores(nil)).Done, 0)
 		w.operate(0, "1 queue was resumed", "jobs resume chores"+apply)
 		w.want("resumed", jobstest.Drain(t, w.store, w.chores(nil)).Done, 1)
-		if engine != "pgbouncer" { // which fails the check of notifications
-			w.operate(0, "ok +jobs", "verify")
+		w.operate(0, "ok +jobs", "verify")
+		if engine == "pgbouncer" {
+			w.operate(0, "WARNING +notifications", "verify")
 		}
 		for _, c := range [][2]string{
 			{"payload = substr(payload, 2)", "cannot read job " + id},
