@@ -32,6 +32,13 @@
 // Handlers and Transact run with autocommit off. Other enqueues check their transaction with SET
 // TRANSACTION READ WRITE, which the server rejects inside one.
 //
+// # Transactions that end early
+//
+// A handler's savepoint is lost both if the handler commits and if the server rolls back after a
+// deadlock. Only the second may be retried. The session's statement counters tell them apart, so
+// the store reads the counters before a handler and again if the savepoint is lost. A connection
+// passes from one successful handler to the next, which saves the first read under load.
+//
 // # Crashes and switchovers
 //
 // Without a synchronous binary log, InnoDB can show a commit before it is durable. The relay then

@@ -16,6 +16,7 @@ const (
 	noSuchTable   = "1146"
 	noVariable    = "1193"
 	lockTimeout   = "1205"
+	tooManyLocks  = "1206"
 	deadlock      = "1213"
 	readOnly      = "1290"
 	readOnlyTx    = "1792"

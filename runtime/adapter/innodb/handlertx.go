@@ -19,14 +19,15 @@ import (
 // writes after the end of the transaction are rolled back.
 type handlerTx struct {
 	tx     *sql.Tx
+	conn   *handlerConn
 	strict bool
 	end    func() bool // see handlertx.Expire
 }
 
 func (s *Server) begin(
-	ctx context.Context, conn *sql.Conn, o session, f func(handlerTx) error,
+	ctx context.Context, conn *handlerConn, o session, f func(handlerTx) error,
 ) error {
-	return s.inSession(ctx, conn, o, func() error {
+	return s.inSession(ctx, conn.Conn, o, func() error {
 		life, abort := context.WithCancel(context.WithoutCancel(ctx))
 		defer abort()
 		detach := context.AfterFunc(ctx, abort)
@@ -34,12 +35,13 @@ func (s *Server) begin(
 		if !detach() || err != nil {
 			return cmp.Or(ctx.Err(), err)
 		}
+		conn.count()
 		end, stop := handlertx.Expire(ctx, tx)
 		defer stop()
 		defer func() { _ = tx.Rollback() }() // without effect after a commit
 		running.Store(tx, cmp.Or(o.isolation, s.settings.Load().isolation()))
 		defer running.Delete(tx)
-		return f(handlerTx{tx, o.isolation != readCommitted, end})
+		return f(handlerTx{tx, conn, o.isolation != readCommitted, end})
 	})
 }
 
@@ -54,22 +56,60 @@ const (
 func (s *Server) beginHandler(
 	ctx context.Context, o handlertx.Options, f func(handlerTx) error,
 ) error {
-	return withoutValues(s.WithConn(ctx, func(conn *sql.Conn) error {
-		if s.settings.Load() == nil {
-			if err := s.inspect(ctx, conn); err != nil {
-				return err
-			}
+	if conn := s.kept.take(); conn != nil {
+		begun := false
+		err := s.handleOn(ctx, conn, o, func(t handlerTx) error { begun = true; return f(t) })
+		if begun { // otherwise the connection has broken, which the pool would have noticed
+			return err
 		}
-		lock := "'outboxgen " + rand.Text() + "'"
-		err := s.begin(ctx, conn, session{
-			isolation: s.isolation(o), idle: seconds(o.Idle), after: restoreVariables,
-			before: saveVariables + ", @outboxgen = GET_LOCK(" + lock + ", 0)",
-		}, f)
-		if err != nil && conn.Raw(func(any) error { return nil }) != nil {
-			go s.kill(ctx, lock)
-		}
+	}
+	conn, err := s.primaryConn(ctx)
+	if err != nil {
 		return err
-	}))
+	}
+	return s.handleOn(ctx, &handlerConn{Conn: conn}, o, f)
+}
+
+// handleOn runs a handler's transaction, and then keeps or releases conn.
+func (s *Server) handleOn(
+	ctx context.Context, conn *handlerConn, o handlertx.Options, f func(handlerTx) error,
+) (err error) {
+	committed := false
+	defer func() {
+		s.discardIfDemoted(conn.Conn, err)
+		if !committed || !s.kept.keep(conn, s.pool) {
+			_ = conn.Close()
+		}
+	}()
+	if err := s.prepare(ctx, conn, o); err != nil {
+		return err
+	}
+	lock := "'outboxgen " + rand.Text() + "'"
+	err = s.begin(ctx, conn, session{
+		isolation: s.isolation(o), idle: seconds(o.Idle), after: restoreVariables,
+		before: saveVariables + ", @outboxgen = GET_LOCK(" + lock + ", 0)",
+	}, f)
+	if err != nil && isClosed(conn.Conn) {
+		go s.kill(ctx, lock)
+	}
+	committed = err == nil
+	return withoutValues(err)
+}
+
+// prepare checks a connection, and reads its counters unless the transaction is the store's own.
+func (s *Server) prepare(ctx context.Context, conn *handlerConn, o handlertx.Options) (err error) {
+	if conn.uses > 0 { // a switchover may have been noticed since
+		if ok, err := s.primary.check(ctx, conn.Conn, false); !ok {
+			return cmp.Or(err, errReadOnly)
+		}
+	}
+	if s.settings.Load() == nil {
+		err = s.inspect(ctx, conn.Conn)
+	}
+	if err == nil && conn.expected == nil && o.Owner != "" {
+		conn.expected, err = readCounters(ctx, conn.Conn)
+	}
+	return err
 }
 
 // kill ends the session that holds a named lock. The driver abandons a statement by closing its
@@ -135,27 +175,37 @@ func (t handlerTx) Commit(ctx context.Context) error {
 	if err := t.tx.Commit(); err != nil {
 		return commitError{handlertx.Expired(ctx, err)}
 	}
+	t.conn.count()
 	return nil
 }
 
 // Diagnose leaves a lost connection to inSession.
 func (t handlerTx) Diagnose(ctx context.Context, cause error) handlertx.State {
-	if is(cause, deadlock, recordChanged) {
+	conflict := is(cause, deadlock, recordChanged)
+	var level, last, text string
+	ended := !errors.As(cause, new(commitError))
+	if ended {
+		// A handler may replace the driver's error, so the server is asked for the last one.
+		_ = t.tx.QueryRowContext(ctx, "SHOW ERRORS LIMIT 1").Scan(&level, &last, &text)
+		ended = t.Undo(ctx) == handlertx.ErrEnded || ctx.Err() != nil && t.end()
+	}
+	if !ended && conflict {
 		return handlertx.Conflicted
 	}
-	if errors.As(cause, new(commitError)) {
+	if !ended {
 		return handlertx.Failed
 	}
-	// A handler may replace the driver's error, so the server is asked for the last one.
-	var level, last, text string
-	_ = t.tx.QueryRowContext(ctx, "SHOW ERRORS LIMIT 1").Scan(&level, &last, &text)
-	switch {
-	case t.Undo(ctx) != handlertx.ErrEnded && (ctx.Err() == nil || !t.end()):
-		return handlertx.Failed
-	case last == deadlock, last == recordChanged:
+	switch by := t.conn.whoEnded(ctx, t.tx); {
+	case by == handlerCommit: // even if a deadlock followed
+		return handlertx.Ended
+	case conflict, last == deadlock, last == recordChanged:
 		return handlertx.Conflicted
 	case last == lockTimeout, is(cause, lockTimeout): // with innodb_rollback_on_timeout
 		return handlertx.Failed
+	case last == tooManyLocks, is(cause, tooManyLocks): // which a retry would meet again
+		return handlertx.Failed
+	case by == serverRollback:
+		return handlertx.Conflicted
 	}
 	return handlertx.Ended
 }

@@ -67,11 +67,10 @@ func (p *primary) check(ctx context.Context, conn *sql.Conn, replace bool) (bool
 	err := conn.QueryRowContext(ctx,
 		"SELECT @@read_only, @@innodb_read_only, @@server_id, @@hostname, @@port LIMIT 1",
 	).Scan(&readOnly, &engineReadOnly, &id, &host, &port)
-	on := func(value string) bool { return value != "0" && value != "OFF" }
 	switch {
 	case err != nil:
 		return false, err
-	case on(readOnly) || on(engineReadOnly):
+	case isOn(readOnly) || isOn(engineReadOnly):
 		p.doubt()
 		return false, fmt.Errorf("read_only is ON: %w", errReadOnly)
 	case !p.accept(id+" "+host+" "+port, replace):
@@ -80,6 +79,8 @@ func (p *primary) check(ctx context.Context, conn *sql.Conn, replace bool) (bool
 	checked.Store(key, nil)
 	return true, nil
 }
+
+func isOn(value string) bool { return value != "0" && value != "OFF" }
 
 // primaryConn returns a connection to the primary, and closes any others that the pool offers
 // first. Once the idle connections are used up, the server of a new one becomes the primary.

@@ -30,6 +30,7 @@ type Server struct {
 	isMariaDB atomic.Pointer[bool] // nil until known
 
 	primary primary
+	kept    keptConns
 
 	mu             sync.Mutex
 	mark, restarts int64 // see Incarnation
@@ -69,11 +70,16 @@ func (s *Server) WithConn(ctx context.Context, f func(*sql.Conn) error) error {
 		return err
 	}
 	defer func() { _ = conn.Close() }()
-	if err = f(conn); demoted(err) {
+	err = f(conn)
+	s.discardIfDemoted(conn, err)
+	return err
+}
+
+func (s *Server) discardIfDemoted(conn *sql.Conn, err error) {
+	if demoted(err) {
 		s.primary.doubt()
 		discard(conn)
 	}
-	return err
 }
 
 // Aside calls f, for a handler, with one of the connections that handlers leave free, and reports

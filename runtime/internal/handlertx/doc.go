@@ -16,10 +16,9 @@
 // # Conflicts
 //
 // If a handler replaces the driver's error, the store still finds a deadlock or serialisation
-// failure on pgx, and on MySQL if no other statement followed it. A handler behind an endpoint's
-// middleware is not called again, because routers keep their progress in the request. On PostgreSQL
-// above READ COMMITTED, a lock on a job's row replaces its lease during the transaction, which
-// takes five more round trips.
+// failure on pgx and on MySQL. A handler behind an endpoint's middleware is not called again,
+// because routers keep their progress in the request. On PostgreSQL above READ COMMITTED, a lock on
+// a job's row replaces its lease during the transaction, which takes five more round trips.
 //
 // # Round trips on pgx
 //

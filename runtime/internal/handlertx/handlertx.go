@@ -89,6 +89,9 @@ func (r Runner[T]) try(ctx context.Context, o Options, w Work[T]) (again bool, e
 		switch state := tx.Diagnose(ctx, err); {
 		case state == Conflicted, state == Failed && err == ErrConflict:
 			again = tx.Strict() && (o.Repeatable || !called)
+			if errors.Is(err, ErrEnded) { // the server ended the transaction, not the handler
+				return ErrConflict
+			}
 			return mark(ErrConflict, err)
 		case state == Lost && !IsCancelled(err):
 			return mark(ErrConnectionLost, err)
