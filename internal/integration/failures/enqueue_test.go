@@ -46,7 +46,7 @@ func TestHoweverManyEventsAreEnqueuedTheirRowsAreTheSame(t *testing.T) {
 		"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
 	rows := map[string]string{}
 	for name, split := range map[string]int{
-		"inserted": outbox.CopyThreshold - 1, "copied": len(list),
+		"singly": 1, "together": len(list),
 	} {
 		tx := w.begin()
 		for from := 0; from < len(list); from += split {
@@ -65,8 +65,8 @@ func TestHoweverManyEventsAreEnqueuedTheirRowsAreTheSame(t *testing.T) {
 		w.must(tx.Rollback(t.Context()))
 		rows[name] = text
 	}
-	w.equal("rows", strings.Count(rows["copied"], "\n")+1, len(list))
-	w.equal("what was copied", rows["copied"], rows["inserted"])
+	w.equal("rows", strings.Count(rows["together"], "\n")+1, len(list))
+	w.equal("what was enqueued together", rows["together"], rows["singly"])
 }
 
 func TestEnqueueingNothingDoesNothing(t *testing.T) {
@@ -90,6 +90,26 @@ func TestEnqueueingNeedsNoRightButToInsert(t *testing.T) {
 		w.must(tx.Commit(t.Context()))
 	}
 	w.equal("pending", w.pending(), 3+outbox.CopyThreshold)
+}
+
+func TestAnyNumberOfEventsIsEnqueuedUnderRowLevelSecurity(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	role := w.role()
+	w.exec(`GRANT INSERT ON outbox TO ` + role + `;
+		ALTER TABLE outbox ENABLE ROW LEVEL SECURITY;
+		CREATE POLICY producing ON outbox FOR INSERT TO ` + role + ` WITH CHECK (true)`)
+	pool := w.as(role)
+	store := events.NewStore(pool)
+	enqueue := func(n int) func(pgx.Tx) error {
+		return func(tx pgx.Tx) error {
+			_, err := store.Enqueue(t.Context(), tx, manyThings(n)...)
+			return err
+		}
+	}
+	w.must(pgx.BeginFunc(t.Context(), pool, enqueue(16)))
+	w.must(store.Transact(t.Context(), enqueue(5002))) // more than one statement takes
+	w.equal("pending", w.pending(), 5018)
 }
 
 // enqueuer enqueues an event within tx. An invalid header makes the event invalid.
