@@ -1,6 +1,7 @@
 package mysql_test
 
 import (
+	"context"
 	"database/sql"
 	"fmt"
 	"net/http"
@@ -18,7 +19,7 @@ func TestAnOrderDeliveredTwiceReservesStockOnce(t *testing.T) {
 	t.Parallel()
 	ctx, db := t.Context(), openShop(t)
 	store := mysql.NewStore(db)
-	check(t, store.Transact(ctx, func(tx *sql.Tx) error {
+	check(t, store.Atomically(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		return mysql.PlaceOrder(ctx, store, tx, uuid.New())
 	}))
 	var broker outboxtest.RecordingPublisher

@@ -1,6 +1,7 @@
 package orders_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -17,7 +18,9 @@ func TestRelayPublishesACommittedOrder(t *testing.T) {
 	ctx := t.Context()
 	store := events.NewStore(openShop(t)) // one for each database
 	shop := orders.NewShop(store)
-	check(store.Transact(ctx, func(tx pgx.Tx) error { return shop.PlaceOrder(ctx, tx, twoMugs()) }))
+	check(store.Atomically(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		return shop.PlaceOrder(ctx, tx, twoMugs())
+	}))
 
 	var broker outboxtest.RecordingPublisher
 	if n := relayOnce(ctx, store, &broker).Published; n != 1 {
@@ -54,7 +57,9 @@ func TestDeadLetterIsPublishedAfterAReplay(t *testing.T) {
 	ctx := t.Context()
 	store := events.NewStore(openShop(t))
 	shop := orders.NewShop(store)
-	check(store.Transact(ctx, func(tx pgx.Tx) error { return shop.PlaceOrder(ctx, tx, twoMugs()) }))
+	check(store.Atomically(ctx, func(ctx context.Context, tx pgx.Tx) error {
+		return shop.PlaceOrder(ctx, tx, twoMugs())
+	}))
 
 	relayOnce(ctx, store, &outboxtest.FaultyPublisher{
 		Decide: func(*outbox.Message) outboxtest.Fault { return outboxtest.RefuseForGood },

@@ -57,7 +57,8 @@ func TestInventorySaysWhatIsReserved(t *testing.T) {
 
 	e := placed(twoMugs())
 	handling := events.InventoryTx{Tx: tx, Message: outboxtest.Message(t, e)}
-	if err := (orders.Inventory{}).HandleOrderPlacedV1(t.Context(), handling, e); err != nil {
+	ctx := outboxtest.InTx(t, store, tx)
+	if err := (orders.Inventory{}).HandleOrderPlacedV1(ctx, handling, e); err != nil {
 		t.Fatal(err)
 	}
 

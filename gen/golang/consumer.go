@@ -137,7 +137,10 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	if former := g.catalogue.FormerEvents; len(former) > 0 {
 		known = append(known, pair("Former", texts(former)))
 	}
-	fields := []jen.Code{pair("Catalogue", inbox("Catalogue").Values(known...))}
+	fields := []jen.Code{
+		pair("Catalogue", inbox("Catalogue").Values(known...)),
+		pair("Emits", emitsList(c.Emits, c.Enqueues)),
+	}
 	add := func(isSet bool, name string, value func() jen.Code) {
 		if isSet {
 			fields = append(fields, pair(name, value()))
@@ -254,6 +257,20 @@ func (g *generator) route(c *catalogue.Consumer, e *catalogue.Event, name string
 		Error().
 		Block(append(lifting, jen.Return(call))...)
 	return jen.Lit(name).Op(":").Add(inbox("RouteTo")).Call(handle)
+}
+
+// emitsList makes:
+//
+//	[]string{"stock.reserved@1", "receipt.send@1"}
+func emitsList(events []*catalogue.Event, jobs []*catalogue.Job) jen.Code {
+	var names []string
+	for _, e := range events {
+		names = append(names, e.TypeName())
+	}
+	for _, j := range jobs {
+		names = append(names, j.TypeName())
+	}
+	return texts(names)
 }
 
 // messageParam makes the parameter:

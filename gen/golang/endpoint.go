@@ -64,6 +64,7 @@ func (g *generator) endpointValue(e *catalogue.Endpoint) jen.Code {
 	add(ignore != nil, "Ignore", texts(ignore))
 	add(len(e.Headers) > 0, "Headers", texts(e.Headers))
 	add(errs != nil, "Errors", jen.Index().Op("*").Add(idempotency("Error"), valueLines(errs...)))
+	add(true, "Emits", emitsList(e.Emits, e.Enqueues))
 	add(true, "TTL", timeSpan(e.TTL))
 	level := g.isolation(e.Isolation)
 	add(level != "", "Isolation", jen.Lit(level))

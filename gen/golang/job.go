@@ -78,6 +78,7 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 		add(true, "Result", jen.Id(result.GoName).Values())
 	}
 	add(j.Subject != nil, "HasSubject", jen.True())
+	add(true, "Emits", emitsList(j.Emits, j.Enqueues))
 	add(g.catalogue.Legacy, "Legacy", jen.True())
 	add(len(g.catalogue.Endpoints) > 0, "Answers", texts(g.answers(j)))
 	return jen.Var().Id("job" + j.GoName).Op("=").

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -35,6 +36,7 @@ func NewSQLite(
 
 // Transact waits for the write lock, and runs f in a transaction that commits if f returns nil.
 func (s *SQLite) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
+	enclosing.CheckBegin(ctx)
 	return s.transact(ctx, ctx, f)
 }
 
@@ -44,8 +46,8 @@ func (s *SQLite) transact(ctx, life context.Context, f func(tx *sql.Tx) error) e
 	case s.writer <- struct{}{}:
 		defer func() { <-s.writer }()
 	case <-ctx.Done():
-		return fmt.Errorf("outbox: wait for another transaction (calling Transact inside "+
-			"Transact or a handler deadlocks): %w", ctx.Err())
+		return fmt.Errorf("outbox: wait for another transaction (a second one inside a "+
+			"transaction or handler deadlocks; use Atomically): %w", ctx.Err())
 	}
 	s.leaveGap()
 	defer func() { s.busyTo = time.Now() }()

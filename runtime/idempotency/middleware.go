@@ -11,11 +11,14 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 )
 
 // Middleware makes an existing handler idempotent. scope returns the caller's stable id. The
-// handler writes through [TxFrom], and its response is held back until the commit. A status of 400
-// or above rolls its writes back. GET, HEAD and OPTIONS pass through without a transaction.
+// handler writes through [TxFrom] or Store.Atomically, and its response is held back until the
+// commit. A status of 400 or above rolls its writes back. GET, HEAD and OPTIONS pass through
+// without a transaction.
 func Middleware[Tx any](
 	store Store[Tx], e *Endpoint, scope func(*http.Request) string, opts ...Option,
 ) func(http.Handler) http.Handler {
@@ -53,10 +56,11 @@ func (m *middleware[Tx]) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 				return answer{}, errNoResponse
 			}
 			rec.WriteHeader(http.StatusOK)
-			if rec.status < 400 && !offer.taken.Load() {
+			if rec.status < 400 && !offer.taken.Load() && !enclosing.WasJoined(ctx) {
 				m.warning.Do(func() {
 					m.log(ctx, slog.LevelWarn, "the handler succeeded without asking for its "+
-						"transaction; only writes through the endpoint's TxFrom are protected")
+						"transaction; only writes through the endpoint's TxFrom or "+
+						"Store.Atomically are protected")
 				})
 			}
 			rec.transient = rec.status >= 400 && !m.stores(rec.status)

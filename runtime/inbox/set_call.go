@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -14,8 +15,9 @@ type Delivered[E any] struct {
 	Event E
 	// Message has the event's id, source, headers and time. Handlers must not modify it.
 	Message *outbox.Message
-	// Context has this event's trace, and the values that middleware added for it. It is valid
-	// until the handler returns.
+	// Context has this event's trace, and the values that middleware added for it. With this
+	// context, Store.Atomically records the event as the cause. It is valid until the handler
+	// returns.
 	Context context.Context
 }
 
@@ -45,6 +47,7 @@ var errSetChanged = errors.New("inbox: an event did not join its set exactly onc
 // them surrounds the call as it would that of any handler.
 type setCall struct {
 	ctx      context.Context // has the handler's values
+	joinable enclosing.Tx
 	size     int
 	events   any // *[]Delivered[E]
 	contexts []context.Context
@@ -99,8 +102,15 @@ func (c *setCall) finish() error {
 }
 
 // callSet passes members through their middleware and routes to one call of the handler.
-func (i *Inbox[Tx]) callSet(ctx context.Context, tx Tx, members []*member) error {
-	set := &setCall{ctx: i.withObserver(ctx), size: len(members)}
+func (i *Inbox[Tx]) callSet(ctx context.Context, tx Tx, members []*member) (err error) {
+	set := &setCall{size: len(members)}
+	set.ctx = set.joinable.Context(i.withObserver(ctx), i.asHandler(outbox.ID{}))
+	set.joinable.Open(tx)
+	defer func() {
+		if failure := set.joinable.Close(nil); failure != nil {
+			err = cleanSet(members, failure)
+		}
+	}()
 	var from func(n int) error
 	from = func(n int) error {
 		for ; n < len(members); n++ {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
@@ -33,6 +34,7 @@ func EnqueueMany[A Args](
 			return nil, fmt.Errorf("jobs: at index %d: %w", i, err)
 		}
 		drafts[i].note(ctx)
+		enclosing.CheckEmit(ctx, drafts[i].spec.Type)
 		if queue := drafts[i].job.Queue; !slices.Contains(queues, queue) {
 			queues = append(queues, queue)
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -84,6 +85,7 @@ func ReplaceTx(
 	if err != nil {
 		return Ref{}, err
 	}
+	enclosing.CheckEmit(ctx, d.spec.Type)
 	if d.chosenID { // a duplicate would leave no job to do the work
 		if same, err := c.Get(ctx, []outbox.ID{d.job.ID}, false); err != nil {
 			return Ref{}, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -101,6 +102,7 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 		return Ref{}, err
 	}
 	d.note(ctx)
+	enclosing.CheckEmit(ctx, d.spec.Type)
 	defer c.wrote(d.job.Queue)
 	return c.enqueue(ctx, d)
 }

@@ -3,6 +3,8 @@ package jobs
 import (
 	"context"
 	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 )
 
 // Call describes a call of a handler or an OnDead hook to middleware.
@@ -33,7 +35,7 @@ type runningKey struct{}
 // around calls a handler with the queue's middleware around it.
 func (q *queue) around(
 	ctx context.Context, c *Call, args []byte, handler func(context.Context) error,
-) error {
+) (err error) {
 	next := func(ctx context.Context) error {
 		return c.Type.clean(ctx, c.Info, args, protect(func() error { return handler(ctx) }))
 	}
@@ -41,5 +43,20 @@ func (q *queue) around(
 		inner := next
 		next = func(ctx context.Context) error { return outer(ctx, c, inner) }
 	}
+	if c.Tx != nil {
+		joinable := new(enclosing.Tx)
+		ctx = joinable.Context(ctx, q.asHandler(c))
+		joinable.Open(c.Tx)
+		defer func() { err = joinable.Close(err) }()
+	}
 	return next(context.WithValue(ctx, runningKey{}, c.ID))
+}
+
+// asHandler describes a call to Store.Atomically.
+func (q *queue) asHandler(c *Call) enclosing.Handler {
+	h := enclosing.Handler{Store: q.r.bell, Kind: "job", Name: c.Type.Name, Cause: c.ID}
+	if !c.Dead {
+		h.Emits = c.Type.Emits
+	}
+	return h
 }

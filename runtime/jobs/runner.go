@@ -22,6 +22,7 @@ import (
 // Runner runs the jobs of some queues. Any number of runners may share a database.
 type Runner struct {
 	store     Store
+	bell      *storage.Doorbell // the store's
 	db        jobstore.DB
 	config    Config
 	queues    []*queue
@@ -42,7 +43,7 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 	if store == nil || len(queues) == 0 {
 		return nil, errors.New("jobs: a runner needs a store and at least one queue")
 	}
-	r := &Runner{store: store, db: store.JobStore(), config: c.withDefaults()}
+	r := &Runner{store: store, bell: store.Doorbell(), db: store.JobStore(), config: c.withDefaults()}
 	if err := r.config.validate(); err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -23,8 +24,8 @@ const MaxKeyBytes = 1024
 // ContentType is the content type of the payloads that Encode produces.
 const ContentType = "application/json"
 
-// CopyThreshold is the number of rows from which generated code uses COPY instead of one INSERT for
-// each row.
+// CopyThreshold is the number of rows from which the generated code of earlier releases uses COPY.
+// Current code uses INSERT, because PostgreSQL refuses COPY under row-level security.
 const CopyThreshold = 16
 
 // Row is an event ready to be inserted.
@@ -220,6 +221,7 @@ func checkVersions[E Event](versions []E) error {
 }
 
 func optionsOf(ctx context.Context, opts []EnqueueOption) (o enqueueOptions) {
+	o.causation = enclosing.Cause(ctx)
 	if traceparent := Traceparent(ctx); traceparent != "" {
 		WithHeader(HeaderTraceparent, traceparent)(&o)
 	}
@@ -257,6 +259,7 @@ func encode[E Event](
 		}
 		rows[i].CausationID = o.causation
 		rows[i].Due = o.due
+		enclosing.CheckEmit(ctx, e.EventType())
 		if scrub.IsPersonal(e) {
 			scrub.Note(ctx, scrub.Event(e.EventType().String(), rows[i].Payload))
 		}

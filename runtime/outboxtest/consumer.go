@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -43,7 +44,11 @@ func TestConsumer[Tx any](t *testing.T, open func(t *testing.T) Consumer[Tx]) {
 		"a context that has ended":                              Consumer[Tx].testEndedContext,
 		"what it enqueues has its event as cause":               Consumer[Tx].testCausation,
 	} {
-		t.Run(name, func(t *testing.T) { check(open(t), t) })
+		t.Run(name, func(t *testing.T) {
+			c := open(t)
+			defer enclosing.Watch(c.Store.Doorbell(), t.Log)()
+			check(c, t)
+		})
 	}
 }
 

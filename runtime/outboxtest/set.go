@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -52,6 +53,7 @@ func TestSet[Tx any](t testing.TB, open func() Consumer[Tx]) {
 		t.Fatalf("outboxtest: Consumer.Set has %d messages; give it from 2 to the consumer's "+
 			"set size, which is %d", len(together.Set), together.Inbox.Config().Set)
 	}
+	defer enclosing.Watch(together.Store.Doorbell(), t.Log)()
 	singleCauses, setCauses := singly.watchCauses(t), together.watchCauses(t)
 	for _, m := range singly.Set {
 		if outcome, err := singly.Inbox.Handle(t.Context(), m); outcome != inbox.OutcomeApplied {

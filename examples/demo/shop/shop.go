@@ -80,7 +80,7 @@ func migrate(ctx context.Context, db *sql.DB) error {
 }
 
 func placeOrder(ctx context.Context, store *events.Store, id uuid.UUID, declined error) error {
-	return store.Transact(ctx, func(tx *sql.Tx) error {
+	return store.Atomically(ctx, func(ctx context.Context, tx *sql.Tx) error {
 		if _, err := tx.ExecContext(ctx, `
 			INSERT INTO orders (id, customer_id, email, total, currency, placed_at)
 			VALUES (?, ?, 'customer@shop.example', 990, 'EUR', ?)`,

@@ -239,8 +239,7 @@ func TestRefusedEnqueueCommitsOnlyAfterARollbackToASavepoint(t *testing.T) {
 			w.add(tx, 1)
 			w.must(byExec(ctx, tx, "SAVEPOINT s"))
 			_, err := w.store.Enqueue(ctx, tx, thing("b", 9))
-			w.must(err)
-			w.equal("the next statement", errorClass(byExec(ctx, tx, insertNumber, 2)), "23514")
+			w.equal("the enqueue", errorClass(err), "23514")
 			_ = byExec(ctx, tx, last)
 			return nil
 		})

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	_ "github.com/jackc/pgx/v5/stdlib"
@@ -102,7 +103,8 @@ func (w *world) connect(size int) {
 		pool, err := pgxpool.NewWithConfig(w.Context(), config)
 		must(w.T, err)
 		w.Cleanup(pool.Close)
-		use(w, postgres.NewStore(pool))
+		s := postgres.NewStore(pool)
+		use(w, s, s.EnqueueChargeCreatedV1, postgres.ChargeCreatedV1{ChargeID: uuid.New()})
 		return
 	}
 	db := open(w.T, w.driver, w.url)
@@ -110,11 +112,14 @@ func (w *world) connect(size int) {
 	db.SetMaxIdleConns(size)
 	switch w.family {
 	case "mysql":
-		use(w, mysql.NewStore(db))
+		s := mysql.NewStore(db)
+		use(w, s, s.EnqueueChargeCreatedV1, mysql.ChargeCreatedV1{ChargeID: uuid.New()})
 	case "sqlite":
-		use(w, sqlite.NewStore(db))
+		s := sqlite.NewStore(db)
+		use(w, s, s.EnqueueChargeCreatedV1, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
 	default:
-		use(w, pgsql.NewStore(db))
+		s := pgsql.NewStore(db)
+		use(w, s, s.EnqueueChargeCreatedV1, pgsql.ChargeCreatedV1{ID: uuid.New()})
 	}
 }
 

@@ -37,6 +37,11 @@ type world struct {
 	kind      string
 	isolation string
 	timeout   time.Duration
+	emits     []string
+
+	helpers
+	emit       handler         // enqueues charge.created@1 through the store
+	firstOfSet context.Context // of the last set
 
 	kinds   map[string]func() task
 	jobs    jobs.Store
@@ -49,12 +54,23 @@ type store[Tx any] interface {
 	inbox.Store[Tx]
 	idempotency.Store[Tx]
 	jobs.Store
+	outboxtest.Store[Tx]
+	Transact(context.Context, func(Tx) error) error
+	Atomically(context.Context, func(context.Context, Tx) error) error
+	TransactSeparately(context.Context, func(context.Context, Tx) error) error
 }
+
+// enqueuer is a generated store's method for an event of type E.
+type enqueuer[Tx, E any] func(context.Context, Tx, E, ...outbox.EnqueueOption) (outbox.ID, error)
 
 var quiet = slog.New(slog.DiscardHandler)
 
-func use[Tx any](w *world, s store[Tx]) {
-	w.jobs, w.dead = s, s
+func use[Tx, E any](w *world, s store[Tx], enqueue enqueuer[Tx, E], event E) {
+	w.jobs, w.dead, w.helpers = s, s, helpersOf(w, s)
+	w.emit = func(t tx) error {
+		_, err := enqueue(t, t.raw.(Tx), event)
+		return err
+	}
 	w.enqueue = func(args jobs.Args) (ref jobs.Ref, err error) {
 		_, err = s.InTx(w.Context(), inbox.InTxParams[Tx]{Run: func(tx Tx) error {
 			ref, err = jobs.Enqueue(w.Context(), s, tx, args)
@@ -63,10 +79,11 @@ func use[Tx any](w *world, s store[Tx]) {
 		return ref, err
 	}
 	w.kinds = map[string]func() task{
-		"consumer": func() task { return message(w, s) },
-		"set":      func() task { return set(w, s) },
-		"endpoint": func() task { return request(w, s) },
-		"job":      w.job,
+		"consumer":   func() task { return message(w, s) },
+		"set":        func() task { return set(w, s) },
+		"endpoint":   func() task { return request(w, s) },
+		"job":        w.job,
+		"completion": w.completion,
 	}
 }
 
@@ -79,7 +96,7 @@ func message[Tx any](w *world, s store[Tx]) task {
 		m.TypeName(): func(ctx context.Context, raw Tx, _ *outbox.Message) error {
 			return current(tx{ctx, raw})
 		},
-	}).Configure(inbox.Config{MaxAttempts: 1, Isolation: w.isolation})
+	}).Configure(inbox.Config{MaxAttempts: 1, Isolation: w.isolation, Emits: w.emits})
 	w.upkeep = i.Upkeep
 	return func(h handler) outcome {
 		ctx, cancel := context.WithTimeout(w.Context(), w.timeout)
@@ -106,6 +123,7 @@ func set[Tx any](w *world, s store[Tx]) task {
 						if !first[0].Event {
 							return nil
 						}
+						w.firstOfSet = first[0].Context
 						return h(tx{ctx, raw})
 					})
 			},
@@ -129,7 +147,9 @@ func (w *world) outcomeOf(result inbox.Outcome, err error) outcome {
 func request[Tx any](w *world, s store[Tx]) task {
 	r := idempotency.Request{Scope: "ann", Key: uuid.NewString()}
 	return func(h handler) outcome {
-		e := &idempotency.Endpoint{Name: "pay", Timeout: w.timeout, Isolation: w.isolation}
+		e := &idempotency.Endpoint{
+			Name: "pay", Timeout: w.timeout, Isolation: w.isolation, Emits: w.emits,
+		}
 		_, err := idempotency.Do(w.Context(), s, e, r,
 			func(ctx context.Context, raw Tx) ([]byte, error) { return nil, h(tx{ctx, raw}) },
 			idempotency.WithLogger(quiet))
@@ -152,6 +172,7 @@ func (w *world) newJob() (*jobs.Type, outbox.ID) {
 	kind := &jobs.Type{
 		Name: "chore.do", Version: 1, Queue: uuid.NewString()[:8], Args: chore{},
 		Isolation: w.isolation, Retry: outbox.Retry{MaxAttempts: 1}, Retention: time.Hour,
+		Emits: w.emits,
 	}
 	ref, err := w.enqueue(chore{kind})
 	must(w.T, err)
@@ -187,6 +208,17 @@ func route(kind *jobs.Type, h handler) jobs.Route {
 func (w *world) job() task {
 	kind, id := w.newJob()
 	return func(h handler) outcome { return w.runJob(id, jobs.Config{}, route(kind, h)) }
+}
+
+// completion is a job with transaction: false, which runs the case's handler in Complete.
+func (w *world) completion() task {
+	kind, id := w.newJob()
+	return func(h handler) outcome {
+		run := func(ctx context.Context, job *jobs.Attempt, _ jobs.Args) error {
+			return job.Complete(ctx, func(raw any) (any, error) { return nil, h(tx{ctx, raw}) })
+		}
+		return w.runJob(id, jobs.Config{}, jobs.Route{Type: kind, Run: run})
+	}
 }
 
 func (w *world) exec(statements ...string) {

@@ -15,14 +15,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
-// row is a case of the table. Empty lists of kinds and families select all.
+// row is a case of the table. An empty list selects the usual kinds, or all families.
 type row struct {
 	name            string
 	run             func(*world)
 	kinds, families string
 }
 
-const servers = "postgresql mysql"
+const (
+	servers    = "postgresql mysql"
+	usualKinds = "consumer set job endpoint"
+	everyKind  = usualKinds + " completion"
+)
 
 func TestHandlerTransaction(t *testing.T) {
 	runTable(t, []row{
@@ -42,6 +46,20 @@ func TestHandlerTransaction(t *testing.T) {
 		{"StrayGoroutineCommitsNothing", strayGoroutine, "", ""},
 		{"BacklogLeavesAConnectionForOthers", backlog, "", servers},
 		{"FailureAfterAViolatedConstraintEndsTheJob", violatedConstraint, "job", ""},
+		{"HiddenDeadlockCostsNoAttempt", hiddenDeadlock, "", "mysql"},
+		{"DeadlockDoesNotHideACommit", commitThenDeadlock, "consumer job endpoint", "mysql"},
+		{"AtomicallyCommitsWithItsHandler", joins, everyKind, ""},
+		{"AtomicallyUndoesOnlyItself", undoesOnlyItself, "set job endpoint", ""},
+		{"AtomicallyKeepsABatchesHandlersApart", inBatches, "consumer", ""},
+		{"AtomicallyBeginsWithoutAHandler", beginsItsOwn, "job", ""},
+		{"AtomicallySerialisesGoroutines", goroutinesTakeTurns, "consumer", ""},
+		{"AtomicallyDoesNotOutliveItsHandler", outlivesItsHandler, "consumer job endpoint", ""},
+		{"AtomicallyFailsItsHandlerIfTheTransactionEnds", endedInside, "job", ""},
+		{"AtomicallyRestartsItsHandlerAfterAConflict", conflictInside, "", servers},
+		{"AtomicallyReportsUndeclaredEmits", undeclaredEmits, "consumer job endpoint", "sqlite"},
+		{"AtomicallyJoinsBehindMiddleware", behindMiddleware, "endpoint", "sqlite"},
+		{"SeparateCommitWarnsUnlessDeliberate", separateCommits, "consumer", servers},
+		{"TransactWarnsInEveryHandler", transactWarnsBeforeWaiting, everyKind, "sqlite"},
 	})
 }
 
@@ -54,8 +72,8 @@ func runTable(t *testing.T, rows []row) {
 			t.Run(name, func(t *testing.T) {
 				d := e.create(t)
 				for _, r := range rows {
-					for _, kind := range []string{"consumer", "set", "job", "endpoint"} {
-						if in(r.kinds, kind) && in(r.families, e.family) {
+					for _, kind := range strings.Fields(cmp.Or(r.kinds, usualKinds)) {
+						if in(r.families, e.family) {
 							t.Run(r.name+"/"+kind, func(t *testing.T) { d.run(t, kind, r.run) })
 						}
 					}
@@ -68,7 +86,7 @@ func runTable(t *testing.T, rows []row) {
 
 func (d database) run(t *testing.T, kind string, test func(*world)) {
 	w := &world{T: t, database: d, kind: kind, timeout: time.Minute}
-	w.exec("DELETE FROM effect", "DELETE FROM inbox_dead")
+	w.exec("DELETE FROM effect", "DELETE FROM inbox_dead", "DELETE FROM outbox")
 	w.connect(8)
 	test(w)
 	w.timeout = time.Minute

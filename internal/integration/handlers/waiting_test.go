@@ -23,20 +23,6 @@ func TestServersHandlerTransaction(t *testing.T) {
 	})
 }
 
-const (
-	lockFirst  = "UPDATE account SET n = n + 1 WHERE id = 1"
-	lockSecond = "UPDATE account SET n = n + 1 WHERE id = 2"
-)
-
-// rival returns an open transaction that has locked the second account.
-func (w *world) rival() tx {
-	raw, err := w.db.BeginTx(w.Context(), nil)
-	must(w.T, err)
-	other := tx{w.Context(), raw}
-	must(w.T, other.exec(lockSecond))
-	return other
-}
-
 func (w *world) await(rows string) {
 	eventually.True(w, rows, func() bool { return w.count(rows) > 0 })
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
@@ -81,6 +82,7 @@ func (t *transaction) commit(ctx context.Context) error {
 // TransactAtDefaultLevel is like Transact, but at the connection's isolation level. It returns the
 // driver's error from the commit.
 func (d *DB) TransactAtDefaultLevel(ctx context.Context, f func(*sql.Tx) error) error {
+	enclosing.CheckBegin(ctx)
 	return d.begin(ctx, sql.LevelDefault, func(t *transaction) error {
 		if err := cmp.Or(f(t.tx), ctx.Err()); err != nil {
 			return err

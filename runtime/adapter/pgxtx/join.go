@@ -2,6 +2,7 @@ package pgxtx
 
 import (
 	"context"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -51,6 +52,7 @@ func (t *tx) inspect(q *pgx.QueuedQuery) bool {
 		}
 	}
 	t.unchecked = t.unchecked || !plain
+	t.saved = t.saved || t.defers && !plain && strings.Contains(strings.ToUpper(q.SQL), "SAVEPOINT")
 	if t.sql.Risky(q.SQL, plain) {
 		t.distrust(q.SQL)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -18,6 +19,7 @@ var errTransactEnded = errors.New("outbox: the function passed to Transact ended
 // Transact runs f in a transaction at the connection's isolation level, and commits if f returns
 // nil. Unlike a handler, f takes no slot, and its changes to the session remain.
 func (p *Pool) Transact(ctx context.Context, f func(pgx.Tx) error) error {
+	enclosing.CheckBegin(ctx)
 	conn, err := p.pool.Acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)
@@ -55,6 +57,18 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 		return err
 	}
 	return errTransactEnded
+}
+
+// Control sends a statement of adapter.Atomically. It refuses to recover from a deadlock or
+// serialisation failure, whose error the caller may have replaced.
+func Control(ctx context.Context, tx pgx.Tx, statement string) error {
+	if h, ok := tx.(*handle); ok {
+		if err := h.do(h.t.abortingConflict); err != nil {
+			return err
+		}
+	}
+	_, err := tx.Exec(ctx, statement)
+	return err
 }
 
 // Insert is the generated statement that enqueues events in one outbox.
@@ -100,8 +114,9 @@ func Defer(tx pgx.Tx, insert Insert, rows []outbox.Row) (deferred bool) {
 }
 
 func (t *tx) hold(insert Insert, rows []outbox.Row, size int) bool {
-	// After Begin or Conn, statements and rollbacks can reach the server without a flush.
-	if !t.pool.pipelines || t.exposed || t.escaped || t.failure() != nil ||
+	// After Begin or Conn, statements and rollbacks can reach the server without a flush. After a
+	// savepoint, the caller can recover from a refused insert only if the enqueue reports it.
+	if !t.pool.pipelines || t.exposed || t.saved || t.escaped || t.failure() != nil ||
 		t.status() == statusAborted || t.conn.PgConn().IsBusy() {
 		return false
 	}

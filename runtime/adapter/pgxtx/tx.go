@@ -48,6 +48,7 @@ type tx struct {
 	again     bool // a shortcut has failed, and the next try will not take it
 	unchecked bool // the handler may have ended the transaction and begun another
 	exposed   bool // statements can reach the server without a flush
+	saved     bool // the caller may have set a savepoint
 	escaped   bool // the handler may still refer to connState.open
 
 	unencodable bool // the handler's own batch has closed the connection
@@ -84,6 +85,14 @@ func (t *tx) failure() error {
 	return t.err
 }
 
+// abortingConflict returns the conflict that has aborted the transaction, or nil.
+func (t *tx) abortingConflict() error {
+	if t.status() != statusAborted {
+		return nil
+	}
+	return t.conflict
+}
+
 func (t *tx) Strict() bool { return t.sql.Strict() }
 
 func (t *tx) Guard(ctx context.Context) error {
@@ -118,8 +127,9 @@ func (t *tx) distrust(sql string) {
 }
 
 func (t *tx) Undo(ctx context.Context) error {
-	if t.reclaim(); t.conflict != nil && t.status() == statusAborted {
-		return t.conflict // the handler's response to it must not be stored
+	t.reclaim()
+	if err := t.abortingConflict(); err != nil {
+		return err // the handler's response to it must not be stored
 	}
 	if t.eager {
 		t.queue(handlertx.Undo)
@@ -216,7 +226,7 @@ func (t *tx) Diagnose(ctx context.Context, cause error) handlertx.State {
 		return handlertx.Failed
 	case t.conn.IsClosed():
 		return handlertx.Lost
-	case handlertx.IsConflict(cause), t.conflict != nil && t.status() == statusAborted:
+	case handlertx.IsConflict(cause), t.abortingConflict() != nil:
 		return handlertx.Conflicted
 	case t.unchecked && t.sql.Marked() && t.begun && t.err == nil && !t.left:
 		ctx, cancel := handlertx.CleanUp(ctx)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -46,6 +47,7 @@ func RequireEnqueued(t testing.TB, store jobs.Store, tx any, want ...jobs.Args) 
 // the test's log and do not fail it. It ignores the queues' rates.
 func Drain(t testing.TB, store jobs.Store, queues ...jobs.Queue) jobs.Stats {
 	t.Helper()
+	defer enclosing.Watch(store.Doorbell(), t.Log)()
 	logger := slog.New(slog.NewTextHandler(t.Output(), nil))
 	queues = slices.Clone(queues)
 	for i := range queues {

@@ -1,0 +1,29 @@
+package outboxtest
+
+import (
+	"context"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// InTx returns the test's context, with tx as the transaction that store.Atomically joins. Pass it
+// to a handler that the test calls directly, or to any code whose writes the test rolls back.
+func InTx[Tx any](t testing.TB, store Store[Tx], tx Tx) context.Context {
+	own := new(enclosing.Tx)
+	own.Open(tx)
+	t.Cleanup(enclosing.Watch(store.Doorbell(), t.Log))
+	return own.Context(t.Context(), enclosing.Handler{Store: store.Doorbell()})
+}
+
+// FailOnTransactionWarnings fails the test if one of the store's handlers, or a function passed to
+// its Atomically, does either of these things before the test ends:
+//
+//   - It begins a second transaction by Transact, or by Atomically on another store.
+//   - It enqueues through Atomically an event or job that is missing from the handler's emits.
+//
+// Without this call, InTx, TestConsumer, TestSet and jobstest.Drain only log such warnings.
+func FailOnTransactionWarnings(t testing.TB, store storage.Store) {
+	t.Cleanup(enclosing.Watch(store.Doorbell(), t.Error))
+}
