@@ -35,6 +35,7 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue:   inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:       []string{"invoice.written@1"},
 		MaxAttempts: 10,
 		Imported: map[string][]string{"shop/orders": {
 			"order.cancelled",

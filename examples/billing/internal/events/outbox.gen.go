@@ -75,7 +75,7 @@ var enqueueVersions = outboxstore.Emit[Event]
 //
 // SQLite allows one writer at a time. Transact waits its turn until ctx ends, whereas other
 // transactions fail with "database is locked" after their busy_timeout. Keep f short. It must write
-// only through tx, and must not call Transact, which would deadlock.
+// only through tx. Inside a transaction or handler, Transact would deadlock; use Atomically.
 func (s *Store) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return s.storeAdapter.Transact(ctx, f)
 }

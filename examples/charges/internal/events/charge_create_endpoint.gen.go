@@ -18,6 +18,7 @@ var endpointChargeCreate = &idempotency.Endpoint{
 	Errors: []*idempotency.Error{
 		ErrChargeCreateDeclined,
 	},
+	Emits:            []string{},
 	TTL:              24 * time.Hour,
 	Timeout:          10 * time.Second,
 	MaxRequestBytes:  1048576,

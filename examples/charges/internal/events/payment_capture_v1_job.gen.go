@@ -20,6 +20,7 @@ var jobPaymentCaptureV1 = declareJob(jobs.Type{
 	Retry:        outbox.Retry{MaxAttempts: 12, MinDelay: time.Second, MaxDelay: 15 * time.Minute},
 	PublicArgs:   []string{"charge_id", "total"},
 	PublicResult: []string{"id", "reference"},
+	Emits:        []string{"charge.captured@1"},
 	Answers:      []string{"declined"},
 })
 

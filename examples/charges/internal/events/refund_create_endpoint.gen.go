@@ -19,6 +19,7 @@ var endpointRefundCreate = &idempotency.Endpoint{
 		ErrRefundCreateUnknownCharge,
 		ErrRefundCreateExceedsCharge,
 	},
+	Emits:            []string{"charge.refunded@1"},
 	TTL:              24 * time.Hour,
 	Timeout:          10 * time.Second,
 	MaxRequestBytes:  1048576,

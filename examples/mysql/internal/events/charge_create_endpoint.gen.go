@@ -13,6 +13,7 @@ import (
 
 var endpointChargeCreate = &idempotency.Endpoint{
 	Name:             "charge.create",
+	Emits:            []string{},
 	TTL:              24 * time.Hour,
 	Timeout:          10 * time.Second,
 	MaxRequestBytes:  1048576,

@@ -72,6 +72,7 @@ var enqueueVersions = outboxstore.Emit[Event]
 
 // Transact runs f in a transaction. It commits if f returns nil; otherwise it rolls back and
 // returns f's error. Unlike a plain transaction, it commits nothing if f ignores a deadlock.
+// Inside a handler, Transact commits on its own and logs a warning. Use Atomically there.
 func (s *Store) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return s.storeAdapter.Transact(ctx, f)
 }

@@ -29,6 +29,7 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"shop.orders"},
 	})
 }

@@ -35,6 +35,7 @@ func NewAudit(store *Store, c AuditConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"acme.baskets", "acme.invoices", "acme.orders"},
 		Formats: []inbox.Format{
 			{

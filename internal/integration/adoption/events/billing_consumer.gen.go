@@ -48,6 +48,7 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		OnFailure: inbox.PolicyBlock,
 		Imported: map[string][]string{"acme/warehouse": {
 			"pallet.scanned",

@@ -53,6 +53,7 @@ func NewLedger(store *Store, c LedgerConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"avro.gifts", "avro.orders", "json.gifts", "json.orders", "notes", "protobuf.gifts", "protobuf.orders"},
 		Formats: []inbox.Format{
 			{

@@ -29,6 +29,7 @@ func NewWalker(store *Store, c WalkerConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"steps"},
 	})
 }

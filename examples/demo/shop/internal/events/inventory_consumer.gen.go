@@ -30,6 +30,7 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"stock.reserved@1"},
 		Topics:    []string{"shop.orders"},
 	})
 }

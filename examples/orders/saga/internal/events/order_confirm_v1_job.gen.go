@@ -15,6 +15,7 @@ var jobOrderConfirmV1 = declareJob(jobs.Type{
 	Queue:      "partners",
 	Args:       OrderConfirmV1{},
 	PublicArgs: []string{"order_id"},
+	Emits:      []string{},
 })
 
 // OutboxJob implements jobs.Args.

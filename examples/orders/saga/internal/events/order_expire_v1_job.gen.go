@@ -16,6 +16,7 @@ var jobOrderExpireV1 = declareJob(jobs.Type{
 	Args:       OrderExpireV1{},
 	Unique:     "unfinished",
 	PublicArgs: []string{"order_id"},
+	Emits:      []string{},
 })
 
 // OutboxJob implements jobs.Args.

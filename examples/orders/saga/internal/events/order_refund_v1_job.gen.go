@@ -15,6 +15,7 @@ var jobOrderRefundV1 = declareJob(jobs.Type{
 	Queue:      "partners",
 	Args:       OrderRefundV1{},
 	PublicArgs: []string{"order_id"},
+	Emits:      []string{},
 })
 
 // OutboxJob implements jobs.Args.

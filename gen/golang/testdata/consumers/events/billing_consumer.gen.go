@@ -65,6 +65,7 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue:   inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:       []string{},
 		MaxAttempts: 10,
 		OnFailure:   inbox.PolicyBlock,
 		Unknown:     inbox.PolicyIgnore,

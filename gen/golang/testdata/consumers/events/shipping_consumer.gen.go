@@ -47,6 +47,7 @@ func NewShipping(store *Store, c ShippingConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		OnFailure: inbox.PolicyPark,
 		Unknown:   inbox.PolicyPark,
 		Retention: 36 * time.Hour,

@@ -66,6 +66,7 @@ func NewTotals(store *Store, c TotalsConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Set:       200,
 		Topics:    []string{"consumers"},
 	})

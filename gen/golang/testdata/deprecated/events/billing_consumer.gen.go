@@ -34,6 +34,7 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"order.placed@1"},
 		Topics:    []string{"deprecated"},
 	})
 }

@@ -41,6 +41,7 @@ func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"order.placed@1"},
 		Topics:    []string{"evolved"},
 	})
 }

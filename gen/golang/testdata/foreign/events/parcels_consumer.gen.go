@@ -52,6 +52,7 @@ func NewParcels(store *Store, c ParcelsConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"parcel.sent@1"},
 		Sources:   []string{"shop/orders", "shop/payments", "foreign"},
 		Topics:    []string{"foreign", "shop.orders", "shop.payments"},
 	})

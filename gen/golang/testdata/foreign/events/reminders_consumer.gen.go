@@ -28,6 +28,7 @@ func NewReminders(store *Store, c RemindersConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Sources:   []string{"shop/payments"},
 		Topics:    []string{"shop.payments"},
 	})

@@ -48,6 +48,7 @@ func NewReader(store *Store, c ReaderConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"thing.done@1"},
 		Topics:    []string{"a`b\"c\\d\n*/ %s \x00 \u2028 世界"},
 	})
 }

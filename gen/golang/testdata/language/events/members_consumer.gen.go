@@ -50,6 +50,7 @@ func NewMembers(store *Store, c MembersConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"language"},
 	})
 }

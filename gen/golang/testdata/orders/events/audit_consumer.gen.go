@@ -27,6 +27,7 @@ func NewAudit(store *Store, c AuditConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"shop.orders"},
 	})
 }

@@ -30,6 +30,7 @@ func NewArchive(store *Store, c ArchiveConsumer) *inbox.Inbox[*sql.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"receipt.archived@1"},
 		Topics:    []string{"kiosk"},
 	})
 }

@@ -35,6 +35,7 @@ func NewBilling(store *Store, c BillingConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"payments", "shop.orders"},
 		Formats: []inbox.Format{
 			{

@@ -15,6 +15,7 @@ var endpointChargeCreate = &idempotency.Endpoint{
 	Name:             "charge.create",
 	Request:          ChargeCreateRequest{},
 	PublicRequest:    []string{},
+	Emits:            []string{},
 	TTL:              24 * time.Hour,
 	Isolation:        "serializable",
 	Timeout:          10 * time.Second,

@@ -18,6 +18,7 @@ var jobPaymentCaptureV1 = declareJob(jobs.Type{
 	Isolation:    "read_committed",
 	PublicArgs:   []string{"amount"},
 	PublicResult: []string{"reference"},
+	Emits:        []string{},
 	Answers:      []string{},
 })
 

@@ -34,6 +34,7 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{"invoice.written@1", "invoice.written@2"},
 		Topics:    []string{"orders.placed"},
 	})
 }

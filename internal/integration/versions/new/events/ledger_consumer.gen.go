@@ -38,6 +38,7 @@ func NewLedger(store *Store, c LedgerConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue:   inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:       []string{},
 		MaxAttempts: 3,
 		Topics:      []string{"orders.placed"},
 	})

@@ -38,6 +38,7 @@ func NewReports(store *Store, c ReportsConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue:   inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:       []string{},
 		MaxAttempts: 1,
 		Topics:      []string{"orders.placed"},
 	})

@@ -29,6 +29,7 @@ func NewInvoices(store *Store, c InvoicesConsumer) *inbox.Inbox[pgx.Tx] {
 		}),
 	}).Configure(inbox.Config{
 		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:     []string{},
 		Topics:    []string{"orders.placed"},
 	})
 }

@@ -77,7 +77,8 @@ func listVisible(ctx context.Context, _ *Store, db *queries, newest int64) ([]st
 	return append(adapter.Map(rows, itemOf), adapter.Map(delayed, itemOf)...), cmp.Or(err, err2)
 }
 
-// insert adds rows in order, several at a time where possible.
+// insert adds rows in order, several at a time where possible. It avoids COPY, which PostgreSQL
+// refuses under row-level security.
 func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error) {
 	for err == nil && len(rows) > 0 {
 		n := pgsql.Bulk(rows)

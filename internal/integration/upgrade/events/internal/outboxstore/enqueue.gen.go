@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/outboxgen/outboxgen/internal/integration/upgrade/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/adapter/pgsql"
 	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -91,23 +92,6 @@ func QueueVersions[E outbox.Event](
 	return rows[0].ID, nil
 }
 
-// insert adds a few rows with INSERT, and many with COPY, unless Transact can send them later.
-func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) error {
-	if pgxtx.Defer(tx, deferredInsert{}, rows) {
-		return nil
-	}
-	if len(rows) < outbox.CopyThreshold || !outbox.AllPlain(rows) {
-		batch := &pgx.Batch{}
-		queue(batch, rows)
-		return tx.SendBatch(ctx, batch).Close()
-	}
-	params := adapter.Map(rows, func(r outbox.Row) outboxdb.CopyEventsParams {
-		return outboxdb.CopyEventsParams(insertParams(r))
-	})
-	_, err := outboxdb.New(tx).CopyEvents(ctx, params)
-	return err
-}
-
 // deferredInsert implements pgxtx.Insert.
 type deferredInsert struct{}
 
@@ -127,6 +111,25 @@ func queue(batch *pgx.Batch, rows []outbox.Row) {
 		statement, args := insertStatement(&rows[i])
 		batch.Queue(statement, args...)
 	}
+}
+
+// insert adds rows in order, several at a time where possible. It avoids COPY, which PostgreSQL
+// refuses under row-level security.
+func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error) {
+	if pgxtx.Defer(tx, deferredInsert{}, rows) {
+		return nil
+	}
+	for err == nil && len(rows) > 0 {
+		n := pgsql.Bulk(rows)
+		if n == 1 {
+			statement, args := insertStatement(&rows[0])
+			_, err = tx.Exec(ctx, statement, args...)
+		} else {
+			err = outboxdb.New(tx).InsertEvents(ctx, insertColumns(rows[:n]))
+		}
+		rows = rows[n:]
+	}
+	return err
 }
 
 func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
