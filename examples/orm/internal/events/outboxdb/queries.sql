@@ -28,10 +28,12 @@ INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_typ
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id);
 
 -- name: InsertEvents :exec
--- Enqueues many events in the order of the arrays. Unlike COPY, it can share a round trip.
+-- Enqueues many events in the order of the arrays. Unlike COPY, it works under row-level security.
+-- Empty values stand for NULL, which an array in text form cannot hold if array_nulls is off.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       convert_from(e.headers, 'UTF8')::jsonb, e.cause, NULLIF(e.policy, '')
+       convert_from(NULLIF(e.headers, ''), 'UTF8')::jsonb,
+       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@ids::uuid[]) AS id, unnest(@types::text[]) AS type,
              unnest(@versions::integer[]) AS version, unnest(@topics::text[]) AS topic, unnest(@keys::text[]) AS key,
              unnest(@payloads::bytea[]) AS payload, unnest(@content_types::text[]) AS content_type,

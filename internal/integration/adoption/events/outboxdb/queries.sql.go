@@ -1829,7 +1829,8 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 const InsertEvents = `-- name: InsertEvents :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       convert_from(e.headers, 'UTF8')::jsonb, e.cause, NULLIF(e.policy, '')
+       convert_from(NULLIF(e.headers, ''), 'UTF8')::jsonb,
+       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::uuid[]) AS id, unnest($3::text[]) AS type,
              unnest($4::integer[]) AS version, unnest($5::text[]) AS topic, unnest($6::text[]) AS key,
              unnest($7::bytea[]) AS payload, unnest($8::text[]) AS content_type,
@@ -1850,7 +1851,8 @@ type InsertEventsParams struct {
 	Policies     []string
 }
 
-// Enqueues many events in the order of the arrays. Unlike COPY, it can share a round trip.
+// Enqueues many events in the order of the arrays. Unlike COPY, it works under row-level security.
+// Empty values stand for NULL, which an array in text form cannot hold if array_nulls is off.
 func (q *Queries) InsertEvents(ctx context.Context, arg InsertEventsParams) error {
 	_, err := q.db.Exec(ctx, InsertEvents,
 		arg.Shards,

@@ -135,12 +135,15 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error
 func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 	for _, row := range rows {
 		r := insertParams(row)
+		if r.Headers == nil {
+			r.Headers = []byte{}
+		}
 		q.Shards, q.Ids = append(q.Shards, r.Shard), append(q.Ids, r.ID)
 		q.Types, q.Versions = append(q.Types, r.Type), append(q.Versions, r.Version)
 		q.Topics, q.Keys = append(q.Topics, r.Topic), append(q.Keys, r.Key)
 		q.Payloads, q.Headers = append(q.Payloads, r.Payload), append(q.Headers, r.Headers)
 		q.ContentTypes = append(q.ContentTypes, r.ContentType)
-		q.Causes, q.Policies = append(q.Causes, r.CausationID), append(q.Policies, row.Policy)
+		q.Causes, q.Policies = append(q.Causes, toID(row.CausationID)), append(q.Policies, row.Policy)
 	}
 	return q
 }
