@@ -43,7 +43,9 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 	if store == nil || len(queues) == 0 {
 		return nil, errors.New("jobs: a runner needs a store and at least one queue")
 	}
-	r := &Runner{store: store, bell: store.Doorbell(), db: store.JobStore(), config: c.withDefaults()}
+	r := &Runner{
+		store: store, bell: store.Doorbell(), db: store.JobStore(), config: c.withDefaults(),
+	}
 	if err := r.config.validate(); err != nil {
 		return nil, err
 	}
