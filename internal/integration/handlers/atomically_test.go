@@ -83,7 +83,7 @@ func joins(w *world) {
 	w.recorded(0)
 	w.want("outcome", w.task()(func(t tx) error {
 		if w.kind == "set" {
-			t.Context = w.firstOfSet
+			t.Context = *w.firstOfSet.Load()
 		}
 		return w.atomically(t, w.joining(w.record))
 	}), done)

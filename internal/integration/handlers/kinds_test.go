@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -40,8 +41,8 @@ type world struct {
 	emits     []string
 
 	helpers
-	emit       handler         // enqueues charge.created@1 through the store
-	firstOfSet context.Context // of the last set
+	emit       handler                         // enqueues charge.created@1 through the store
+	firstOfSet atomic.Pointer[context.Context] // of the last set; some cases run several at once
 
 	kinds   map[string]func() task
 	jobs    jobs.Store
@@ -123,7 +124,7 @@ func set[Tx any](w *world, s store[Tx]) task {
 						if !first[0].Event {
 							return nil
 						}
-						w.firstOfSet = first[0].Context
+						w.firstOfSet.Store(&first[0].Context)
 						return h(tx{ctx, raw})
 					})
 			},
