@@ -197,6 +197,18 @@ func (v *relayView) addConsumer(c *catalogue.Consumer) {
 	v.Consumers = append(v.Consumers, view)
 }
 
+// HasDeathHandlers reports whether any of the queues' jobs declares on_dead.
+func (v relayView) HasDeathHandlers() bool {
+	for _, q := range v.Queues {
+		for _, j := range q.Jobs {
+			if j.OnDead != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // EventsImport imports the generated package as events, since its own name, such as outbox, may
 // clash with another import.
 func (v relayView) EventsImport() string {

@@ -22,19 +22,27 @@ func (k *checker) jobs() {
 			j.Queue.Jobs = append(j.Queue.Jobs, j.Job)
 		}
 		j.Emits, j.Enqueues = k.emitted(j.TypeName(), j.emittedNames)
+		if h := j.OnDead; h != nil {
+			h.Emits, h.Enqueues = k.emitted("on_dead of "+j.TypeName(), j.deadEmittedNames)
+		}
 		if j.keyWord.isSet() {
 			j.Key = k.path(j.args.fieldDrafts, j.TypeName(),
-				reference{j.keyWord, "key", "a key", "an id"})
+				reference{j.keyWord, "key", "a key", "an id", false})
 		}
 		for _, w := range j.uniqueWords {
 			j.Unique.By = append(j.Unique.By, k.path(j.args.fieldDrafts, j.TypeName(),
-				reference{w, "unique field", "a unique field", "an id"}))
+				reference{w, "unique field", "a unique field", "an id", true}))
 		}
 		if j.Schedule != nil {
 			k.schedule(j, scheduled[j.Name])
 			scheduled[j.Name] = j
 		}
 	}
+}
+
+// isState reports whether the field is a bool or an enum.
+func (f *Field) isState() bool {
+	return f.Type.Base() == Bool || f.Type.Named != nil && f.Type.Named.Enum != nil
 }
 
 func (k *checker) queueOf(j *jobDraft) *Queue {

@@ -55,10 +55,10 @@ func (k *checker) keys() {
 		}
 		if e.keyWord.isSet() {
 			e.Key = k.path(e.fieldDrafts, e.TypeName(),
-				reference{e.keyWord, "key", "a key", "an id"})
+				reference{e.keyWord, "key", "a key", "an id", false})
 		}
 		for _, w := range e.idWords {
-			r := reference{w, "id", "an id", "another field"}
+			r := reference{w, "id", "an id", "another field", false}
 			if path := k.path(e.fieldDrafts, e.TypeName(), r); path != nil {
 				e.ID = append(e.ID, path)
 			}
@@ -71,6 +71,7 @@ type reference struct {
 	word
 	what, aWhat string // key, a key
 	instead     string // what to choose if it cannot be one
+	states      bool   // it may also be a bool or an enum
 }
 
 // path returns the fields on the way to the one that is referred to, or nil if there is a problem.
@@ -148,9 +149,13 @@ func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 	case last && isStruct:
 		k.add(report(diag.EventKeyType, "%s %q is a struct", r.what, r.text).
 			WithHelp("choose one of its fields: %s.…", r.text))
-	case last && !f.Type.Base().IsKey():
+	case last && !f.Type.Base().IsKey() && !(r.states && f.isState()):
+		allowed := strings.Join(scalarsThat(Scalar.IsKey), ", ")
+		if r.states {
+			allowed += ", bool or an enum"
+		}
 		k.add(report(diag.EventKeyType, "%s cannot be of type %s", r.aWhat, f.Type).
-			WithHelp("use %s", strings.Join(scalarsThat(Scalar.IsKey), ", ")))
+			WithHelp("use %s", allowed))
 	case !last && !isStruct:
 		k.add(report(diag.EventKeyField, "%q in %s %q is of type %s and has no fields", f.Name,
 			r.what, r.text, f.Type))

@@ -64,6 +64,9 @@ func (k *checker) workNames(claim func(patterns []string, name, what, help strin
 	for _, j := range k.Jobs {
 		fixed(jobFixedNames, "the generated list of jobs")
 		claim(jobNames, j.Stem, "job "+j.TypeName(), help, j.Pos)
+		if j.OnDead != nil {
+			claim([]string{"%sDeadTx"}, j.Stem, "on_dead of "+j.TypeName(), help, j.Pos)
+		}
 	}
 	for _, e := range k.Endpoints {
 		k.reservedEndpointNames(e)

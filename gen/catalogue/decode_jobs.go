@@ -33,6 +33,7 @@ type jobDraft struct {
 	queueWord, keyWord        word
 	subjectWord               word
 	uniqueWords, emittedNames []word
+	deadEmittedNames          []word
 	schedulePos, timeoutPos   diag.Pos
 }
 
@@ -125,8 +126,18 @@ var jobTable = table[jobDraft]{what: "a job", keys: []key[jobDraft]{
 		(*decoder).schedule},
 	{"emits", kindList, false, "the events and jobs that it may enqueue",
 		func(d *decoder, p source.Pair, j *jobDraft) { j.emittedNames = d.texts(p) }},
+	{"on_dead", kindMapping, false, "a handler for its death: {}, or {emits: [order.refund@1]}",
+		func(d *decoder, p source.Pair, j *jobDraft) {
+			j.OnDead = &DeathHandler{}
+			onDeadTable.decode(d, p.Value, p.Key.Pos, j)
+		}},
 	{"deprecated", kindText, false, "what to use instead",
 		func(_ *decoder, p source.Pair, j *jobDraft) { j.Deprecated = text(p.Value) }},
+}}
+
+var onDeadTable = table[jobDraft]{what: "on_dead", keys: []key[jobDraft]{
+	{"emits", kindList, false, "the events and jobs that the death handler may enqueue",
+		func(d *decoder, p source.Pair, j *jobDraft) { j.deadEmittedNames = d.texts(p) }},
 }}
 
 var uniqueTable = table[jobDraft]{what: "unique", keys: []key[jobDraft]{

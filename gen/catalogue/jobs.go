@@ -47,6 +47,13 @@ type Job struct {
 	Emits        []*Event
 	Enqueues     []*Job
 	Pos          diag.Pos
+	OnDead       *DeathHandler // nil if the job declares none
+}
+
+// DeathHandler describes the handler whose writes commit with a job's death.
+type DeathHandler struct {
+	Emits    []*Event
+	Enqueues []*Job
 }
 
 // TypeName returns the job's name and version: payment.capture@1.

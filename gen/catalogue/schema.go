@@ -106,6 +106,7 @@ func jobSchema() schema {
 		"isolation": oneOf(isolations),
 		"args":      refTo("fields"), "result": refTo("fields"), "priority": oneOf(priorities),
 		"retry": retryTable.schema(nil), "unique": uniqueTable.schema(nil),
+		"on_dead":  onDeadTable.schema(nil),
 		"schedule": scheduleTable.schema(map[string]schema{"missed": oneOf(missedTicks)}),
 	})
 }

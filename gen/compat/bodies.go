@@ -145,7 +145,7 @@ func (d declaration) removed(deprecated string, h harm) {
 }
 
 // emits compares lists of events and jobs, each of which is a method of the transaction.
-func (d declaration) emits(old, next []string) {
+func (d declaration) emits(key string, old, next []string) {
 	c := d.c
 	isLive := func(name string) bool { // Otherwise its removal is reported, or was announced.
 		_, isEvent := c.next.Events[name]
@@ -153,7 +153,7 @@ func (d declaration) emits(old, next []string) {
 		return (isEvent || isJob) &&
 			c.old.Events[c.formerEvent(name)].Deprecated+c.old.Jobs[name].Deprecated == ""
 	}
-	d.check("emits", list(old), list(next),
+	d.check(key, list(old), list(next),
 		slices.ContainsFunc(without(c.byNewName(old), next), isLive),
 		harm{diag.GoNameNoDelete, Source, "its transaction loses an Enqueue method",
 			"deprecate the event or job first; or add an exception (breaking.allow)"})

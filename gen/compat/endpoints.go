@@ -31,7 +31,7 @@ func (c *comparer) endpoints() {
 			d.idempotency(old, next)
 			d.http(old, next)
 			d.errors(old.Errors, next.Errors)
-			d.emits(old.Emits, next.Emits)
+			d.emits("emits", old.Emits, next.Emits)
 			d.safe("wait", plain(old.Wait), plain(next.Wait))
 			d.safe("isolation", old.Isolation, next.Isolation)
 			d.safe("timeout", plain(old.Timeout), plain(next.Timeout))

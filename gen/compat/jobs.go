@@ -59,7 +59,8 @@ func (d declaration) job(old, next lock.Job) {
 		d.check("result", list(keys(old.Result, nil)), list(keys(next.Result, nil)), true,
 			signature)
 	}
-	d.emits(old.Emits, next.Emits)
+	d.emits("emits", old.Emits, next.Emits)
+	d.deathHandler(old.OnDead, next.OnDead)
 	d.safe("isolation", old.Isolation, next.Isolation)
 	d.safe("timeout", plain(old.Timeout), plain(next.Timeout))
 	d.safe("retry", retry(old.Retry), retry(next.Retry))
@@ -67,6 +68,24 @@ func (d declaration) job(old, next lock.Job) {
 	d.safe("retention", plain(old.Retention), plain(next.Retention))
 	d.safe("schedule", old.Schedule, next.Schedule)
 	d.safe("deprecated", old.Deprecated, next.Deprecated)
+}
+
+var lostDeathHandler = harm{diag.JobSameHandler, Source,
+	"jobs die without compensation",
+	"keep on_dead; or add an exception (breaking.allow)"}
+
+func (d declaration) deathHandler(old, next *lock.DeathHandler) {
+	switch {
+	case old != nil && next != nil:
+		d.emits("on_dead.emits", old.Emits, next.Emits)
+	case old != nil:
+		d.check("on_dead", "set", "", true, lostDeathHandler)
+	case next != nil:
+		d.check("on_dead", "", "set", true, harm{diag.JobSameHandler, Source,
+			"the worker needs another method, which old runners do not call",
+			"after the deployment, check the jobs that died during it; or add a new version"})
+		d.c.last().Severity = diag.Warning
+	}
 }
 
 // jobIdentity compares the settings that order and deduplicate jobs.
@@ -92,7 +111,8 @@ func uniqueness(j lock.Job) string {
 	return "[" + strings.Join(j.UniqueBy, " ") + "] while " + plain(j.UniqueWhile)
 }
 
-// jobSuccessor warns if a new version loses the order, uniqueness or pii of the previous one.
+// jobSuccessor warns if a new version loses the order, uniqueness, death handler or pii of the
+// previous one.
 func (d declaration) jobSuccessor(next lock.Job) {
 	c, previous := d.c, 0
 	base, version := splitVersion(d.name)
@@ -115,6 +135,10 @@ func (d declaration) jobSuccessor(next lock.Job) {
 			change.Severity = diag.Warning
 			change.Help = "let the jobs of " + before + " finish before enqueueing this version"
 		}
+	}
+	if old.OnDead != nil && next.OnDead == nil {
+		d.check("on_dead", "set in "+before, "", true, lostDeathHandler)
+		c.last().Severity = diag.Warning
 	}
 	for _, role := range []string{"args", "result"} {
 		name := d.name + "." + role

@@ -376,7 +376,7 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 		}
 	}
 	c.emits(name, old, next)
-	declaration{c, "consumers", name}.emits(old.Enqueues, next.Enqueues)
+	declaration{c, "consumers", name}.emits("emits", old.Enqueues, next.Enqueues)
 }
 
 // leftovers reports that an event is gone of which a consumer takes another version: it takes what

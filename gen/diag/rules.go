@@ -428,7 +428,7 @@ var rules = []Rule{
 	{PackageSamePath, CategorySource, Error,
 		"the generated package's name, path and driver must not change"},
 	{JobSameHandler, CategorySource, Error,
-		"a job must keep its transaction setting, and not gain or lose its result"},
+		"a job must keep its transaction setting and on_dead, and not gain or lose its result"},
 
 	{ServiceSame, CategoryTopology, Error, "the service name must not change"},
 	{TopicSame, CategoryTopology, Error, "an event's topic must not change, even between versions"},

@@ -23,7 +23,7 @@ func (g *generator) endpointSources() []func() source {
 				declarations: slices.Concat(
 					[]jen.Code{g.endpointValue(e)}, endpointErrors(e),
 					[]jen.Code{g.doMethod(e), g.middlewareMethod(e), g.txFrom(e)},
-					g.routeDeclarations(e), g.endpointTx(e)),
+					g.finishMethod(e), g.routeDeclarations(e), g.endpointTx(e)),
 			}
 		})
 	}
@@ -106,10 +106,40 @@ func endpointErrors(e *catalogue.Endpoint) (all []jen.Code) {
 //		opts ...idempotency.Option,
 //	) (idempotency.Result, error)
 func (g *generator) doMethod(e *catalogue.Endpoint) jen.Code {
-	name, body := "Do"+e.GoName, results(jen.Index().Byte(), jen.Error())
-	return deprecatedComment(e.Deprecated, name+" runs f once per key, and stores its response in "+
-		"the same transaction. Retries get that response. Test errors against idempotency.ErrKey, "+
-		"ErrInFlight and ErrMismatch.", sentence(e.Doc)).Line().
+	doc := " runs f once per key, and stores its response in the same transaction. Retries get " +
+		"that response. Test errors against idempotency.ErrKey, ErrInFlight and ErrMismatch."
+	return g.callMethod(e, "Do", doc+finishNote(e), jen.Index().Byte())
+}
+
+// finishNote returns the documentation for a method that cannot apply the endpoint's finish.
+func finishNote(e *catalogue.Endpoint) string {
+	if e.Finish == nil {
+		return ""
+	}
+	return " It does not start " + e.Finish.Job.TypeName() + ", and logs a warning; use " +
+		e.GoName + "Handler or Finish" + e.GoName + " instead."
+}
+
+// finishMethod makes the following for an endpoint with finish:
+//
+//	func (s *Store) FinishChargeCreate(
+//		ctx context.Context, r idempotency.Request,
+//		f func(ctx context.Context, tx ChargeCreateTx) (PaymentCaptureV1, error),
+//		opts ...idempotency.Option,
+//	) (idempotency.Result, error)
+func (g *generator) finishMethod(e *catalogue.Endpoint) []jen.Code {
+	if e.Finish == nil {
+		return nil
+	}
+	doc := " is like Do" + e.GoName + ", but enqueues the job that f returns, and answers with " +
+		"the job's result as JSON. It returns idempotency.ErrInFlight if the job takes too long."
+	return []jen.Code{g.callMethod(e, "Finish", doc, jen.Id(e.Finish.Job.GoName))}
+}
+
+// callMethod makes a method that calls the function of package idempotency named verb.
+func (g *generator) callMethod(e *catalogue.Endpoint, verb, doc string, out jen.Code) jen.Code {
+	name, body := verb+e.GoName, results(out, jen.Error())
+	return deprecatedComment(e.Deprecated, name+doc, sentence(e.Doc)).Line().
 		Func().Params(jen.Id("s").Op("*").Id("Store")).Id(name).
 		Add(argumentLines(
 			jen.List(ctxParam(), jen.Id("r").Add(idempotency("Request"))),
@@ -119,7 +149,7 @@ func (g *generator) doMethod(e *catalogue.Endpoint) jen.Code {
 		Block(
 			jen.Id("handle").Op(":=").Func().Params(ctxParam(), g.txParam()).Add(body).
 				Block(jen.Return(jen.Id("f").Call(jen.Id("ctx"), wrapTx(e, jen.Id("tx"))))),
-			jen.Return(idempotency("Do").Call(jen.Id("ctx"), jen.Id("s"), endpointVar(e),
+			jen.Return(idempotency(verb).Call(jen.Id("ctx"), jen.Id("s"), endpointVar(e),
 				jen.Id("r"), jen.Id("handle"), jen.Id("opts").Op("..."))),
 		)
 }
@@ -149,7 +179,7 @@ func httpHandler() *jen.Statement { return jen.Qual("net/http", "Handler") }
 func (g *generator) middlewareMethod(e *catalogue.Endpoint) jen.Code {
 	name := e.GoName + "Middleware"
 	return deprecatedComment(e.Deprecated, name+" makes a handler idempotent. The handler must "+
-		"write through "+e.GoName+"TxFrom."+scopeDoc).Line().
+		"write through "+e.GoName+"TxFrom."+scopeDoc+finishNote(e)).Line().
 		Func().Params(jen.Id("s").Op("*").Id("Store")).Id(name).
 		Add(longParams(scopeParam(), endpointOptions())).
 		Func().Params(httpHandler()).Add(httpHandler()).

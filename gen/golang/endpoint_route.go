@@ -35,7 +35,7 @@ func (g *generator) routeFields(e *catalogue.Endpoint) []jen.Code {
 		fields = append(fields, pair("NewResponse",
 			jen.Func().Params().Any().Add(shortBody(jen.Return(jen.New(responseType(e)))))))
 	}
-	return append(fields, pair("FinishWait", timeSpan(e.Finish.Wait)))
+	return append(fields, pair("Finish", jen.True()), pair("FinishWait", timeSpan(e.Finish.Wait)))
 }
 
 func requestParam(e *catalogue.Endpoint) jen.Code { return jen.Id("r").Id(e.GoName + "Request") }

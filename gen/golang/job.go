@@ -33,6 +33,7 @@ func (g *generator) jobHandlingSource(j *catalogue.Job) source {
 		all = append(all, findJob(j))
 	}
 	all = append(all, g.jobTx(j)...)
+	all = append(all, g.deathTx(j)...)
 	if !j.Transaction {
 		all = append(all, jobHandle(j), g.completeJob(j), g.checkpointJob(j))
 	}
@@ -79,6 +80,10 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 	}
 	add(j.Subject != nil, "HasSubject", jen.True())
 	add(true, "Emits", emitsList(j.Emits, j.Enqueues))
+	if h := j.OnDead; h != nil {
+		add(true, "OnDead", jen.True())
+		add(true, "DeadEmits", emitsList(h.Emits, h.Enqueues))
+	}
 	add(g.catalogue.Legacy, "Legacy", jen.True())
 	add(len(g.catalogue.Endpoints) > 0, "Answers", texts(g.answers(j)))
 	return jen.Var().Id("job" + j.GoName).Op("=").
@@ -110,7 +115,7 @@ func publicPaths(fields []*catalogue.Field) jen.Code {
 //	}
 func jobSpec(j *catalogue.Job) jen.Code {
 	text := func(path []*catalogue.Field) jen.Code {
-		return keyText(path[len(path)-1].Type, selector("a", goNames(path)...))
+		return argumentText(path[len(path)-1].Type, selector("a", goNames(path)...))
 	}
 	fields := []jen.Code{pair("Type", jen.Id("job"+j.GoName))}
 	if len(j.Key) > 0 {
@@ -126,6 +131,20 @@ func jobSpec(j *catalogue.Job) jen.Code {
 	return comment("OutboxJob implements jobs.Args.").Line().
 		Func().Params(jen.Id("a").Id(j.GoName)).Id("OutboxJob").Params().Add(jobs("Spec")).
 		Block(jen.Return(jobs("Spec").Add(valueLines(fields...))))
+}
+
+// argumentText makes the text of a key or unique field. Unique values are stored, so an enum's text
+// is its JSON value, which does not change when a constant is renamed.
+func argumentText(r catalogue.Ref, value *jen.Statement) jen.Code {
+	switch {
+	case r.Base() == catalogue.Bool:
+		return jen.Qual("strconv", "FormatBool").Call(jen.Bool().Call(value))
+	case r.Named == nil || r.Named.Enum == nil:
+		return keyText(r, value)
+	case r.Named.Enum.Integer:
+		return formatInt64(jen.Int64().Call(value))
+	}
+	return jen.String().Call(value)
 }
 
 // enqueueJob makes:

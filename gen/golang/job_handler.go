@@ -105,6 +105,9 @@ func (g *generator) queueSource(q *catalogue.Queue) source {
 	var methods, routes []jen.Code
 	for _, j := range q.Jobs {
 		methods, routes = append(methods, workerMethod(j)), append(routes, g.jobRoute(j))
+		if j.OnDead != nil {
+			methods = append(methods, deathMethod(j))
+		}
 	}
 	fields := []jen.Code{pair("Name", jen.Lit(q.Name))}
 	if q.Workers > 0 {
@@ -149,14 +152,19 @@ func (g *generator) jobRoute(j *catalogue.Job) jen.Code {
 		return selector("w", "Run"+j.GoName).
 			Call(jen.Id("ctx"), handle, jen.Id("a").Assert(jen.Id(j.GoName)))
 	}
-	kind, args := pair("Type", jen.Id("job"+j.GoName)), jen.Id("a").Add(jobs("Args"))
+	fields, args := []jen.Code{pair("Type", jen.Id("job"+j.GoName))}, jen.Id("a").Add(jobs("Args"))
 	if j.Transaction {
-		return valueLines(kind, pair("RunTx", jen.Func().
+		fields = append(fields, pair("RunTx", jen.Func().
 			Params(ctxParam(), jen.Id("tx").Any(), jen.Id("job").Add(jobs("Info")), args).
 			Add(returnJobResults(j, call(g.jobTxValue(j, jen.Id("job")))))))
+	} else {
+		handle := jen.Id(j.Stem+"Job").Values(selector("job", "Info"), jen.Id("job"))
+		fields = append(fields, pair("Run", jen.Func().
+			Params(ctxParam(), jen.Id("job").Op("*").Add(jobs("Attempt")), args).Error().
+			Block(jen.Return(call(handle)))))
 	}
-	handle := jen.Id(j.Stem+"Job").Values(selector("job", "Info"), jen.Id("job"))
-	return valueLines(kind, pair("Run", jen.Func().
-		Params(ctxParam(), jen.Id("job").Op("*").Add(jobs("Attempt")), args).Error().
-		Block(jen.Return(call(handle)))))
+	if j.OnDead != nil {
+		fields = append(fields, pair("OnDead", g.deathRoute(j)))
+	}
+	return valueLines(fields...)
 }

@@ -36,6 +36,12 @@ type Job struct {
 	Schedule    string           `json:"schedule,omitempty"`
 	Emits       []string         `json:"emits,omitempty"` // events and jobs, sorted
 	Deprecated  string           `json:"deprecated,omitempty"`
+	OnDead      *DeathHandler    `json:"on_dead,omitempty"`
+}
+
+// DeathHandler is the handler for a job's death.
+type DeathHandler struct {
+	Emits []string `json:"emits,omitempty"` // events and jobs, sorted
 }
 
 // Endpoint is an idempotent endpoint. Lists are sorted.
@@ -99,6 +105,9 @@ func normaliseJob(j *catalogue.Job) Job {
 		for _, path := range u.By {
 			out.UniqueBy = append(out.UniqueBy, keyPath(path))
 		}
+	}
+	if h := j.OnDead; h != nil {
+		out.OnDead = &DeathHandler{Emits: emitted(h.Emits, h.Enqueues)}
 	}
 	if s := j.Schedule; s != nil {
 		out.Schedule = s.Cron + " in " + s.Zone + " (missed: " + s.Missed + ")"

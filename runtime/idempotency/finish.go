@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -22,41 +23,102 @@ func FinishHandler[Tx, In, Args any](
 	handle func(context.Context, Tx, In) (Args, error),
 	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error), opts ...Option,
 ) http.Handler {
-	shared := configure(e, opts)
-	shared.OptionalKey = false // a client needs its key to fetch the result
-	queue, hasJobs := store.(jobs.Store)
-	legacy := hasJobs && queue.JobStore().Editor() == nil // 29beab3b generated the store
-	if _, ok := store.(holder); !ok {
-		shared.log(context.Background(), slog.LevelWarn,
-			"keys can expire before their jobs are done; run outboxgen generate")
-	}
-	// The margin keeps the result for longer than the key.
-	retention := shared.TTL + shared.Timeout + databaseTimeout
-	if args, ok := any(new(Args)).(jobs.Args); ok {
-		job := args.OutboxJob().Type
-		retention, legacy = max(retention, job.Retention), legacy || job.Legacy
-	}
+	f := newFinisher(store, configure(e, opts), enqueue)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s := *shared
-		s.hold = &hold{job: uuid.Must(uuid.NewV7()), ttl: s.TTL, surplus: retention - s.TTL}
-		typed(store, &s, scope, func(ctx context.Context, tx Tx, in In) (answer, error) {
+		s := f.forRequest()
+		typed(store, s, scope, func(ctx context.Context, tx Tx, in In) (answer, error) {
 			args, err := handle(ctx, tx, in)
 			if err != nil {
 				return answer{}, err
 			}
-			ref, err := enqueue(ctx, tx, args,
-				jobs.ForRequest(), jobs.WithID(s.hold.job), jobs.Retain(retention))
-			switch {
-			case err != nil || !ref.Duplicate:
-			case legacy:
-				s.log(ctx, slog.LevelWarn, "the request gets the result of an existing job; "+
-					"generate with legacy_defaults set to false to refuse it", "job", ref.ID)
-			default:
-				err = ErrDuplicateJob
-			}
-			return answer{job: ref.ID.String()}, err
+			return f.start(ctx, tx, args, s.hold.job)
 		}).ServeHTTP(w, r)
 	})
+}
+
+// Finish is like [Do] for an endpoint with "finish", and treats the job as [FinishHandler] does.
+// The result's body is JSON. If the job outlasts the endpoint's wait, Finish returns [ErrInFlight].
+func Finish[Tx any, Args jobs.Args](
+	ctx context.Context, store Store[Tx], e *Endpoint, r Request,
+	handle func(context.Context, Tx) (Args, error), opts ...Option,
+) (Result, error) {
+	queue, ok := store.(jobs.Store)
+	if !ok {
+		return Result{}, errors.New("idempotency: Finish needs a store with jobs")
+	}
+	f := newFinisher(store, configure(e, opts),
+		func(ctx context.Context, tx Tx, args Args, opts ...jobs.Option) (jobs.Ref, error) {
+			return jobs.Enqueue(ctx, queue, tx, args, opts...)
+		})
+	s := f.forRequest()
+	return do(ctx, store, s, r, func(ctx context.Context, tx Tx) (answer, error) {
+		args, err := handle(ctx, tx)
+		if err != nil {
+			return answer{}, err
+		}
+		return f.start(ctx, tx, args, s.hold.job)
+	})
+}
+
+// finisher starts the jobs that finish an endpoint's requests.
+type finisher[Tx, Args any] struct {
+	*settings
+	enqueue   func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error)
+	retention time.Duration // of the job
+	legacy    bool
+}
+
+func newFinisher[Tx, Args any](
+	store Store[Tx], s *settings,
+	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error),
+) finisher[Tx, Args] {
+	s.OptionalKey = false // a client needs its key to fetch the result
+	queue, hasJobs := store.(jobs.Store)
+	legacy := hasJobs && queue.JobStore().Editor() == nil // 29beab3b generated the store
+	if _, ok := store.(holder); !ok {
+		s.log(context.Background(), slog.LevelWarn,
+			"keys can expire before their jobs are done; run outboxgen generate")
+	}
+	// The margin keeps the result for longer than the key.
+	retention := s.TTL + s.Timeout + databaseTimeout
+	if args, ok := any(new(Args)).(jobs.Args); ok {
+		job := args.OutboxJob().Type
+		retention, legacy = max(retention, job.Retention), legacy || job.Legacy
+	}
+	return finisher[Tx, Args]{s, enqueue, retention, legacy}
+}
+
+// forRequest returns settings that link one request's key to a new job id.
+func (f finisher[Tx, Args]) forRequest() *settings {
+	s := *f.settings
+	s.hold = &hold{job: uuid.Must(uuid.NewV7()), ttl: s.TTL, surplus: f.retention - s.TTL}
+	return &s
+}
+
+func (f finisher[Tx, Args]) start(
+	ctx context.Context, tx Tx, args Args, id uuid.UUID,
+) (answer, error) {
+	ref, err := f.enqueue(ctx, tx, args,
+		jobs.ForRequest(), jobs.WithID(id), jobs.Retain(f.retention))
+	switch {
+	case err != nil || !ref.Duplicate:
+	case f.legacy:
+		f.log(ctx, slog.LevelWarn, "the request gets the result of an existing job; "+
+			"generate with legacy_defaults set to false to refuse it", "job", ref.ID)
+	default:
+		err = ErrDuplicateJob
+	}
+	return answer{job: ref.ID.String()}, err
+}
+
+// hasFinish also recognises the generated code of releases that do not set Finish.
+func (e *Endpoint) hasFinish() bool { return e.Finish || e.FinishWait > 0 || e.NewResponse != nil }
+
+// warnOfFinish reports a layer whose handler returns a response instead of a job. The request is
+// not refused, because that handler may do all the work by itself.
+func (s *settings) warnOfFinish(ctx context.Context, layer string) {
+	s.log(ctx, slog.LevelWarn, layer+" does not apply the endpoint's finish, so no job is started "+
+		"or awaited; use the generated handler or the store's Finish method for this endpoint")
 }
 
 // awaitJob completes an answer with the result of its job.
@@ -82,7 +144,8 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 	case err != nil:
 		return a, unavailable(err)
 	case job.State == jobs.StateDead:
-		return a, fmt.Errorf("idempotency: job %s is dead; replay it to finish the request", id)
+		return a, fmt.Errorf("idempotency: job %s is dead; replay it to finish the request, "+
+			"unless it was compensated; a death handler can answer with a declared error", id)
 	case job.State != jobs.StateDone:
 		return a, ErrInFlight
 	}

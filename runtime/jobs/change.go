@@ -186,7 +186,11 @@ func (c caller) holdLive(ctx context.Context, s selection) ([]*record, error) {
 	}
 	held, err := c.hold(ctx, s)
 	self := optionsOf(ctx, nil).parent
-	return slices.DeleteFunc(held, func(r *record) bool { return !r.live() || r.ID == self }), err
+	return slices.DeleteFunc(held, func(r *record) bool {
+		// A job whose death handler is running can be cancelled until that handler commits.
+		running := r.State == StateRunning && !r.Cancel
+		return !r.live() && !running || r.ID == self
+	}), err
 }
 
 // hold locks the selected jobs.

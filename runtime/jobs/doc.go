@@ -39,8 +39,12 @@
 // transaction uses none either, and one that loses its connection uses one only if that happens
 // twice in a row.
 //
-// The OnDead hook runs inside the middleware. The job holds its key while a failing hook is
-// retried. A hook that ends its transaction is logged and not retried.
+// # Death
+//
+// A death handler and any OnDead hooks form one hook, which runs inside the middleware. The runner
+// first stores the error and the Outcome, and then commits the hook's writes with the job's final
+// state. A claim that finds the stored error runs only the hook. The job holds its key while a
+// failing hook is retried. A hook that ends its transaction is logged and not retried.
 //
 // # Unique jobs
 //

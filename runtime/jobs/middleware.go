@@ -14,7 +14,7 @@ type Call struct {
 	Args Args
 	// Tx is the driver's transaction. It is nil for the handler of a job with transaction: false.
 	Tx any
-	// Dead reports that the call is to the job's OnDead hook.
+	// Dead reports that the call is to the job's death handler or OnDead hook.
 	Dead bool
 }
 
@@ -55,8 +55,9 @@ func (q *queue) around(
 // asHandler describes a call to Store.Atomically.
 func (q *queue) asHandler(c *Call) enclosing.Handler {
 	h := enclosing.Handler{Store: q.r.bell, Kind: "job", Name: c.Type.Name, Cause: c.ID}
-	if !c.Dead {
-		h.Emits = c.Type.Emits
+	h.Emits = c.Type.Emits
+	if c.Dead {
+		h.Emits = c.Type.DeadEmits
 	}
 	return h
 }

@@ -9,7 +9,7 @@ import (
 func init() {
 	scrub.Constant(expiredText, dyingText[:len(dyingText)-len(": ")], errTxEnded.Error(),
 		errTxTooLong.Error(), errNoResult.Error(), errGoexit.Error(), ErrCancelled.Error(),
-		ErrLeaseLost.Error())
+		ErrLeaseLost.Error(), ErrShutdown.Error())
 }
 
 func (t *Type) source(args []byte) scrub.Source {

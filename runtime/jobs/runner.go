@@ -69,6 +69,10 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 		}
 		r.queues = append(r.queues, newQueue(r, q))
 		for _, route := range q.Routes {
+			if route.Type.OnDead && route.OnDead == nil {
+				return nil, fmt.Errorf("jobs: %s declares on_dead, but has no death handler",
+					route.Type)
+			}
 			if err := r.addSchedule(route.Type); err != nil {
 				return nil, fmt.Errorf("jobs: %s: %w", route.Type, err)
 			}

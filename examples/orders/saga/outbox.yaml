@@ -21,6 +21,13 @@ jobs:
     queue: partners
     args: {order_id: uuid}
     transaction: false
+    on_dead: {emits: [order.recall@1, order.refund@1]}
+  order.recall@1:
+    doc: Cancels a delivery that may have been booked.
+    queue: partners
+    args: {order_id: uuid, booking: uuid}
+    transaction: false
+    emits: [order.refund@1]
   order.refund@1:
     doc: Returns the payment for an order that will not be delivered.
     queue: partners

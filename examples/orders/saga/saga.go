@@ -1,9 +1,11 @@
 // Package saga reserves stock, waits for payment, and then confirms the order or compensates.
 //
 //	reserved ── payment ──▶ paid ── delivery booked ──▶ confirmed
-//	   │ timeout             │ delivery refused
-//	   ▼                     ▼
-//	expired ── payment ──▶ refunding ──▶ refunded
+//	   │                     ├── no answer ──▶ recalling
+//	   │ timeout             │ refused             │ booking cancelled
+//	   ▼                     ▼                     │
+//	expired ── payment ──▶ refunding ◀─────────────┘
+//	                         └──▶ refunded
 //
 // Each step changes the checkout's row and enqueues the next step in one transaction, so a crash
 // loses nothing. The row decides the race between payment and timeout.
@@ -30,11 +32,14 @@ type Checkout struct {
 	Store           *events.Store
 	Timeout         time.Duration // for payment
 	Deliver, Refund Partner
+	// Recall cancels any booking that Deliver made with the key, and prevents a later one. It
+	// refuses if the parcel has left.
+	Recall Partner
 }
 
 // Queues returns the queues for jobs.NewRunner.
 func (c Checkout) Queues() []jobs.Queue {
-	return []jobs.Queue{events.TimeoutsQueue(c), jobs.OnDead(events.PartnersQueue(c), c.compensate)}
+	return []jobs.Queue{events.TimeoutsQueue(c), events.PartnersQueue(c)}
 }
 
 // Reserve sets stock aside and starts the timeout. It fails if there is too little stock.
@@ -58,7 +63,11 @@ func (c Checkout) Pay(ctx context.Context, tx pgx.Tx, order uuid.UUID) error {
 	err := tx.QueryRow(ctx, "SELECT state FROM checkouts WHERE order_id = $1 FOR UPDATE", order).
 		Scan(&state)
 	if state == "expired" {
-		return c.startRefund(ctx, tx, order)
+		_, err := c.Store.EnqueueOrderRefundV1(ctx, tx, events.OrderRefundV1{OrderID: order})
+		if err != nil {
+			return err
+		}
+		return advance(ctx, tx, order, "expired", "refunding")
 	}
 	if state != "reserved" {
 		return err
@@ -78,7 +87,7 @@ func (c Checkout) Pay(ctx context.Context, tx pgx.Tx, order uuid.UUID) error {
 func (Checkout) RunOrderExpireV1(
 	ctx context.Context, tx events.OrderExpireTx, a events.OrderExpireV1,
 ) error {
-	_, err := release(ctx, tx.Tx, a.OrderID, "reserved")
+	_, err := release(ctx, tx.Tx, a.OrderID, "reserved", "expired")
 	return err
 }
 
@@ -103,22 +112,40 @@ func (c Checkout) RunOrderConfirmV1(
 	})
 }
 
-// compensate commits with the death of an order.confirm job.
-func (c Checkout) compensate(
-	ctx context.Context, tx pgx.Tx, _ jobs.Info, a events.OrderConfirmV1, _ error,
+// OnDeadOrderConfirmV1 refunds an order that certainly has no delivery. After a timeout or a crash,
+// the partner may have booked one, so the order keeps its stock and payment until it is recalled.
+func (Checkout) OnDeadOrderConfirmV1(
+	ctx context.Context, tx events.OrderConfirmDeadTx, a events.OrderConfirmV1, death jobs.Death,
 ) error {
-	if released, err := release(ctx, tx, a.OrderID, "paid"); !released {
-		return err
+	if death.Outcome == jobs.Unknown {
+		recall := events.OrderRecallV1{OrderID: a.OrderID, Booking: tx.Job.ID}
+		if _, err := tx.EnqueueOrderRecallV1(ctx, recall); err != nil {
+			return err
+		}
+		return advance(ctx, tx.Tx, a.OrderID, "paid", "recalling")
 	}
-	return c.startRefund(ctx, tx, a.OrderID)
+	released, err := release(ctx, tx.Tx, a.OrderID, "paid", "refunding")
+	if released {
+		_, err = tx.EnqueueOrderRefundV1(ctx, events.OrderRefundV1(a))
+	}
+	return err
 }
 
-func (c Checkout) startRefund(ctx context.Context, tx pgx.Tx, order uuid.UUID) error {
-	_, err := c.Store.EnqueueOrderRefundV1(ctx, tx, events.OrderRefundV1{OrderID: order})
-	if err != nil {
+// RunOrderRecallV1 refunds an order once the partner has confirmed that it will not be delivered.
+// If this job dies too, the order waits for an operator.
+func (c Checkout) RunOrderRecallV1(
+	ctx context.Context, job events.OrderRecallJob, a events.OrderRecallV1,
+) error {
+	if err := c.Recall(ctx, a.Booking, a.OrderID); err != nil {
 		return err
 	}
-	return advance(ctx, tx, order, "expired", "refunding")
+	return job.Complete(ctx, func(tx events.OrderRecallTx) error {
+		released, err := release(ctx, tx.Tx, a.OrderID, "recalling", "refunding")
+		if released {
+			_, err = tx.EnqueueOrderRefundV1(ctx, events.OrderRefundV1{OrderID: a.OrderID})
+		}
+		return err
+	})
 }
 
 // RunOrderRefundV1 returns the payment.
@@ -139,12 +166,12 @@ func advance(ctx context.Context, tx pgx.Tx, order uuid.UUID, from, to string) e
 	return err
 }
 
-// release expires a checkout and returns its stock, if it is in the given state.
-func release(ctx context.Context, tx pgx.Tx, order uuid.UUID, state string) (bool, error) {
+// release is like advance, but also returns the stock. It reports whether the state changed.
+func release(ctx context.Context, tx pgx.Tx, order uuid.UUID, from, to string) (bool, error) {
 	tag, err := tx.Exec(ctx, `
-		WITH c AS (UPDATE checkouts SET state = 'expired' WHERE order_id = $1 AND state = $2
+		WITH c AS (UPDATE checkouts SET state = $3 WHERE order_id = $1 AND state = $2
 			RETURNING sku, quantity)
 		UPDATE stock SET available = available + c.quantity FROM c WHERE stock.sku = c.sku`,
-		order, state)
+		order, from, to)
 	return tag.RowsAffected() == 1, err
 }

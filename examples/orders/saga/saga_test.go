@@ -54,6 +54,35 @@ func TestSagaSurvivesAKillAtEachStep(t *testing.T) {
 	}
 }
 
+func TestBookingThatTimedOutIsRecalledBeforeTheRefund(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.do("reserve", ordinary)
+	s.do("pay", ordinary)
+	down := s.Checkout
+	down.Deliver = func(ctx context.Context, key, order uuid.UUID) error {
+		check(s.Deliver(ctx, key, order))
+		return context.DeadlineExceeded // the answer is lost
+	}
+	down.Recall = func(context.Context, uuid.UUID, uuid.UUID) error {
+		return jobs.Snooze(time.Hour)
+	}
+	partners := events.PartnersQueue(down)
+	jobstest.Drain(t, s.Store, partners)
+	jobstest.MakeDue(t, s.Store)
+	refusal := outbox.Permanent(errors.New("the account is suspended"))
+	jobstest.Drain(t, s.Store, jobstest.Dying[events.OrderConfirmV1](t, partners, refusal))
+
+	var booking uuid.UUID
+	check(s.pool.QueryRow(t.Context(), "SELECT key FROM calls").Scan(&booking))
+	recall := events.OrderRecallV1{OrderID: ordinary, Booking: booking}
+	jobstest.RequireEnqueued(t, s.Store, nil, recall)
+	jobstest.MakeDue(t, s.Store)
+	s.killAt(t, "recall", ordinary)
+	s.do("work", ordinary)
+	s.verify(t, "refunded")
+}
+
 func TestPaymentRacesTheTimeout(t *testing.T) {
 	t.Parallel()
 	s := newShop(t)
@@ -132,6 +161,11 @@ func shopOn(pool *pgxpool.Pool, stopAt string) *shop {
 	s.Checkout = saga.Checkout{
 		Store: events.NewStore(pool), Timeout: time.Hour,
 		Deliver: partner("deliver"), Refund: partner("refund"),
+		Recall: func(_ context.Context, key, _ uuid.UUID) error {
+			s.exec("DELETE FROM calls WHERE key = $1", key)
+			s.reached("recall")
+			return nil
+		},
 	}
 	return s
 }

@@ -3,6 +3,7 @@
 package jobstest
 
 import (
+	"context"
 	"log/slog"
 	"math"
 	"slices"
@@ -58,6 +59,26 @@ func Drain(t testing.TB, store jobs.Store, queues ...jobs.Queue) jobs.Stats {
 	stats, err := runner.RunOnce(t.Context())
 	check(t, err)
 	return stats
+}
+
+// Dying returns a copy of q in which jobs with arguments of type A die of cause, without running
+// their handler. Pass the copy to Drain to test a death handler. A new job's outcome is
+// jobs.Refused if cause is an outbox.Permanent error, and otherwise jobs.Unknown.
+func Dying[A jobs.Args](t testing.TB, q jobs.Queue, cause error) jobs.Queue {
+	t.Helper()
+	q.Routes = slices.Clone(q.Routes)
+	i := slices.IndexFunc(q.Routes, func(r jobs.Route) bool {
+		_, ok := r.Type.Args.(A)
+		return ok
+	})
+	if i < 0 || cause == nil {
+		t.Fatalf("Dying needs an error, and a queue that runs %T", *new(A))
+	}
+	route, once := &q.Routes[i], *q.Routes[i].Type
+	once.Retry.MaxAttempts = 1
+	route.Type, route.RunTx = &once, nil
+	route.Run = func(context.Context, *jobs.Attempt, jobs.Args) error { return cause }
+	return q
 }
 
 // MakeDue ends the wait of all delayed, snoozed and retrying jobs.

@@ -22,6 +22,7 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 	if hasEditor(t, open) {
 		jobUniqueness.run(t, open)
 		jobChanges.run(t, open)
+		jobDeaths.run(t, open)
 	}
 }
 
