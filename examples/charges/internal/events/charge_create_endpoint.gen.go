@@ -26,6 +26,7 @@ var endpointChargeCreate = &idempotency.Endpoint{
 	Method:           "POST",
 	Path:             "/charges",
 	Status:           201,
+	Finish:           true,
 	FinishWait:       10 * time.Second,
 }
 
@@ -35,7 +36,8 @@ var endpointChargeCreate = &idempotency.Endpoint{
 var ErrChargeCreateDeclined = &idempotency.Error{Code: "declined", Status: 402, Store: true}
 
 // DoChargeCreate runs f once per key, and stores its response in the same transaction. Retries get that
-// response. Test errors against idempotency.ErrKey, ErrInFlight and ErrMismatch.
+// response. Test errors against idempotency.ErrKey, ErrInFlight and ErrMismatch. It does not start
+// payment.capture@1, and logs a warning; use ChargeCreateHandler or FinishChargeCreate instead.
 //
 // Charges the caller's card.
 func (s *Store) DoChargeCreate(
@@ -50,7 +52,8 @@ func (s *Store) DoChargeCreate(
 }
 
 // ChargeCreateMiddleware makes a handler idempotent. The handler must write through ChargeCreateTxFrom. scope
-// returns a stable id of the caller; with "scope: none" it may be nil.
+// returns a stable id of the caller; with "scope: none" it may be nil. It does not start payment.capture@1,
+// and logs a warning; use ChargeCreateHandler or FinishChargeCreate instead.
 func (s *Store) ChargeCreateMiddleware(
 	scope func(*http.Request) string, opts ...idempotency.Option,
 ) func(http.Handler) http.Handler {
@@ -61,6 +64,21 @@ func (s *Store) ChargeCreateMiddleware(
 // ChargeCreateMiddleware.
 func ChargeCreateTxFrom(ctx context.Context) ChargeCreateTx {
 	return ChargeCreateTx{Tx: idempotency.TxFrom[*sql.Tx](ctx, endpointChargeCreate)}
+}
+
+// FinishChargeCreate is like DoChargeCreate, but enqueues the job that f returns, and answers with the job's
+// result as JSON. It returns idempotency.ErrInFlight if the job takes too long.
+//
+// Charges the caller's card.
+func (s *Store) FinishChargeCreate(
+	ctx context.Context, r idempotency.Request,
+	f func(ctx context.Context, tx ChargeCreateTx) (PaymentCaptureV1, error),
+	opts ...idempotency.Option,
+) (idempotency.Result, error) {
+	handle := func(ctx context.Context, tx *sql.Tx) (PaymentCaptureV1, error) {
+		return f(ctx, ChargeCreateTx{Tx: tx})
+	}
+	return idempotency.Finish(ctx, s, endpointChargeCreate, r, handle, opts...)
 }
 
 // ChargeCreateEndpoint handles POST /charges. It returns the arguments of the job whose result is the

@@ -16,6 +16,8 @@ var jobOrderConfirmV1 = declareJob(jobs.Type{
 	Args:       OrderConfirmV1{},
 	PublicArgs: []string{"order_id"},
 	Emits:      []string{},
+	OnDead:     true,
+	DeadEmits:  []string{"order.recall@1", "order.refund@1"},
 })
 
 // OutboxJob implements jobs.Args.
@@ -37,6 +39,28 @@ func (s *Store) EnqueueOrderConfirmV1(
 type OrderConfirmTx struct {
 	pgx.Tx
 	Job jobs.Info
+}
+
+// OrderConfirmDeadTx is the transaction in which order.confirm@1 dies. Do not commit or roll it back.
+type OrderConfirmDeadTx struct {
+	pgx.Tx
+	Job jobs.Info
+}
+
+// EnqueueOrderRecallV1 adds a job that runs if tx commits. An *outbox.EventError reports invalid arguments
+// and leaves tx usable. After any other error, roll tx back.
+func (tx OrderConfirmDeadTx) EnqueueOrderRecallV1(
+	ctx context.Context, a OrderRecallV1, opts ...jobs.Option,
+) (jobs.Ref, error) {
+	return enqueueJob(ctx, tx.Tx, a, opts...)
+}
+
+// EnqueueOrderRefundV1 adds a job that runs if tx commits. An *outbox.EventError reports invalid arguments
+// and leaves tx usable. After any other error, roll tx back.
+func (tx OrderConfirmDeadTx) EnqueueOrderRefundV1(
+	ctx context.Context, a OrderRefundV1, opts ...jobs.Option,
+) (jobs.Ref, error) {
+	return enqueueJob(ctx, tx.Tx, a, opts...)
 }
 
 // OrderConfirmJob is a running order.confirm@1. It holds no connection.

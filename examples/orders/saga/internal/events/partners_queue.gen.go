@@ -6,6 +6,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -13,6 +14,12 @@ import (
 // effects can repeat.
 type PartnersWorker interface {
 	RunOrderConfirmV1(ctx context.Context, job OrderConfirmJob, a OrderConfirmV1) error
+	// OnDeadOrderConfirmV1 commits with the job's death. If death.Outcome is jobs.Unknown, the job may have done
+	// its work.
+	OnDeadOrderConfirmV1(
+		ctx context.Context, tx OrderConfirmDeadTx, a OrderConfirmV1, death jobs.Death,
+	) error
+	RunOrderRecallV1(ctx context.Context, job OrderRecallJob, a OrderRecallV1) error
 	RunOrderRefundV1(ctx context.Context, job OrderRefundJob, a OrderRefundV1) error
 }
 
@@ -26,6 +33,16 @@ func PartnersQueue(w PartnersWorker) jobs.Queue {
 				Type: jobOrderConfirmV1,
 				Run: func(ctx context.Context, job *jobs.Attempt, a jobs.Args) error {
 					return w.RunOrderConfirmV1(ctx, OrderConfirmJob{job.Info, job}, a.(OrderConfirmV1))
+				},
+				OnDead: func(ctx context.Context, tx any, job jobs.Info, a jobs.Args, death jobs.Death) error {
+					typed := OrderConfirmDeadTx{Tx: tx.(pgx.Tx), Job: job}
+					return w.OnDeadOrderConfirmV1(ctx, typed, a.(OrderConfirmV1), death)
+				},
+			},
+			{
+				Type: jobOrderRecallV1,
+				Run: func(ctx context.Context, job *jobs.Attempt, a jobs.Args) error {
+					return w.RunOrderRecallV1(ctx, OrderRecallJob{job.Info, job}, a.(OrderRecallV1))
 				},
 			},
 			{

@@ -12,7 +12,13 @@ import (
 // DefaultWorker runs the jobs of the "default" queue. Writes in a job's transaction happen once; other
 // effects can repeat.
 type DefaultWorker interface {
+	RunPlanSetV1(ctx context.Context, tx PlanSetTx, a PlanSetV1) error
 	RunPaymentCaptureV1(ctx context.Context, tx PaymentCaptureTx, a PaymentCaptureV1) (PaymentCaptureResult, error)
+	// OnDeadPaymentCaptureV1 commits with the job's death. If death.Outcome is jobs.Unknown, the job may have
+	// done its work.
+	OnDeadPaymentCaptureV1(
+		ctx context.Context, tx PaymentCaptureDeadTx, a PaymentCaptureV1, death jobs.Death,
+	) error
 }
 
 // DefaultQueue returns the "default" queue, for jobs.NewRunner.
@@ -21,9 +27,19 @@ func DefaultQueue(w DefaultWorker) jobs.Queue {
 		Name: "default",
 		Routes: []jobs.Route{
 			{
+				Type: jobPlanSetV1,
+				RunTx: func(ctx context.Context, tx any, job jobs.Info, a jobs.Args) (any, error) {
+					return nil, w.RunPlanSetV1(ctx, PlanSetTx{Tx: tx.(pgx.Tx), Job: job}, a.(PlanSetV1))
+				},
+			},
+			{
 				Type: jobPaymentCaptureV1,
 				RunTx: func(ctx context.Context, tx any, job jobs.Info, a jobs.Args) (any, error) {
 					return w.RunPaymentCaptureV1(ctx, PaymentCaptureTx{Tx: tx.(pgx.Tx), Job: job}, a.(PaymentCaptureV1))
+				},
+				OnDead: func(ctx context.Context, tx any, job jobs.Info, a jobs.Args, death jobs.Death) error {
+					typed := PaymentCaptureDeadTx{Tx: tx.(pgx.Tx), Job: job}
+					return w.OnDeadPaymentCaptureV1(ctx, typed, a.(PaymentCaptureV1), death)
 				},
 			},
 		},

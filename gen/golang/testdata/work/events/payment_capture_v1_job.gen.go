@@ -19,6 +19,8 @@ var jobPaymentCaptureV1 = declareJob(jobs.Type{
 	PublicArgs:   []string{"amount"},
 	PublicResult: []string{"reference"},
 	Emits:        []string{},
+	OnDead:       true,
+	DeadEmits:    []string{"plan.set@1"},
 	Answers:      []string{},
 })
 
@@ -49,4 +51,18 @@ func (s *Store) FindPaymentCaptureV1(
 type PaymentCaptureTx struct {
 	pgx.Tx
 	Job jobs.Info
+}
+
+// PaymentCaptureDeadTx is the transaction in which payment.capture@1 dies. Do not commit or roll it back.
+type PaymentCaptureDeadTx struct {
+	pgx.Tx
+	Job jobs.Info
+}
+
+// EnqueuePlanSetV1 adds a job that runs if tx commits. An *outbox.EventError reports invalid arguments and
+// leaves tx usable. After any other error, roll tx back.
+func (tx PaymentCaptureDeadTx) EnqueuePlanSetV1(
+	ctx context.Context, a PlanSetV1, opts ...jobs.Option,
+) (jobs.Ref, error) {
+	return enqueueJob(ctx, tx.Tx, a, opts...)
 }
