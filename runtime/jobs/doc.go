@@ -31,8 +31,9 @@
 //
 // A job that kills its process ends up dead. After a crash, jobs restart together at high priority.
 // To spare the others, each runner restarts jobs one at a time if they were interrupted twice in a
-// row or have one attempt left. The next one also starts once a restarted job has run for a lease,
-// unless that job is past its third attempt or on its last.
+// row or have one attempt left. So that a long job cannot hold up the rest, its queue restarts the
+// next job after a lease at the latest, and other queues after a tenth of a lease. These times
+// double with each attempt after the third, except the last, to isolate a job that crashes late.
 //
 // A transactional job's timeout starts once it has a connection. For other jobs, a timeout uses no
 // attempt if more than half of it was spent waiting for connections. A job that cannot start a

@@ -29,8 +29,6 @@ type keeper struct {
 	mu      sync.Mutex
 	held    map[*Attempt]time.Time // when each lease was last requested
 	pending []settlement
-	suspect *Attempt  // the attempt for which Runner.suspect is set
-	turnEnd time.Time // a lease after suspect started
 }
 
 // settlement is an outcome that has not been stored yet.
@@ -69,10 +67,10 @@ func (k *keeper) start(q *queue, claimed []jobstore.Claimed, sent time.Time, sus
 		}
 		k.mu.Lock()
 		k.held[a] = sent
-		if suspect {
-			k.suspect, k.turnEnd = a, sent.Add(k.r.config.Lease)
-		}
 		k.mu.Unlock()
+		if suspect {
+			k.r.suspects.add(a)
+		}
 		select {
 		case k.work <- a:
 		default:
@@ -99,6 +97,9 @@ func (k *keeper) settle(a *Attempt, v verdict) {
 // release frees an attempt's worker. Later calls for the same attempt do nothing.
 func (k *keeper) release(a *Attempt, o outcome) {
 	a.endSpan(o)
+	if a.suspect {
+		k.r.suspects.remove(a)
+	}
 	k.mu.Lock()
 	_, held := k.held[a]
 	if held {
@@ -107,7 +108,6 @@ func (k *keeper) release(a *Attempt, o outcome) {
 		a.q.busy.Add(-1)
 		a.q.account.Add(-1)
 		k.active.Add(-1)
-		k.admitNextSuspect(a)
 	}
 	if len(k.held) == 0 {
 		signal(k.empty)
@@ -121,15 +121,6 @@ func (k *keeper) release(a *Attempt, o outcome) {
 	}
 	signal(a.q.wake)
 	a.measureOutcome(o)
-}
-
-// admitNextSuspect ends a's turn as the one running suspect. The caller holds k.mu.
-func (k *keeper) admitNextSuspect(a *Attempt) {
-	if k.suspect == a {
-		k.suspect = nil
-		k.r.suspect.Store(false)
-		a.q.rescan.Store(true)
-	}
 }
 
 // expiring reports whether a lease requested at the given time is about to end.
@@ -147,11 +138,7 @@ func (k *keeper) watch(ctx context.Context) {
 		for a, requested := range k.held {
 			if k.expiring(requested) && !a.completed.Load() {
 				a.cancel(ErrLeaseLost)
-				k.admitNextSuspect(a) // the handler may never return
 			}
-		}
-		if k.suspect != nil && k.suspect.early() && time.Now().After(k.turnEnd) {
-			k.admitNextSuspect(k.suspect) // one long job must not delay all the interrupted ones
 		}
 		k.mu.Unlock()
 	}

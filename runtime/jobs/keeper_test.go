@@ -59,7 +59,7 @@ func restartLongJob(t *testing.T, db *leaseDB, attempt, maxAttempts int) *Runner
 	}}})
 	k := startKeeper(t.Context(), r)
 	t.Cleanup(func() { k.stop(); time.Sleep(time.Minute) })
-	r.suspect.Store(true)
+	r.queues = []*queue{q, newQueue(r, Queue{})}
 	job := jobstore.Claimed{Type: "long@1", Payload: []byte("{}"), Attempts: attempt}
 	k.start(q, []jobstore.Claimed{job}, time.Now(), true)
 	return r
@@ -78,15 +78,21 @@ func TestLongInterruptedJobLetsOthersRestart(t *testing.T) {
 	for _, c := range []struct {
 		attempt, maxAttempts int
 		after                time.Duration
-		alone                bool
+		own, other           bool // whether the job's queue and another queue may restart a job
 	}{
-		{2, 20, 20 * time.Second, true}, {2, 20, time.Minute, false},
-		{2, 2, time.Minute, true}, {4, 20, time.Minute, true},
+		{2, 2, time.Second, false, false}, {2, 2, 5 * time.Second, false, true},
+		{2, 2, 31 * time.Second, true, true}, {20, 20, 31 * time.Second, true, true},
+		{3, 20, 31 * time.Second, true, true},
+		{5, 20, time.Minute, false, true}, {5, 20, 3 * time.Minute, true, true},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := restartLongJob(t, &leaseDB{}, c.attempt, c.maxAttempts)
-			if time.Sleep(c.after); r.suspect.Load() != c.alone {
-				t.Errorf("%+v: got alone = %v", c, !c.alone)
+			time.Sleep(c.after)
+			for i, want := range []bool{c.own, c.other} {
+				if got := r.suspects.beginClaim(r.queues[i]); got != want {
+					t.Errorf("%+v: queue %d: got %v, want %v", c, i, got, want)
+				}
+				r.suspects.endClaim()
 			}
 		})
 	}

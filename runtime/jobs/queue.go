@@ -45,6 +45,7 @@ type queue struct {
 	rings  *wake.Mailbox
 
 	account *shared.Account // its part of the workers of several stores, or nil
+	turn    turn            // held by the handler that has or awaits the runner's turn
 
 	// The probe loop sets these.
 	due     chan struct{} // receives when there are due jobs
@@ -72,7 +73,7 @@ func newQueue(r *Runner, given Queue) *queue {
 	q := &queue{
 		Queue: given, r: r, routes: map[string]Route{},
 		ordered: given.Limit > 0 || given.Rate.Jobs > 0, wake: make(chan struct{}, 1),
-		rings: wake.ForQueue(given.Name), due: make(chan struct{}, 1),
+		rings: wake.ForQueue(given.Name), due: make(chan struct{}, 1), turn: newTurn(r.db),
 	}
 	q.Workers = cmp.Or(q.Workers, 8)
 	for _, route := range q.Routes {
@@ -186,6 +187,11 @@ func (q *queue) poll(ctx context.Context, k *keeper, idle bool) (progress bool, 
 func (q *queue) claim(ctx context.Context, k *keeper) (progress bool, err error) {
 	k.active.Add(1)
 	defer k.active.Add(-1)
+	// With a single writer, each statement would otherwise wait for another slow handler.
+	if err := q.r.turn.take(ctx); err != nil {
+		return false, err
+	}
+	defer q.r.turn.release()
 	if len(q.unanswered) > 0 {
 		if err := q.r.call(ctx, q.releaseUnanswered); err != nil {
 			return false, err
@@ -205,12 +211,17 @@ func (q *queue) claim(ctx context.Context, k *keeper) (progress bool, err error)
 		if !l.declared && !l.found && time.Since(l.used) > time.Minute {
 			continue
 		}
+		if p == prioritySuspect && !q.r.suspects.beginClaim(q) {
+			continue
+		}
 		var changed, more bool
 		err = q.r.call(ctx, func(ctx context.Context) (err error) {
 			changed, more, err = q.claimLane(ctx, k, p)
 			return err
 		})
-		if changed && p != prioritySuspect {
+		if p == prioritySuspect {
+			q.r.suspects.endClaim()
+		} else if changed {
 			l.used = time.Now()
 		}
 		if progress, l.found = progress || changed, changed || more; more {
@@ -235,9 +246,7 @@ func (q *queue) claimLane(
 	defer q.account.Add(-c.Limit)
 	suspect := priority == prioritySuspect
 	if suspect {
-		if c.Limit = 1; !q.r.suspect.CompareAndSwap(false, true) {
-			return false, false, nil
-		}
+		c.Limit = 1
 	}
 	began := time.Now()
 	if q.ordered {
@@ -247,9 +256,6 @@ func (q *queue) claimLane(
 	}
 	if err != nil {
 		claimed, q.unanswered = nil, append(q.unanswered, c.Fence)
-	}
-	if suspect && len(claimed) == 0 {
-		q.r.suspect.Store(false)
 	}
 	after := &q.lanes[priority].after
 	for i := range claimed {

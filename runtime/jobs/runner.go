@@ -29,10 +29,11 @@ type Runner struct {
 	schedules []*schedule
 	ticked    time.Time // when the schedules were last read
 
-	prober  prober
-	active  atomic.Bool
-	suspect atomic.Bool   // a job whose last lease expired is being claimed or run
-	turn    chan struct{} // full during a handler's transaction; nil unless db has a single writer
+	prober   prober
+	active   atomic.Bool
+	suspects suspects
+	sharing  jobstore.Queues
+	turn     turn // held during a claim or a handler's transaction
 
 	mu    sync.Mutex
 	stats Stats
@@ -50,9 +51,7 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 		return nil, err
 	}
 	r.prober.chores = make(chan struct{}, 1)
-	if r.db.SingleWriter() {
-		r.turn = make(chan struct{}, 1)
-	}
+	r.turn, r.sharing = newTurn(r.db), describeQueues(store, queues)
 	for _, q := range queues {
 		switch {
 		case q.Workers < 0 || q.Limit < 0:

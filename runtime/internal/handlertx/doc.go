@@ -42,7 +42,7 @@
 //
 // # Sharing the pool
 //
-// Jobs, endpoints and each consumer share the connections. A busy one leaves a connection for each
+// Endpoints, each queue and each consumer share the pool. A busy one leaves a connection for each
 // idle one, up to a third of the connections and at least one. A freed connection goes to the one
 // that holds the fewest.
 package handlertx

@@ -16,7 +16,12 @@ type Job[T Tx] struct {
 
 // RunJob implements jobstore.DB.Handle.
 func (r Runner[T]) RunJob(ctx context.Context, h jobstore.Handler, j Job[T]) error {
-	o := Options{Owner: Jobs, Isolation: h.Isolation, Idle: h.RunIdle, Repeatable: true}
+	o := Options{
+		Owner: Jobs, queue: h.Queue, Isolation: h.Isolation, Idle: h.RunIdle, Repeatable: true,
+	}
+	if r.Slots != nil {
+		r.Slots.declareQueues(h.Queues)
+	}
 	return r.Run(ctx, o, Work[T]{Before: j.Before, Handle: func(tx T) error {
 		if err := h.Run(j.Handle(tx)); err != nil {
 			return err

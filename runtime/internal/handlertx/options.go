@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/bits"
+	"strings"
 	"time"
 )
 
@@ -28,7 +29,7 @@ func SlotOwner(o Options) string {
 	if o.Retry {
 		return o.Owner + retries
 	}
-	return o.Owner
+	return o.Owner + o.queue
 }
 
 // Options describe a transaction. The zero value is for the store's own bookkeeping.
@@ -48,12 +49,16 @@ type Options struct {
 	Set bool
 	// Settings lists the custom settings that the pool's hooks set. It is nil if they are unknown.
 	Settings []string
+
+	queue string // set if Owner is Jobs, because each queue takes slots under its own name
 }
 
 // batch reports whether several of a consumer's handlers share the transaction.
 func (o Options) batch() bool { return isConsumer(o.Owner) && !o.Repeatable }
 
-func isConsumer(owner string) bool { return owner != "" && owner != Jobs && owner != Endpoints }
+func isConsumer(owner string) bool { return owner != "" && !isQueue(owner) && owner != Endpoints }
+
+func isQueue(owner string) bool { return strings.HasPrefix(owner, Jobs) }
 
 func (o Options) withDefaults(ctx context.Context) Options {
 	if o.Owner == "" && o.Isolation == "" {

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // Slots shares a pool's connections between owners. An owner that has a slot leaves one for each
@@ -20,11 +21,13 @@ type Slots struct {
 	size func() int
 
 	mu       sync.Mutex
-	declared int // the number of owners in the catalogue
+	declared int // the number of owners in the catalogue, with all queues counted as one
+	queues   int // the number of queues in the catalogue, once a job has run
 	forJobs  int // see shared.Resources.JobConnections
 	used     int
 	tickets  int64
 	owners   []*owner
+	running  map[string]bool // the queues that declareQueues has added
 }
 
 type owner struct {
@@ -42,7 +45,9 @@ type waiter struct {
 // NewSlots returns Slots whose number is read at first use, since callers may limit a pool after
 // creating the store.
 func NewSlots(size func() int) *Slots {
-	return &Slots{size: sync.OnceValue(func() int { return max(1, size()) })}
+	return &Slots{
+		size: sync.OnceValue(func() int { return max(1, size()) }), running: map[string]bool{},
+	}
 }
 
 // SlotsOf returns Slots that leave some of a pool's connections spare.
@@ -61,6 +66,19 @@ func (s *Slots) Declare(owners int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.declared = owners
+}
+
+// declareQueues makes each of a runner's queues an owner, so that a slot awaits its first job.
+func (s *Slots) declareQueues(queues jobstore.Queues) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queues = max(s.queues, queues.Declared)
+	for _, name := range queues.Running {
+		if !s.running[name] {
+			s.running[name] = true
+			s.owner(Jobs + name)
+		}
+	}
 }
 
 // Size returns the number of slots.
@@ -227,33 +245,51 @@ func (s *Slots) admits(o *owner) bool {
 	if o.isRetries() && o.held >= s.retryLimit() || o.account.Room() == 0 {
 		return false
 	}
-	if o.name != "" && o.name != Jobs && o.held > 0 && s.forJobs > 0 &&
-		s.used-s.owner(Jobs).held >= max(s.size()/2, s.size()-s.forJobs) {
+	consumers, queues, endpoints := s.usage()
+	if o.name != "" && !isQueue(o.name) && o.held > 0 && s.forJobs > 0 &&
+		s.used-queues.held >= max(s.size()/2, s.size()-s.forJobs) {
 		return false
 	}
-	var seen, idle, idleRoles, busyConsumers int
-	for _, other := range s.owners {
-		if other.name == "" || other.isRetries() {
-			continue
-		}
-		switch seen++; {
-		case other.held == 0 && other.isConsumer():
-			idle++
-		case other.held == 0:
-			idle, idleRoles = idle+1, idleRoles+1
-		case other.isConsumer():
-			busyConsumers++
-		}
+	if s.forJobs > 0 && queues.busy == 0 { // the store has jobs, even if none has run yet
+		queues.idle = max(1, queues.idle)
 	}
-	if seen < s.declared {
+	idle := consumers.idle + queues.idle + endpoints.idle
+	seen := idle + consumers.busy + queues.busy + endpoints.busy
+	if seen < s.declared+max(0, s.queues-1) {
 		idle++
 	}
 	kept := 0
 	switch {
 	case o.name != "" && o.held > 0, o.isRetries() && s.size() > 1:
 		kept = idle
-	case o.isConsumer() && busyConsumers > 1: // many consumers could fill the pool, one slot each
-		kept = min(1, idleRoles)
+	case o.isConsumer() && consumers.busy > 1: // many consumers could fill the pool, one slot each
+		kept = min(1, queues.idle+endpoints.idle)
+	case isQueue(o.name) && queues.busy > 1: // and so could many queues
+		kept = min(1, consumers.idle+endpoints.idle)
 	}
 	return s.size()-s.used > min(kept, max(1, s.size()/3))
+}
+
+// usage counts the owners of one kind without and with slots, and the slots that they hold.
+type usage struct{ idle, busy, held int }
+
+func (s *Slots) usage() (consumers, queues, endpoints usage) {
+	for _, o := range s.owners {
+		u := &consumers
+		switch {
+		case o.name == "" || o.isRetries():
+			continue
+		case isQueue(o.name):
+			u = &queues
+		case o.name == Endpoints:
+			u = &endpoints
+		}
+		u.held += o.held
+		if o.held == 0 {
+			u.idle++
+		} else {
+			u.busy++
+		}
+	}
+	return consumers, queues, endpoints
 }

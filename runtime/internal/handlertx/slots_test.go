@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 func slots(size, declared int, seen ...string) *Slots {
@@ -50,6 +52,29 @@ func TestConsumersTogetherLeaveASlotForEndpoints(t *testing.T) {
 	}
 	if !s.TryTake(Endpoints) {
 		t.Error("the consumers took every slot")
+	}
+}
+
+func TestQueueLeavesSlotsForOtherQueues(t *testing.T) {
+	for _, c := range []struct {
+		running        []string
+		declared, want int
+	}{{[]string{"a"}, 1, 9}, {[]string{"a"}, 5, 8}, {[]string{"a", "b", "c"}, 3, 7}} {
+		s := slots(9, 1)
+		s.declareQueues(jobstore.Queues{Running: c.running, Declared: c.declared})
+		if got := fill(s, Jobs+"a"); got != c.want {
+			t.Errorf("%+v: the queue took %d slots", c, got)
+		}
+	}
+}
+
+func TestQueuesTogetherLeaveASlotForEndpoints(t *testing.T) {
+	s := slots(4, 2, Endpoints)
+	for _, name := range []string{"a", "b", "c", "d", "e"} {
+		s.TryTake(Jobs + name)
+	}
+	if !s.TryTake(Endpoints) {
+		t.Error("the queues took every slot")
 	}
 }
 

@@ -48,6 +48,15 @@ type Handler struct {
 	// does. The lease can then neither be renewed nor expire.
 	Pinned func()
 	Job    Ref
+	// Queue is the job's queue. It shares the pool's connections with the other Queues.
+	Queue  string
+	Queues Queues
+}
+
+// Queues describes the queues that may need a store's connections.
+type Queues struct {
+	Running  []string // the runner's queues
+	Declared int      // how many there are in all, since the store may have other runners
 }
 
 // Reserved is a connection for one goroutine.
