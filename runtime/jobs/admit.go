@@ -90,7 +90,9 @@ func (q *queue) admitValue(ctx context.Context, value outbox.ID) error {
 		q.rescan.Store(true)
 	}
 	if a.admitted || len(a.merged) > 0 {
-		q.ended.Store(true)
+		if q.ordered {
+			q.ended.add(a.ended...)
+		}
 		signal(q.wake)
 	}
 	return err
@@ -134,6 +136,7 @@ type admission struct {
 
 	holder   *record
 	merged   map[jobstore.Move][]jobstore.Ref
+	ended    []outbox.ID // the keyed jobs that were merged or replaced
 	admitted bool
 }
 
@@ -217,6 +220,13 @@ func (a *admission) drop(j *record) {
 	m := ending(j.Ref, StateReady, StateDone)
 	m.Priority, m.DropArgs = priorityNormal, j.meta.DropArgs
 	a.merged[m] = append(a.merged[m], j.Ref)
+	a.noteEnd(j)
+}
+
+func (a *admission) noteEnd(j *record) {
+	if j.Key != "" {
+		a.ended = append(a.ended, j.ID)
+	}
 }
 
 // take makes j an ordinary job and the value's holder, unless it could overlap a running holder.
@@ -228,6 +238,7 @@ func (a *admission) take(ctx context.Context, j *record, replaces bool) error {
 	h := a.holder
 	if err == nil && replaces {
 		err = h.cancel(ctx, a.e, true)
+		a.noteEnd(h)
 	}
 	if err != nil || h != nil && h.State == StateRunning && !h.sharesKey(j) {
 		return err

@@ -47,7 +47,7 @@ func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, er
 		}
 		defer c.wrote(queue)
 		for n := 1; n > 0 && err == nil; { // tx is the only writer, so it needs no queue lock
-			n, err = finishEnded(ctx, c.Statements, queue)
+			n, err = finishEnded(ctx, c.Statements, endedIn(queue))
 		}
 		if err != nil {
 			return true, err

@@ -104,6 +104,9 @@ func (k *keeper) release(a *Attempt, o outcome) {
 	_, held := k.held[a]
 	if held {
 		delete(k.held, a)
+		if a.job.Key != "" && a.q.ordered {
+			a.q.ended.add(a.job.ID)
+		}
 		k.r.count(o)
 		a.q.busy.Add(-1)
 		a.q.account.Add(-1)
@@ -115,9 +118,6 @@ func (k *keeper) release(a *Attempt, o outcome) {
 	k.mu.Unlock()
 	if !held {
 		return
-	}
-	if a.job.Key != "" {
-		a.q.ended.Store(true)
 	}
 	signal(a.q.wake)
 	a.measureOutcome(o)

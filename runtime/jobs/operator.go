@@ -106,7 +106,7 @@ func finalised(ctx context.Context, db jobstore.DB, ids []outbox.ID) ([]jobstore
 		if i < 0 {
 			return found, err
 		}
-		if n, err := finishQueue(ctx, db, found[i].Queue, operatorIdle); err != nil {
+		if n, err := finishQueue(ctx, db, endedIn(found[i].Queue), operatorIdle); err != nil {
 			return nil, err
 		} else if n == 0 {
 			return found, nil

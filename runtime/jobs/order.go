@@ -3,9 +3,11 @@ package jobs
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // withQueueLock runs f while holding the queue's control row. Enqueuers and handlers never take
@@ -27,8 +29,10 @@ func withQueueLock(
 func (q *queue) claimInOrder(
 	ctx context.Context, c jobstore.Claim,
 ) (claimed []jobstore.Claimed, blocked, full bool, err error) {
+	l := &q.lanes[c.Priority]
+	chosen := choice{cursors: l.cursors}
 	err = withQueueLock(ctx, q.r.db, q.Name, c.Lease/3, func(s jobstore.Statements) (err error) {
-		if _, err := finishEnded(ctx, s, q.Name); err != nil {
+		if err := q.finishOwn(ctx, s); err != nil {
 			return err
 		}
 		if c.Limit, err = q.withinLimit(ctx, s, c.Limit); err != nil || c.Limit <= 0 {
@@ -39,52 +43,20 @@ func (q *queue) claimInOrder(
 				return 0, nil
 			}
 			var seqs []int64
-			if seqs, blocked, err = choose(ctx, s, c); err == nil && len(seqs) > 0 {
+			chosen.s, chosen.claim = s, c
+			seqs, blocked, err = chosen.choose(ctx)
+			if err == nil && len(seqs) > 0 {
 				claimed, err = s.Start(ctx, c, seqs)
 			}
 			return len(claimed), err
 		})
 	})
+	if err == nil {
+		l.cursors = chosen.cursors
+	} else {
+		q.running = tally{}
+	}
 	return claimed, blocked, len(claimed) >= c.Limit, err
-}
-
-// withinLimit returns how many of n jobs the queue's limit lets start.
-func (q *queue) withinLimit(ctx context.Context, s jobstore.Statements, n int) (int, error) {
-	if q.Limit == 0 {
-		return n, nil
-	}
-	running, err := s.Due(ctx,
-		jobstore.Scan{Queue: q.Name, State: StateRunning, Ahead: anyTime, Limit: q.Limit})
-	return min(n, q.Limit-len(running)), err
-}
-
-// choose returns the candidates that may start, and blocks those that must wait for their key.
-func choose(
-	ctx context.Context, s jobstore.Statements, c jobstore.Claim,
-) (seqs []int64, blocked bool, err error) {
-	wanted := c.Limit
-	candidates, err := s.Candidates(ctx, c)
-	if len(candidates) == wanted && candidates[wanted-1].Blocked { // clear a backlog in bulk
-		c.Limit = batchSize
-		candidates, err = s.Candidates(ctx, c)
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	var waiting []jobstore.Ref
-	for _, j := range candidates {
-		if j.Blocked {
-			waiting = append(waiting, j.Ref)
-		} else if len(seqs) < wanted {
-			seqs = append(seqs, j.Seq)
-		}
-	}
-	// An earlier job that was replayed or committed late may itself be blocked by one of these.
-	if waiting, err = releaseHeads(ctx, s, c.Queue, waiting); err != nil {
-		return nil, false, err
-	}
-	moved, err := move(ctx, s, waiting, jobstore.Move{From: StateReady, To: StateBlocked})
-	return seqs, len(moved) > 0, err
 }
 
 // releaseHeads makes the next job of each job's key ready, if nothing else holds the key. It
@@ -111,14 +83,73 @@ func releaseHeads(
 	return jobs, err
 }
 
-// finishEnded releases the successors of ended jobs, and gives the jobs their final state. The
-// caller holds the queue's lock, so no claim can block a job behind one that has already gone.
-func finishEnded(ctx context.Context, s jobstore.Statements, queue string) (n int, err error) {
-	ended, err := s.Due(ctx,
-		jobstore.Scan{Queue: queue, State: jobstore.Ended, Ahead: anyTime, Limit: batchSize})
+// endedJobs lists the keyed jobs whose attempts have ended in this runner since its last claim.
+type endedJobs struct {
+	mu  sync.Mutex
+	ids []outbox.ID
+}
+
+func (e *endedJobs) add(ids ...outbox.ID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ids = append(e.ids, ids...)
+}
+
+func (e *endedJobs) waiting() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return len(e.ids) > 0
+}
+
+// take removes and returns one batch.
+func (e *endedJobs) take() []outbox.ID {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	batch := e.ids[:min(len(e.ids), batchSize)]
+	e.ids = e.ids[len(batch):]
+	return batch
+}
+
+// finishOwn finishes the jobs in q.ended, and leaves any others to upkeep. It reads them by id,
+// because a search would also read every finished job that an old snapshot keeps.
+func (q *queue) finishOwn(ctx context.Context, s jobstore.Statements) error {
+	ids := q.ended.take()
+	if len(ids) == 0 {
+		return nil
+	}
+	found, err := s.Get(ctx, ids, false)
+	if err != nil {
+		return err
+	}
+	var ended []jobstore.Ref
+	for _, j := range found {
+		if j.State == jobstore.Ended && j.Queue == q.Name {
+			ended = append(ended, j.Ref)
+		}
+	}
+	_, err = finishJobs(ctx, s, q.Name, ended)
+	return err
+}
+
+// endedIn selects a batch of a queue's ended jobs.
+func endedIn(queue string) jobstore.Scan {
+	return jobstore.Scan{Queue: queue, State: jobstore.Ended, Ahead: anyTime, Limit: batchSize}
+}
+
+// finishEnded searches for ended jobs and calls finishJobs.
+func finishEnded(ctx context.Context, s jobstore.Statements, scan jobstore.Scan) (int, error) {
+	ended, err := s.Due(ctx, scan)
 	if err != nil {
 		return 0, err
 	}
+	return finishJobs(ctx, s, scan.Queue, ended)
+}
+
+// finishJobs releases the successors of ended jobs, and gives the jobs their final state. The
+// caller holds the queue's lock, so no claim can block a job behind one that has already gone.
+func finishJobs(
+	ctx context.Context, s jobstore.Statements, queue string, ended []jobstore.Ref,
+) (n int, err error) {
 	if ended, err = releaseHeads(ctx, s, queue, ended); err != nil {
 		return 0, err
 	}

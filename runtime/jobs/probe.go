@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -89,9 +90,14 @@ func (r *Runner) probe(ctx context.Context) error {
 		all = append(append(all, q.askForJobs(back)...), q.askForChores(back)...)
 	}
 	hits, err := r.ask(ctx, all)
+	// The earliest hit comes last, so that it remains in firstEnded.
+	slices.SortFunc(hits, func(a, b jobstore.Hit) int { return b.At.Compare(a.At) })
 	backlog := map[*queue]bool{}
 	for _, hit := range hits {
 		if a := all[hit.Probe]; a.chore != 0 {
+			if a.chore == choreFinish {
+				a.q.firstEnded.Store(&hit.At)
+			}
 			a.q.chores.Or(a.chore)
 			signal(p.chores)
 		} else {

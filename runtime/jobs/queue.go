@@ -40,7 +40,7 @@ type queue struct {
 
 	busy   atomic.Int64 // workers
 	rescan atomic.Bool  // the next claim reads every priority from the start
-	ended  atomic.Bool  // a keyed job has ended since the last claim
+	ended  endedJobs
 	wake   chan struct{}
 	rings  *wake.Mailbox
 
@@ -48,22 +48,25 @@ type queue struct {
 	turn    turn            // held by the handler that has or awaits the runner's turn
 
 	// The probe loop sets these.
-	due     chan struct{} // receives when there are due jobs
-	backlog atomic.Bool   // the last full probe found due jobs
-	chores  atomic.Uint32
+	due        chan struct{} // receives when there are due jobs
+	backlog    atomic.Bool   // the last full probe found due jobs
+	chores     atomic.Uint32
+	firstEnded atomic.Pointer[time.Time] // where upkeep starts to search for ended jobs
 
 	// Only the claiming goroutine uses these.
 	lanes      [priorityLow + 1]lane
 	nextRescan time.Time
 	rateWait   time.Time // the rate allows no claim before this
 	unanswered []int64   // the fences of failed claims, which may have committed
+	running    tally
+	throttled  bool // the last claim used all that the limit or rate allowed
 }
 
 // lane is one priority of a queue. Claims continue from the last position, because index entries
 // before it cannot be removed while an old snapshot is open, and reading them is slow.
 type lane struct {
-	declared, found bool // a known type has this priority; the last claim found jobs
-	after           jobstore.Position
+	cursors
+	declared, found bool      // a known type has this priority; the last claim found jobs
 	used            time.Time // when a claim last found jobs, unless they are suspects
 
 	hit atomic.Pointer[jobstore.Position] // the first due job that the probe loop found
@@ -117,7 +120,7 @@ func (q *queue) run(ctx context.Context, k *keeper) {
 			if q.free() > 0 {
 				q.account.Leave()
 			}
-			if !q.ended.Load() { // keep frequent rings from saturating the database
+			if !q.ended.waiting() { // keep frequent rings from saturating the database
 				sleep(ctx, min(max(minPause, 2*time.Since(began)), q.r.config.PollInterval))
 			}
 		}
@@ -159,11 +162,12 @@ func (q *queue) poll(ctx context.Context, k *keeper, idle bool) (progress bool, 
 			return err
 		}))
 	}
-	ended, hit := q.ended.Swap(false), q.rewindToHits()
+	hit := q.rewindToHits()
+	expected := q.ended.waiting() || q.throttled || q.rescan.Load()
 	if idle && hit {
 		q.postponeRescan()
 	}
-	if idle && !hit && !ended && len(q.unanswered) == 0 {
+	if idle && !hit && !expected && len(q.unanswered) == 0 {
 		var due bool
 		err := q.r.call(ctx, func(ctx context.Context) (err error) {
 			due, err = q.findDue(ctx)
@@ -199,7 +203,8 @@ func (q *queue) claim(ctx context.Context, k *keeper) (progress bool, err error)
 	}
 	if q.rescan.Swap(false) || time.Now().After(q.nextRescan) {
 		for p := range q.lanes {
-			q.lanes[p].found, q.lanes[p].after = true, jobstore.Position{}
+			l := &q.lanes[p]
+			l.found, l.cursors = true, cursors{key: l.key}
 		}
 		defer func(began time.Time) { // slow rescans happen less often
 			pause := min(max(time.Second, 20*time.Since(began)), 5*time.Second)
@@ -251,21 +256,21 @@ func (q *queue) claimLane(
 	began := time.Now()
 	if q.ordered {
 		claimed, progress, more, err = q.claimInOrder(ctx, c)
+		q.throttled = more
 	} else {
 		claimed, err = q.r.db.Claim(ctx, c)
 	}
 	if err != nil {
 		claimed, q.unanswered = nil, append(q.unanswered, c.Fence)
 	}
-	after := &q.lanes[priority].after
-	for i := range claimed {
-		j := &claimed[i]
-		if at := (jobstore.Position{At: j.DueAt, Seq: j.Seq}); compare(at, *after) > 0 {
-			*after = at
+	// Jobs from beyond a backlog must not move the lane past the jobs within it.
+	if l := &q.lanes[priority]; l.ahead.At.IsZero() {
+		for i := range claimed {
+			advance(&l.after, jobstore.Position{At: claimed[i].DueAt, Seq: claimed[i].Seq})
 		}
 	}
 	k.start(q, claimed, began, suspect)
-	return progress || len(claimed) > 0, more || progress || len(claimed) == c.Limit, err
+	return progress || len(claimed) > 0, more || len(claimed) == c.Limit, err
 }
 
 // releaseUnanswered undoes claims whose answer was lost, so that their jobs lose no attempt.

@@ -68,7 +68,7 @@ func stale(c jobstore.Control, now time.Time) bool { return now.Sub(c.LastTick) 
 // controls holds the control rows by name.
 type controls map[string]jobstore.Control
 
-func readControls(ctx context.Context, db jobstore.DB) (controls, time.Time, error) {
+func readControls(ctx context.Context, db jobstore.Statements) (controls, time.Time, error) {
 	now, err := db.Now(ctx)
 	if err != nil {
 		return nil, now, err

@@ -131,7 +131,11 @@ func (q *queue) restart(j jobstore.Job) jobstore.Move {
 
 // finish handles ended jobs that no claim has: their runner stopped, or they were cancelled.
 func (q *queue) finish(ctx context.Context) (int, error) {
-	n, err := finishQueue(ctx, q.r.db, q.Name, q.r.config.Lease/3)
+	scan := endedIn(q.Name)
+	if first := q.firstEnded.Swap(nil); first != nil {
+		scan.Since = *first
+	}
+	n, err := finishQueue(ctx, q.r.db, scan, q.r.config.Lease/3)
 	if n > 0 {
 		signal(q.wake)
 	}
@@ -139,15 +143,14 @@ func (q *queue) finish(ctx context.Context) (int, error) {
 }
 
 func finishQueue(
-	ctx context.Context, db jobstore.DB, queue string, idle time.Duration,
+	ctx context.Context, db jobstore.DB, scan jobstore.Scan, idle time.Duration,
 ) (n int, err error) {
-	ended, err := db.Due(ctx,
-		jobstore.Scan{Queue: queue, State: jobstore.Ended, Ahead: anyTime, Limit: 1})
+	ended, err := db.Due(ctx, scan)
 	if len(ended) == 0 {
 		return 0, err
 	}
-	err = withQueueLock(ctx, db, queue, idle, func(s jobstore.Statements) (err error) {
-		n, err = finishEnded(ctx, s, queue)
+	err = withQueueLock(ctx, db, scan.Queue, idle, func(s jobstore.Statements) (err error) {
+		n, err = finishEnded(ctx, s, scan)
 		return err
 	})
 	return n, err

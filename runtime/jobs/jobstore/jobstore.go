@@ -78,6 +78,8 @@ type Statements interface {
 	base()
 	// Editor returns further statements, or nil if the store was generated without them.
 	Editor() Editor
+	// Seeker is like Editor, for the statements that speed up ordered claims.
+	Seeker() Seeker
 	Now(ctx context.Context) (time.Time, error)
 	// Insert adds a job, and returns false if its id or unique key exists.
 	Insert(ctx context.Context, j NewJob) (bool, error)

@@ -62,7 +62,8 @@ type Claim struct {
 // Candidate is a due job.
 type Candidate struct {
 	Ref
-	Blocked bool // its key has a running job or an earlier unfinished one
+	Blocked bool      // its key has a running job or an earlier unfinished one
+	DueAt   time.Time // zero from older stores
 }
 
 // Claimed is a job that has just started.
@@ -83,6 +84,7 @@ type Scan struct {
 	State State
 	Ahead time.Duration
 	Limit int
+	Since time.Time // Due may skip jobs whose AvailableAt is earlier
 }
 
 // Move is a change of jobs. Leaving the unfinished states clears a unique key that has no period.

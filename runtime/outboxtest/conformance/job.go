@@ -19,6 +19,9 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 	for _, tests := range []jobTests{jobBasics, jobLeases, jobOrder, jobSchedules} {
 		tests.run(t, open)
 	}
+	if store, _ := open(t).NewStore(); store.JobStore().Seeker() != nil {
+		jobSeeking.run(t, open)
+	}
 	if hasEditor(t, open) {
 		jobUniqueness.run(t, open)
 		jobChanges.run(t, open)
@@ -28,7 +31,9 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 
 // TestJobsOverlap adds the checks for engines on which write transactions can overlap.
 func TestJobsOverlap(t *testing.T, open func(*testing.T) JobHarness) {
-	if jobOverlap.run(t, open); hasEditor(t, open) {
+	jobOverlap.run(t, open)
+	jobConnections.run(t, open)
+	if hasEditor(t, open) {
 		jobUniqueOverlap.run(t, open)
 	} else {
 		jobLockingOverlap.run(t, open)

@@ -186,11 +186,13 @@ func (w *jobWorld) drain(q jobs.Queue, want jobs.Stats) {
 }
 
 // start runs a runner until stop is called or the test ends.
-func (w *jobWorld) start(store jobs.Store, c jobs.Config, q jobs.Queue) (*jobs.Runner, func()) {
+func (w *jobWorld) start(
+	store jobs.Store, c jobs.Config, queues ...jobs.Queue,
+) (*jobs.Runner, func()) {
 	c.PollInterval, c.MaxRetryDelay = 50*time.Millisecond, 10*time.Millisecond
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, time.Millisecond)
 	c.Logger = slog.New(slog.NewTextHandler(w.t.Output(), nil))
-	r, err := jobs.NewRunner(store, c, q)
+	r, err := jobs.NewRunner(store, c, queues...)
 	w.must(err)
 	ctx, cancel := context.WithCancel(w.ctx)
 	var running sync.WaitGroup

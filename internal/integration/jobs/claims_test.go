@@ -1,0 +1,94 @@
+package jobs_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+)
+
+// meteredStore records how many index entries the cheapest claim of a job has read.
+type meteredStore struct {
+	jobs.Store
+	db *meteredDB
+}
+
+func (s meteredStore) JobStore() jobstore.DB { return s.db }
+
+type meteredDB struct {
+	jobstore.DB
+	w      *world
+	mu     sync.Mutex
+	fewest int
+}
+
+func (d *meteredDB) Transact(
+	ctx context.Context, _ time.Duration, f func(jobstore.Statements) error,
+) error {
+	const reads = `SELECT sum(pg_stat_get_xact_tuples_returned(oid)) - $1 FROM pg_class
+		WHERE relname IN ('job', 'job_pkey', 'job_id', 'job_due', 'job_key')`
+	return d.w.transact(ctx, func(tx any) error {
+		var n int
+		s, err := d.In(ctx, tx)
+		claim := &watchedClaim{Statements: s}
+		count := func() error { return tx.(pgx.Tx).QueryRow(ctx, reads, n).Scan(&n) }
+		err = errors.Join(err, execIn(ctx, tx, outboxdb.PlanRead), count(), f(claim), count())
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		if err == nil && claim.started {
+			d.fewest = min(d.fewest, n)
+		}
+		return err
+	})
+}
+
+type watchedClaim struct {
+	jobstore.Statements
+	started bool
+}
+
+func (w *watchedClaim) Start(
+	ctx context.Context, c jobstore.Claim, seqs []int64,
+) ([]jobstore.Claimed, error) {
+	w.started = true
+	return w.Statements.Start(ctx, c, seqs)
+}
+
+// Some claims read from the start, depending on the clock, so the test looks at the cheapest.
+func TestOrderedClaimsSkipJobsThatAnOldSnapshotKeeps(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t, "postgresql"), t.Context()
+	old, err := open(t, w.url).db.BeginTx(ctx, nil)
+	w.must(err)
+	defer func() { _ = old.Rollback() }()
+	w.must(execIn(ctx, old, "SELECT count(*) FROM job"))
+	w.exec(`INSERT INTO job (id, queue, type, version, payload, key, state, available_at)
+		SELECT gen_random_uuid(), 'chores', 't', 1, '', 'old' || n, s.state, now() + s.ahead
+		FROM generate_series(1, 1000) AS n, (VALUES ('running', interval '30 s'),
+			('ready', interval '0'), ('ended', interval '0')) AS s(state, ahead)`)
+	w.exec("DELETE FROM job")
+	for range 30 {
+		w.enqueue(events.ChoreCallV1{})
+	}
+	w.exec("UPDATE job SET key = seq")
+	db := &meteredDB{DB: w.store.JobStore(), w: w, fewest: 1000}
+	q := w.chores(nil)
+	q.Limit = 2
+	r, err := jobs.NewRunner(meteredStore{w.store, db}, jobs.Config{}, q)
+	w.must(err)
+	servicetest.Go(t, r.Run)
+	w.await("SELECT count(*) FROM effect", 30)
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.fewest > 200 {
+		t.Errorf("every claim read at least %d index entries, want at most 200", db.fewest)
+	}
+}

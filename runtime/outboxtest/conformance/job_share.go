@@ -1,0 +1,90 @@
+package conformance
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+)
+
+// quickJob is a job in a second queue.
+type quickJob struct{}
+
+func (quickJob) OutboxJob() jobs.Spec {
+	return jobs.Spec{Type: &jobs.Type{Name: "quick", Version: 1, Queue: "quick", Args: quickJob{}}}
+}
+
+// jobConnections is for engines on which write transactions can overlap.
+var jobConnections = jobTests{
+	"SlowQueueLeavesAConnectionForAnother": func(w *jobWorld) {
+		w.enqueueMany(8, jobArgs{})
+		g := w.gate()
+		defer g.open()
+		slow := txJobs(func(context.Context, any, jobArgs) error {
+			g.pass()
+			return nil
+		})
+		quick := jobs.Queue{Name: "quick", Routes: []jobs.Route{{
+			Type: quickJob{}.OutboxJob().Type,
+			RunTx: func(context.Context, any, jobs.Info, jobs.Args) (any, error) {
+				return nil, nil
+			},
+		}}}
+		r, _ := w.start(w.store, jobs.Config{}, slow, quick)
+		g.await(1)
+		w.must(w.Transact(w.ctx, func(tx any) error {
+			_, err := jobs.Enqueue(w.ctx, w.store, tx, quickJob{})
+			return err
+		}))
+		eventually.True(w.t, "the quick job", func() bool { return r.Stats().Done == 1 })
+	},
+}
+
+// jobSeeking is for stores that have a jobstore.Seeker.
+var jobSeeking = jobTests{
+	"JobsWithinAndBehindBacklogsStartBeforeTheBacklogsAreRead": func(w *jobWorld) {
+		a, b := keyedJob(0), jobArgs{Kind: "keyed", Key: "b"}
+		w.enqueue(a, jobs.After(time.Hour))
+		w.enqueue(b, jobs.After(time.Hour))
+		backlogs := slices.Repeat([]jobArgs{a, b}, 300)
+		all := slices.Concat(backlogs, []jobArgs{{Kind: "keyed", Key: "within"}}, backlogs,
+			[]jobArgs{{Kind: "keyed", Key: "behind"}, {}, {Kind: "low"}})
+		w.must(w.Transact(w.ctx, func(tx any) error {
+			_, err := jobs.EnqueueMany(w.ctx, w.store, tx, all)
+			return err
+		}))
+		g := w.gate()
+		defer g.open()
+		q := longJobs(g.complete, "keyed", "low")
+		q.Workers = 4 // claims stop once the four other jobs have started
+		w.start(w.store, jobs.Config{}, q)
+		g.await(4)
+		counts, err := jobs.Count(w.ctx, w.store, 0)
+		w.must(err)
+		for _, c := range counts {
+			if c.Blocked >= len(backlogs) {
+				w.t.Errorf("%d jobs were blocked first, want under %d", c.Blocked, len(backlogs))
+			}
+		}
+	},
+	"LimitCountsJobsOfARunnerWithAShorterLease": func(w *jobWorld) {
+		g := w.gate()
+		first, second := longJobs(w.complete), longJobs(g.complete, "v2")
+		first.Limit, second.Limit = 1, 1
+		r, err := jobs.NewRunner(w.store, jobs.Config{Lease: time.Hour}, first)
+		w.must(err)
+		_, err = r.RunOnce(w.ctx)
+		w.must(err)
+		w.enqueue(jobArgs{Kind: "v2"})
+		w.start(w.replica(), jobs.Config{}, second)
+		g.await(1)
+		w.enqueue(jobArgs{})
+		_, err = r.RunOnce(w.ctx)
+		w.must(err)
+		w.want("jobs beyond the limit", r.Stats().Done, 0)
+		g.open()
+		w.awaitEmpty()
+	},
+}
