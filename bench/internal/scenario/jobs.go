@@ -61,6 +61,40 @@ func jobsUnderSnapshot(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	}}, nil
 }
 
+// jobsAgainstRelease compares the rate of jobs with that of a release, which it takes from git.
+func jobsAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
+	err = withDrainers(l, "jobrunner", func(d drainers) error {
+		today, err := d.build(ctx, ".")
+		if err != nil {
+			return err
+		}
+		released, err := d.buildRelease(ctx)
+		if err != nil {
+			return err
+		}
+		for _, c := range []struct {
+			name string
+			rival.Chores
+		}{
+			{"no-op", rival.Chores{Jobs: 60_000, Workers: rival.NoOpWorkers}},
+			{"transactional", rival.Chores{Jobs: 5000, Workers: 12, Write: true}},
+		} {
+			round := func(program string) jobRound {
+				return d.round(ctx, program, fmt.Sprint("-jobs=", c.Jobs),
+					fmt.Sprint("-workers=", c.Workers), fmt.Sprint("-write=", c.Write))
+			}
+			rates, err := interleave(lab.Pick(l, 9, 3), round(today), round(released))
+			if err != nil {
+				return err
+			}
+			r.Claims = append(r.Claims,
+				jobClaim(c.Chores, c.name+" jobs, against "+release, rates[0], rates[1], 0.97))
+		}
+		return nil
+	})
+	return r, err
+}
+
 // millionJobs measures whether a runner slows down or grows during a long backlog.
 func millionJobs(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	c := rival.Chores{Jobs: lab.Pick(l, 1_000_000, 200_000), Workers: rival.NoOpWorkers}

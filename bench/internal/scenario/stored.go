@@ -40,7 +40,7 @@ func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error
 		backlogShape{"single messages that take 20 ms", false, 100, 3000, 20 * time.Millisecond},
 		backlogShape{"one message per key", false, 900, 900, 0},
 		backlogShape{"one per key that takes 20 ms", false, 900, 900, 20 * time.Millisecond})
-	err = withDrainers(l, func(d drainers) error {
+	err = withDrainers(l, "drainer", func(d drainers) error {
 		program, err := d.build(ctx, ".")
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error
 
 // againstRelease compares healthy delivery with that of a release, which it takes from git.
 func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
-	err = withDrainers(l, func(d drainers) error {
+	err = withDrainers(l, "drainer", func(d drainers) error {
 		today, err := d.build(ctx, ".")
 		if err != nil {
 			return err
@@ -93,13 +93,14 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 	return r, err
 }
 
-// drainers builds and runs the command drainer.
+// drainers builds and runs a command that drains a backlog and prints its rate.
 type drainers struct {
 	lab       *lab.Lab
+	command   string // its folder in bench/internal
 	dir, nats string
 }
 
-func withDrainers(l *lab.Lab, f func(drainers) error) (err error) {
+func withDrainers(l *lab.Lab, command string, f func(drainers) error) (err error) {
 	dir, err := os.MkdirTemp("", "drainer")
 	if err != nil {
 		return err
@@ -109,7 +110,7 @@ func withDrainers(l *lab.Lab, f func(drainers) error) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f(drainers{l, dir, server.URL()}), server.Close())
+	return errors.Join(f(drainers{l, command, dir, server.URL()}), server.Close())
 }
 
 // outputOf runs a command in a directory.
@@ -123,17 +124,17 @@ func outputOf(ctx context.Context, dir string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-const drainerPackage = "github.com/outboxgen/outboxgen/bench/internal/drainer"
+const commandPrefix = "github.com/outboxgen/outboxgen/bench/internal/"
 
 // build builds the command in the module that contains dir.
 func (d drainers) build(ctx context.Context, dir string) (program string, err error) {
 	program = filepath.Join(d.dir, "drainer"+filepath.Base(dir))
-	_, err = outputOf(ctx, dir, "go", "build", "-o", program, drainerPackage)
+	_, err = outputOf(ctx, dir, "go", "build", "-o", program, commandPrefix+d.command)
 	return program, err
 }
 
 func (d drainers) buildRelease(ctx context.Context) (string, error) {
-	source, err := outputOf(ctx, ".", "go", "list", "-f", "{{.Dir}}", drainerPackage)
+	source, err := outputOf(ctx, ".", "go", "list", "-f", "{{.Dir}}", commandPrefix+d.command)
 	if err != nil {
 		return "", err
 	}
@@ -143,7 +144,7 @@ func (d drainers) buildRelease(ctx context.Context) (string, error) {
 		_, err = outputOf(ctx, d.dir, "tar", "-xf", "release.tar")
 	}
 	if err == nil {
-		err = os.CopyFS(filepath.Join(d.dir, "bench/internal/drainer"), os.DirFS(source))
+		err = os.CopyFS(filepath.Join(d.dir, "bench/internal", d.command), os.DirFS(source))
 	}
 	if err != nil {
 		return "", err
@@ -154,15 +155,20 @@ func (d drainers) buildRelease(ctx context.Context) (string, error) {
 func (d drainers) variant(
 	ctx context.Context, program string, shape backlogShape, from string,
 ) func() (float64, error) {
+	return d.round(ctx, program, "-nats", d.nats, "-from", from,
+		fmt.Sprint("-sets=", shape.sets), fmt.Sprint("-keys=", shape.keys),
+		fmt.Sprint("-events=", shape.events), fmt.Sprint("-work=", shape.work))
+}
+
+// round returns a function that runs a program on a new database.
+func (d drainers) round(ctx context.Context, args ...string) func() (float64, error) {
 	return func() (float64, error) {
 		db, err := d.lab.Database(ctx, 1)
 		if err != nil {
 			return 0, err
 		}
 		defer db.Drop()
-		out, err := outputOf(ctx, ".", program, "-database", db.URL, "-nats", d.nats, "-from", from,
-			fmt.Sprint("-sets=", shape.sets), fmt.Sprint("-keys=", shape.keys),
-			fmt.Sprint("-events=", shape.events), fmt.Sprint("-work=", shape.work))
+		out, err := outputOf(ctx, ".", append(args, "-database", db.URL)...)
 		if err != nil {
 			return 0, err
 		}
