@@ -18,9 +18,15 @@
 // seconds, and when idle, to find late commits.
 //
 // Queues with a key, limit or rate claim under a lock on their job_control row, which is slower. A
-// claim first releases the successors of ended jobs, then marks candidates blocked if their key is
-// held, and then starts at most limit minus the running jobs. Enqueuers and handlers never take
-// that lock, and there is no counter that could drift.
+// claim first releases the successors of the jobs that its runner has ended, then marks candidates
+// blocked if their key is held, and then starts at most limit minus the running jobs. Upkeep
+// releases the successors of all other ended jobs. Enqueuers and handlers never take that lock. A
+// runner counts all running jobs every 5 s, and in between only the changes; see tally.
+//
+// A claim blocks only about 128 jobs of a backlog, and then looks for other work in two ways. It
+// jumps to the key's last ready job and reads on from there. It also walks the index of keys for
+// jobs within the backlog, about 1,000 keys per claim, including those of retained jobs. A job that
+// has no key and lies within the backlog waits until the jobs before it are blocked.
 //
 // # Leases and attempts
 //
