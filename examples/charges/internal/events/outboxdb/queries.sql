@@ -484,7 +484,7 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
         ORDER BY e.seq LIMIT 1) < j.seq
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
-        ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked
+        ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = CAST(@queue AS TEXT) AND j.state = 'ready' AND j.priority = CAST(@priority AS INTEGER)
       AND (j.available_at, j.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER)) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
@@ -510,9 +510,33 @@ WHERE j.seq IN (SELECT (SELECT b.seq FROM "job" b
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
         ORDER BY e.seq LIMIT 1) < j.seq, false);
 
+-- name: ListJobKeys :many
+-- Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
+SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
+        ORDER BY e.seq LIMIT 1) IS NULL
+    THEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
+        ORDER BY e.seq LIMIT 1) END, 0) AS INTEGER) AS first_seq
+FROM (SELECT DISTINCT p.key, CAST(@queue AS TEXT) AS queue
+      FROM (SELECT k.key FROM "job" k WHERE k.key > CAST(@after AS TEXT) AND k.key <> '' ORDER BY k.key LIMIT @count) AS p) AS j;
+
+-- name: ListStartableJobs :many
+SELECT j.available_at, j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v)
+  AND j.priority = CAST(@priority AS INTEGER) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+  AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(@types AS TEXT)) AS v)
+  AND coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
+        ORDER BY e.seq LIMIT 1), j.seq) >= j.seq;
+
+-- name: FindLastReadyJob :many
+SELECT CAST(min(j.available_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS available_at, j.seq FROM "job" j
+WHERE j.key = @key AND j.key <> '' AND j.queue = @queue AND j.state = 'ready' ORDER BY j.seq DESC LIMIT 1;
+
+-- name: ListRunningJobs :many
+SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v) AND j.state = 'running';
+
 -- name: ListDueJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS TEXT)
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ahead_us AS INTEGER)
+  AND j.available_at >= CAST(@since AS INTEGER)
 LIMIT @count;
 
 -- name: MoveJobs :many

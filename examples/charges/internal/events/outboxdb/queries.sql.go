@@ -1099,6 +1099,44 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey []byte) ([]*FindJ
 	return items, nil
 }
 
+const findLastReadyJob = `-- name: FindLastReadyJob :many
+SELECT CAST(min(j.available_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS available_at, j.seq FROM "job" j
+WHERE j.key = ?1 AND j.key <> '' AND j.queue = ?2 AND j.state = 'ready' ORDER BY j.seq DESC LIMIT 1
+`
+
+type FindLastReadyJobParams struct {
+	Key   string
+	Queue string
+}
+
+type FindLastReadyJobRow struct {
+	AvailableAt int64
+	Seq         int64
+}
+
+func (q *Queries) FindLastReadyJob(ctx context.Context, arg FindLastReadyJobParams) ([]*FindLastReadyJobRow, error) {
+	rows, err := q.db.QueryContext(ctx, findLastReadyJob, arg.Key, arg.Queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindLastReadyJobRow
+	for rows.Next() {
+		var i FindLastReadyJobRow
+		if err := rows.Scan(&i.AvailableAt, &i.Seq); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const forgetRelays = `-- name: ForgetRelays :exec
 DELETE FROM "outbox_relay" WHERE expired AND unreachable NOT LIKE '{%'
   AND relay NOT IN (SELECT s.relay FROM "outbox_shard" s WHERE s.relay IS NOT NULL)
@@ -1713,13 +1751,15 @@ func (q *Queries) ListActions(ctx context.Context, count int64) ([]*ListActionsR
 const listDueJobs = `-- name: ListDueJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
   AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?3 AS INTEGER)
-LIMIT ?4
+  AND j.available_at >= CAST(?4 AS INTEGER)
+LIMIT ?5
 `
 
 type ListDueJobsParams struct {
 	Queue   string
 	State   string
 	AheadUs int64
+	Since   int64
 	Count   int64
 }
 
@@ -1735,6 +1775,7 @@ func (q *Queries) ListDueJobs(ctx context.Context, arg ListDueJobsParams) ([]*Li
 		arg.Queue,
 		arg.State,
 		arg.AheadUs,
+		arg.Since,
 		arg.Count,
 	)
 	if err != nil {
@@ -1904,7 +1945,7 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
         ORDER BY e.seq LIMIT 1) < j.seq
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
-        ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked
+        ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = CAST(?1 AS TEXT) AND j.state = 'ready' AND j.priority = CAST(?2 AS INTEGER)
       AND (j.available_at, j.seq) > (CAST(?3 AS INTEGER), CAST(?4 AS INTEGER)) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
@@ -1923,11 +1964,12 @@ type ListJobCandidatesParams struct {
 }
 
 type ListJobCandidatesRow struct {
-	Seq     int64
-	Fence   int64
-	Key     string
-	Outcome string
-	Blocked int64
+	Seq         int64
+	Fence       int64
+	Key         string
+	Outcome     string
+	Blocked     int64
+	AvailableAt int64
 }
 
 // Queues with keys or a limit choose their jobs under the control row's lock.
@@ -1953,6 +1995,7 @@ func (q *Queries) ListJobCandidates(ctx context.Context, arg ListJobCandidatesPa
 			&i.Key,
 			&i.Outcome,
 			&i.Blocked,
+			&i.AvailableAt,
 		); err != nil {
 			return nil, err
 		}
@@ -2039,6 +2082,50 @@ func (q *Queries) ListJobHeads(ctx context.Context, arg ListJobHeadsParams) ([]*
 			&i.Key,
 			&i.Outcome,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const listJobKeys = `-- name: ListJobKeys :many
+SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
+        ORDER BY e.seq LIMIT 1) IS NULL
+    THEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
+        ORDER BY e.seq LIMIT 1) END, 0) AS INTEGER) AS first_seq
+FROM (SELECT DISTINCT p.key, CAST(?1 AS TEXT) AS queue
+      FROM (SELECT k.key FROM "job" k WHERE k.key > CAST(?2 AS TEXT) AND k.key <> '' ORDER BY k.key LIMIT ?3) AS p) AS j
+`
+
+type ListJobKeysParams struct {
+	Queue string
+	After string
+	Count int64
+}
+
+type ListJobKeysRow struct {
+	Key      string
+	FirstSeq int64
+}
+
+// Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
+func (q *Queries) ListJobKeys(ctx context.Context, arg ListJobKeysParams) ([]*ListJobKeysRow, error) {
+	rows, err := q.db.QueryContext(ctx, listJobKeys, arg.Queue, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListJobKeysRow
+	for rows.Next() {
+		var i ListJobKeysRow
+		if err := rows.Scan(&i.Key, &i.FirstSeq); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -2219,6 +2306,33 @@ func (q *Queries) ListProcesses(ctx context.Context) ([]*ListProcessesRow, error
 	return items, nil
 }
 
+const listRunningJobs = `-- name: ListRunningJobs :many
+SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?1 AS TEXT)) AS v) AND j.state = 'running'
+`
+
+func (q *Queries) ListRunningJobs(ctx context.Context, seqs string) ([]int64, error) {
+	rows, err := q.db.QueryContext(ctx, listRunningJobs, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const listShards = `-- name: ListShards :many
 SELECT s.shard, s.fence, CAST(coalesce(s.relay, x'') AS BLOB) AS relay,
        EXISTS (SELECT 1 FROM "outbox_relay" r WHERE r.relay = s.relay AND NOT r.expired AND r.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS alive
@@ -2247,6 +2361,48 @@ func (q *Queries) ListShards(ctx context.Context) ([]*ListShardsRow, error) {
 			&i.Relay,
 			&i.Alive,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const listStartableJobs = `-- name: ListStartableJobs :many
+SELECT j.available_at, j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?1 AS TEXT)) AS v)
+  AND j.priority = CAST(?2 AS INTEGER) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+  AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
+  AND coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
+        ORDER BY e.seq LIMIT 1), j.seq) >= j.seq
+`
+
+type ListStartableJobsParams struct {
+	Seqs     string
+	Priority int64
+	Types    string
+}
+
+type ListStartableJobsRow struct {
+	AvailableAt int64
+	Seq         int64
+}
+
+func (q *Queries) ListStartableJobs(ctx context.Context, arg ListStartableJobsParams) ([]*ListStartableJobsRow, error) {
+	rows, err := q.db.QueryContext(ctx, listStartableJobs, arg.Seqs, arg.Priority, arg.Types)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListStartableJobsRow
+	for rows.Next() {
+		var i ListStartableJobsRow
+		if err := rows.Scan(&i.AvailableAt, &i.Seq); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)

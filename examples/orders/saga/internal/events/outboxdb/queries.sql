@@ -716,12 +716,12 @@ RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers
 
 -- name: ListJobCandidates :many
 -- Queues with keys or a limit choose their jobs under the control row's lock.
-SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq
-    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq), false) AS boolean) AS blocked
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = (@queue::text) AND j.state = 'ready' AND j.priority = (@priority::integer)
       AND (j.available_at, j.seq) > ((@after_at::timestamptz), (@after_seq::bigint)) AND j.available_at <= statement_timestamp()
@@ -742,16 +742,40 @@ SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j
 WHERE j.seq = ANY (ARRAY(SELECT (SELECT b.seq FROM "job" b
         WHERE b.key = k.value AND b.key <> '' AND b.queue || ' ' || b.state = (@queue::text) || ' blocked' ORDER BY b.seq + 0 LIMIT 1)
     FROM unnest(@keys::text[]) AS k(value)))
-  AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
-    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq, false);
+  AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL, false);
+
+-- name: ListJobKeys :many
+-- Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
+SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NULL
+    THEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        ORDER BY e.seq + 0 LIMIT 1) END, 0) AS bigint) AS first_seq
+FROM (SELECT DISTINCT p.key, (@queue::text) AS queue
+      FROM (SELECT k.key FROM "job" k WHERE k.key > (@after::text) AND k.key <> '' ORDER BY k.key LIMIT @count::integer) AS p) AS j;
+
+-- name: ListStartableJobs :many
+SELECT j.available_at, j.seq FROM "job" j WHERE j.seq = ANY (@seqs::bigint[])
+  AND (j.priority = (@priority::integer) AND j.available_at <= statement_timestamp()) IS TRUE
+  AND (j.type || '@' || j.version::text) = ANY (@types::text[])
+  AND (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NULL;
+
+-- name: FindLastReadyJob :many
+SELECT least(j.available_at, statement_timestamp())::timestamptz AS available_at, j.seq FROM "job" j
+WHERE j.key = @key AND j.key <> '' AND j.queue || ' ' || j.state = (@queue::text) || ' ready' ORDER BY j.seq + 0 DESC LIMIT 1;
+
+-- name: ListRunningJobs :many
+SELECT j.seq FROM "job" j WHERE j.seq = ANY (@seqs::bigint[]) AND (j.state = 'running') IS TRUE;
 
 -- name: ListDueJobs :many
 -- One index range per priority. With a list, the planner may read past jobs that are not due.
 SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
     SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = (@queue::text) AND j.state = (@state::text)
       AND j.priority = p.level AND j.available_at <= statement_timestamp() + (@ahead_us::bigint) * interval '1 microsecond'
+      AND j.available_at >= (@since::timestamptz)
     ORDER BY j.available_at LIMIT @count::integer) AS d
 LIMIT @count::integer;
 

@@ -1059,6 +1059,41 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey pgtype.UUID) ([]*
 	return items, nil
 }
 
+const FindLastReadyJob = `-- name: FindLastReadyJob :many
+SELECT least(j.available_at, statement_timestamp())::timestamptz AS available_at, j.seq FROM "job" j
+WHERE j.key = $1 AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' ORDER BY j.seq + 0 DESC LIMIT 1
+`
+
+type FindLastReadyJobParams struct {
+	Key   string
+	Queue string
+}
+
+type FindLastReadyJobRow struct {
+	AvailableAt time.Time
+	Seq         int64
+}
+
+func (q *Queries) FindLastReadyJob(ctx context.Context, arg FindLastReadyJobParams) ([]*FindLastReadyJobRow, error) {
+	rows, err := q.db.Query(ctx, FindLastReadyJob, arg.Key, arg.Queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindLastReadyJobRow
+	for rows.Next() {
+		var i FindLastReadyJobRow
+		if err := rows.Scan(&i.AvailableAt, &i.Seq); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const GetJobs = `-- name: GetJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error,
        j.created_at, j.available_at, CAST(CASE WHEN ($1::boolean) THEN j.payload ELSE '' END AS bytea) AS payload,
@@ -1769,14 +1804,16 @@ const ListDueJobs = `-- name: ListDueJobs :many
 SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
     SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text)
       AND j.priority = p.level AND j.available_at <= statement_timestamp() + ($3::bigint) * interval '1 microsecond'
-    ORDER BY j.available_at LIMIT $4::integer) AS d
-LIMIT $4::integer
+      AND j.available_at >= ($4::timestamptz)
+    ORDER BY j.available_at LIMIT $5::integer) AS d
+LIMIT $5::integer
 `
 
 type ListDueJobsParams struct {
 	Queue   string
 	State   string
 	AheadUs int64
+	Since   time.Time
 	Count   int32
 }
 
@@ -1793,6 +1830,7 @@ func (q *Queries) ListDueJobs(ctx context.Context, arg ListDueJobsParams) ([]*Li
 		arg.Queue,
 		arg.State,
 		arg.AheadUs,
+		arg.Since,
 		arg.Count,
 	)
 	if err != nil {
@@ -1948,12 +1986,12 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 }
 
 const ListJobCandidates = `-- name: ListJobCandidates :many
-SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq
-    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq), false) AS boolean) AS blocked
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = ($1::text) AND j.state = 'ready' AND j.priority = ($2::integer)
       AND (j.available_at, j.seq) > (($3::timestamptz), ($4::bigint)) AND j.available_at <= statement_timestamp()
@@ -1972,11 +2010,12 @@ type ListJobCandidatesParams struct {
 }
 
 type ListJobCandidatesRow struct {
-	Seq     int64
-	Fence   int64
-	Key     string
-	Outcome string
-	Blocked bool
+	Seq         int64
+	Fence       int64
+	Key         string
+	Outcome     string
+	Blocked     bool
+	AvailableAt time.Time
 }
 
 // Queues with keys or a limit choose their jobs under the control row's lock.
@@ -2002,6 +2041,7 @@ func (q *Queries) ListJobCandidates(ctx context.Context, arg ListJobCandidatesPa
 			&i.Key,
 			&i.Outcome,
 			&i.Blocked,
+			&i.AvailableAt,
 		); err != nil {
 			return nil, err
 		}
@@ -2048,10 +2088,10 @@ SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j
 WHERE j.seq = ANY (ARRAY(SELECT (SELECT b.seq FROM "job" b
         WHERE b.key = k.value AND b.key <> '' AND b.queue || ' ' || b.state = ($1::text) || ' blocked' ORDER BY b.seq + 0 LIMIT 1)
     FROM unnest($2::text[]) AS k(value)))
-  AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
-    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
-        ORDER BY e.seq + 0 LIMIT 1) < j.seq, false)
+  AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
+    OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL, false)
 `
 
 type ListJobHeadsParams struct {
@@ -2082,6 +2122,47 @@ func (q *Queries) ListJobHeads(ctx context.Context, arg ListJobHeadsParams) ([]*
 			&i.Key,
 			&i.Outcome,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ListJobKeys = `-- name: ListJobKeys :many
+SELECT j.key, CAST(coalesce(CASE WHEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
+        ORDER BY e.seq + 0 LIMIT 1) IS NULL
+    THEN (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
+        ORDER BY e.seq + 0 LIMIT 1) END, 0) AS bigint) AS first_seq
+FROM (SELECT DISTINCT p.key, ($1::text) AS queue
+      FROM (SELECT k.key FROM "job" k WHERE k.key > ($2::text) AND k.key <> '' ORDER BY k.key LIMIT $3::integer) AS p) AS j
+`
+
+type ListJobKeysParams struct {
+	Queue string
+	After string
+	Count int32
+}
+
+type ListJobKeysRow struct {
+	Key      string
+	FirstSeq int64
+}
+
+// Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
+func (q *Queries) ListJobKeys(ctx context.Context, arg ListJobKeysParams) ([]*ListJobKeysRow, error) {
+	rows, err := q.db.Query(ctx, ListJobKeys, arg.Queue, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListJobKeysRow
+	for rows.Next() {
+		var i ListJobKeysRow
+		if err := rows.Scan(&i.Key, &i.FirstSeq); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -2214,6 +2295,30 @@ func (q *Queries) ListProcesses(ctx context.Context) ([]*ListProcessesRow, error
 	return items, nil
 }
 
+const ListRunningJobs = `-- name: ListRunningJobs :many
+SELECT j.seq FROM "job" j WHERE j.seq = ANY ($1::bigint[]) AND (j.state = 'running') IS TRUE
+`
+
+func (q *Queries) ListRunningJobs(ctx context.Context, seqs []int64) ([]int64, error) {
+	rows, err := q.db.Query(ctx, ListRunningJobs, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const ListShards = `-- name: ListShards :many
 SELECT s.shard, s.fence, s.relay,
        EXISTS (SELECT FROM "outbox_relay" r WHERE r.relay = s.relay AND NOT r.expired AND r.expires_at > clock_timestamp()) AS alive
@@ -2242,6 +2347,45 @@ func (q *Queries) ListShards(ctx context.Context) ([]*ListShardsRow, error) {
 			&i.Relay,
 			&i.Alive,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ListStartableJobs = `-- name: ListStartableJobs :many
+SELECT j.available_at, j.seq FROM "job" j WHERE j.seq = ANY ($1::bigint[])
+  AND (j.priority = ($2::integer) AND j.available_at <= statement_timestamp()) IS TRUE
+  AND (j.type || '@' || j.version::text) = ANY ($3::text[])
+  AND (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' blocked'
+        AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NULL
+`
+
+type ListStartableJobsParams struct {
+	Seqs     []int64
+	Priority int32
+	Types    []string
+}
+
+type ListStartableJobsRow struct {
+	AvailableAt time.Time
+	Seq         int64
+}
+
+func (q *Queries) ListStartableJobs(ctx context.Context, arg ListStartableJobsParams) ([]*ListStartableJobsRow, error) {
+	rows, err := q.db.Query(ctx, ListStartableJobs, arg.Seqs, arg.Priority, arg.Types)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListStartableJobsRow
+	for rows.Next() {
+		var i ListStartableJobsRow
+		if err := rows.Scan(&i.AvailableAt, &i.Seq); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)

@@ -120,8 +120,10 @@ func (q jobQueries) Candidates(
 		AfterAt: toTime(c.After.At), AfterSeq: c.After.Seq,
 	})
 	return adapter.Map(rows, func(r *outboxdb.ListJobCandidatesRow) jobstore.Candidate {
-		ref := jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key}
-		return jobstore.Candidate{Ref: ref, Blocked: fromBool(r.Blocked)}
+		return jobstore.Candidate{
+			Ref:     jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key},
+			Blocked: fromBool(r.Blocked), DueAt: fromTime(r.AvailableAt),
+		}
 	}), failed("jobs: claim", err)
 }
 
@@ -153,10 +155,46 @@ func (q jobQueries) Heads(
 	return adapter.Map(rows, jobRef), failed("jobs: find blocked jobs", err)
 }
 
+func (q jobQueries) Seeker() jobstore.Seeker { return q }
+
+func (q jobQueries) Keys(
+	ctx context.Context, queue, after string, limit int,
+) ([]jobstore.Ref, error) {
+	rows, err := q.db.ListJobKeys(ctx,
+		outboxdb.ListJobKeysParams{Queue: queue, After: after, Count: toInt(limit)})
+	return adapter.Map(rows, func(r *outboxdb.ListJobKeysRow) jobstore.Ref {
+		return jobstore.Ref{Seq: r.FirstSeq, Key: r.Key}
+	}), failed("jobs: claim", err)
+}
+
+func (q jobQueries) Startable(
+	ctx context.Context, c jobstore.Claim, seqs []int64,
+) ([]jobstore.Position, error) {
+	rows, err := q.db.ListStartableJobs(ctx, outboxdb.ListStartableJobsParams{
+		Seqs: toList(seqs), Priority: toInt(c.Priority), Types: toList(c.Types),
+	})
+	return adapter.Map(rows, func(r *outboxdb.ListStartableJobsRow) jobstore.Position {
+		return jobstore.Position{At: fromTime(r.AvailableAt), Seq: r.Seq}
+	}), failed("jobs: claim", err)
+}
+
+func (q jobQueries) LastReady(ctx context.Context, queue, key string) (jobstore.Position, error) {
+	rows, err := q.db.FindLastReadyJob(ctx, outboxdb.FindLastReadyJobParams{Queue: queue, Key: key})
+	if len(rows) == 0 {
+		return jobstore.Position{}, failed("jobs: claim", err)
+	}
+	return jobstore.Position{At: fromTime(rows[0].AvailableAt), Seq: rows[0].Seq}, nil
+}
+
+func (q jobQueries) StillRunning(ctx context.Context, seqs []int64) ([]int64, error) {
+	running, err := q.db.ListRunningJobs(ctx, toList(seqs))
+	return running, failed("jobs: claim", err)
+}
+
 func (q jobQueries) Due(ctx context.Context, s jobstore.Scan) ([]jobstore.Ref, error) {
 	rows, err := q.db.ListDueJobs(ctx, outboxdb.ListDueJobsParams{
 		Queue: s.Queue, State: string(s.State), AheadUs: s.Ahead.Microseconds(),
-		Count: toInt(s.Limit),
+		Since: toTime(s.Since), Count: toInt(s.Limit),
 	})
 	return adapter.Map(rows, jobRef), failed("jobs: find due jobs", err)
 }
