@@ -2,6 +2,7 @@ package jobs_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"sync"
 	"testing"
@@ -91,4 +92,48 @@ func TestOrderedClaimsSkipJobsThatAnOldSnapshotKeeps(t *testing.T) {
 	if db.fewest > 200 {
 		t.Errorf("every claim read at least %d index entries, want at most 200", db.fewest)
 	}
+}
+
+func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t, "mysql"), t.Context()
+	w.exec(`INSERT INTO job (id, queue, type, version, job.key, payload, state)
+		SELECT UNHEX(MD5(CONCAT(a.n, ' ', b.n))), 'q', 't', 1, CONCAT('k', b.n), '',
+			IF(a.n < 500, 'blocked', 'ready')
+		FROM job_lock a, job_lock b WHERE b.n BETWEEN 1 AND 3 ORDER BY a.n`)
+	w.exec("ANALYZE TABLE job")
+	w.must(w.transact(ctx, func(tx any) error {
+		s, err := w.store.JobStore().In(ctx, tx)
+		w.must(err)
+		before := w.mysqlReads(tx)
+		check := func(_ any, err error) {
+			t.Helper()
+			after := w.mysqlReads(tx)
+			if after-before > 100 || err != nil {
+				t.Errorf("got %d rows and %v, want at most 100 rows", after-before, err)
+			}
+			before = after
+		}
+		c := jobstore.Claim{Queue: "q", Priority: 3, Types: []string{"t@1"}, Limit: 8}
+		check(s.Candidates(ctx, c))
+		check(s.Heads(ctx, "q", []string{"k1"}))
+		check(s.Heads(ctx, "q", []string{"k1", "k2", "other"}))
+		check(s.Seeker().Keys(ctx, "q", "k1", 16))
+		check(s.Seeker().Startable(ctx, c, []int64{2000, 2001}))
+		c.After, err = s.Seeker().LastReady(ctx, "q", "k1")
+		check(nil, err)
+		check(s.Candidates(ctx, c))
+		return nil
+	}))
+}
+
+// mysqlReads returns how many steps along an index the session has taken.
+func (w *world) mysqlReads(tx any) (total int) {
+	for _, name := range []string{"Handler_read_next", "Handler_read_prev"} {
+		var n int
+		row := tx.(*sql.Tx).QueryRowContext(w.t.Context(), "SHOW SESSION STATUS LIKE '"+name+"'")
+		w.must(row.Scan(&name, &n))
+		total += n
+	}
+	return total
 }
