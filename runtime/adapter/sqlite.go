@@ -23,6 +23,7 @@ type SQLite struct {
 	writer   chan struct{} // full while Transact runs
 	pinned   atomic.Int64  // connections that listeners and job runners keep
 	opened   atomic.Pointer[openedFile]
+	memory   memoryProbe
 
 	busyFrom, busyTo time.Time // the last run of transactions without a gap; guarded by writer
 }

@@ -37,8 +37,7 @@ func (s *SQLite) CheckFile(ctx context.Context, db interface {
 		s.opened.CompareAndSwap(nil, opened)
 	}
 	if opened.path == "" && s.pool.Stats().MaxOpenConnections != 1 {
-		return fmt.Errorf("%w: it is in memory, so each connection has a separate database: call "+
-			"SetMaxOpenConns(1), or use a file", storage.ErrUnusable)
+		return s.checkShared(ctx, db)
 	}
 	if opened.info == nil {
 		return nil

@@ -242,6 +242,19 @@ func TestADatabaseInMemoryNeedsAPoolOfOne(t *testing.T) {
 	})
 }
 
+func TestASharedDatabaseInMemoryNeedsNoLimit(t *testing.T) {
+	t.Parallel()
+	for _, sharing := range []string{"vfs=memdb", "mode=memory&cache=shared"} {
+		settings := "?_txlock=immediate&_pragma=busy_timeout(60000)&" + sharing
+		w := &world{T: t, pool: openFile(t, "modernc", t.TempDir(), settings)}
+		w.store = events.NewStore(w.pool)
+		w.migrate("plain")
+		if err := w.tryEnqueue(thing("key", 1)); err != nil {
+			t.Errorf("%s: %v", sharing, err)
+		}
+	}
+}
+
 // shareOnePool publishes and handles events that several producers enqueue.
 func (w *world) shareOnePool() {
 	w.Helper()
