@@ -102,6 +102,9 @@ func jobRetention(c *catalogue.Catalogue, j *catalogue.Job) string {
 	if kept > 0 {
 		done = shortDuration(kept) + " after completion"
 	}
+	if d := j.Queue.CancelledRetention; d > 0 {
+		done += ", as a cancelled job " + deadRetention(d)
+	}
 	return "kept " + done + ", as a dead job " + deadRetention(j.Queue.DeadRetention)
 }
 

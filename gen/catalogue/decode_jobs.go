@@ -50,6 +50,11 @@ var queueTable = table[Queue]{what: "a queue", keys: []key[Queue]{
 		func(d *decoder, p source.Pair, q *Queue) {
 			d.duration(p, time.Second, MaxRetention, &q.DeadRetention)
 		}},
+	{"cancelled_retention", kindSpan, false,
+		"how long cancelled jobs are kept; without it, as long as dead jobs",
+		func(d *decoder, p source.Pair, q *Queue) {
+			d.duration(p, time.Second, MaxRetention, &q.CancelledRetention)
+		}},
 }}
 
 func (d *decoder) rate(p source.Pair, q *Queue) {

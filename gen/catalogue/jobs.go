@@ -19,6 +19,8 @@ type Queue struct {
 	Rate          int
 	RatePer       time.Duration
 	DeadRetention time.Duration // 0 if dead jobs are kept
+
+	CancelledRetention time.Duration // 0 if DeadRetention applies to cancelled jobs
 }
 
 // Job is one version of a job.

@@ -24,6 +24,8 @@ func (c *comparer) queues() {
 			d.safe("limit", number(old.Limit), number(next.Limit))
 			d.safe("rate", old.Rate, next.Rate)
 			d.safe("dead_retention", plain(old.DeadRetention), plain(next.DeadRetention))
+			d.safe("cancelled_retention",
+				plain(old.CancelledRetention), plain(next.CancelledRetention))
 		}
 	}
 }

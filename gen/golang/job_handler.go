@@ -123,6 +123,9 @@ func (g *generator) queueSource(q *catalogue.Queue) source {
 	if q.DeadRetention > 0 {
 		fields = append(fields, pair("DeadRetention", span(q.DeadRetention)))
 	}
+	if q.CancelledRetention > 0 {
+		fields = append(fields, pair("CancelledRetention", span(q.CancelledRetention)))
+	}
 	fields = append(fields, pair("Routes", jen.Index().Add(jobs("Route"), valueLines(routes...))))
 	worker, queue := q.GoName+"Worker", q.GoName+"Queue"
 	name := strings.NewReplacer("-", "_", ".", "_").Replace(q.Name) + "_queue.gen.go"

@@ -166,7 +166,7 @@ func (h holes) needs(name string) bool {
 	switch name {
 	case "inbox", "dead_inbox", "holds":
 		return h.Consumers
-	case "job", "job_edit", "jobs":
+	case "job", "job_edit", "job_tracked", "jobs":
 		return h.Jobs
 	case "idempotency":
 		return h.Keys

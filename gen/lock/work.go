@@ -16,6 +16,8 @@ type Queue struct {
 	Limit         int    `json:"limit,omitempty"`
 	Rate          string `json:"rate,omitempty"`
 	DeadRetention string `json:"dead_retention,omitempty"`
+
+	CancelledRetention string `json:"cancelled_retention,omitempty"`
 }
 
 // Job is one version of a job.
@@ -78,7 +80,10 @@ type EndpointError struct {
 // addWork adds the catalogue's queues, jobs and endpoints. Unused maps stay nil.
 func (m *Model) addWork(c *catalogue.Catalogue) {
 	for _, q := range c.Queues {
-		out := Queue{Workers: q.Workers, Limit: q.Limit, DeadRetention: span(q.DeadRetention)}
+		out := Queue{
+			Workers: q.Workers, Limit: q.Limit, DeadRetention: span(q.DeadRetention),
+			CancelledRetention: span(q.CancelledRetention),
+		}
 		if q.Rate > 0 {
 			out.Rate = strconv.Itoa(q.Rate) + "/" + span(q.RatePer)
 		}

@@ -95,8 +95,8 @@ func Channel(db catalogue.Database) string {
 
 // queryFiles lists each engine's query templates in the order in which they are written.
 var queryFiles = []string{
-	"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "holds", "jobs", "idempotency",
-	"identity",
+	"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "holds", "jobs",
+	"jobs_tracked", "idempotency", "identity",
 }
 
 // renderQueries joins the query templates, which may use each other's definitions.

@@ -79,7 +79,11 @@ func (q *queue) admitValue(ctx context.Context, value outbox.ID) error {
 		return withQueueLock(ctx, q.r.db, q.Name, q.r.config.Lease/3,
 			func(s jobstore.Statements) error {
 				a = admission{s: s, rule: newRule(s.Editor()), value: value, busy: busy}
-				return a.run(ctx, q.Name)
+				a.tracks = !q.r.tracker.off.Load()
+				if err := a.run(ctx, q.Name); err != nil {
+					return err
+				}
+				return q.r.tracker.track(ctx, s, a.released, false)
 			})
 	}
 	err := try(false)
@@ -133,11 +137,13 @@ type admission struct {
 	value     outbox.ID
 	busy      bool // an open transaction has the value
 	mergeOnly bool
+	tracks    bool // job_tracked can be read
 
 	holder   *record
 	merged   map[jobstore.Move][]jobstore.Ref
 	ended    []outbox.ID // the keyed jobs that were merged or replaced
 	admitted bool
+	released []int64 // the ordinary jobs that the admission leaves without the value
 }
 
 func (a *admission) run(ctx context.Context, queue string) error {
@@ -186,6 +192,11 @@ func (a *admission) decide(ctx context.Context, j *record) error {
 	if j, err = recordOf(a.e.Hold(ctx, j.Seq, false)); j == nil || !j.standby() {
 		return err
 	}
+	if j.meta.Replace && a.tracks {
+		if done, err := a.cancelReleased(ctx, j); !done {
+			return err
+		}
+	}
 	replaces := j.meta.Replace && covered && a.holder.replaceable() &&
 		!(a.holder.meta.Replace && a.holder.Seq > j.Seq)
 	switch {
@@ -199,15 +210,39 @@ func (a *admission) decide(ctx context.Context, j *record) error {
 			return nil
 		}
 		a.holder, a.admitted = j, true
+		a.released = append(a.released, j.Seq)
 		return j.save(ctx, a.e)
 	}
 	return a.take(ctx, j, replaces)
 }
 
+// cancelReleased cancels the earlier jobs that j replaces, and that have released the value. The
+// caller of ReplaceTx could not see them. It returns false if one of them is locked.
+func (a *admission) cancelReleased(ctx context.Context, j *record) (done bool, _ error) {
+	twins, err := tracked(ctx, a.e, a.value)
+	for _, r := range twins {
+		if r.Unique != uuid.Nil || r.Seq > j.Seq || r.ID == j.meta.Parent {
+			continue
+		}
+		r, err = recordOf(a.e.Hold(ctx, r.Seq, false))
+		if r != nil && r.live() && r.replaceable() {
+			err = r.cancel(ctx, a.e, true)
+		}
+		if r == nil || err != nil {
+			return false, err
+		}
+	}
+	return err == nil, err
+}
+
 // merge ends j. During its retention, its id refers to the holder.
 func (a *admission) merge(ctx context.Context, j *record) error {
 	a.drop(j)
-	if j.meta.Into = a.holder.ID; j.Retention == 0 {
+	if err := a.holder.bringForward(ctx, a.e, j.AvailableAt); err != nil {
+		return err
+	}
+	j.meta.Into = a.holder.ID
+	if j.Retention == 0 {
 		return nil
 	}
 	if err := j.save(ctx, a.e); err != nil {
@@ -246,10 +281,12 @@ func (a *admission) take(ctx context.Context, j *record, replaces bool) error {
 	j.promote()
 	a.admitted = true
 	if h != nil && h.live() && h.Seq > j.Seq { // new jobs are compared with the last of the key
+		a.released = append(a.released, j.Seq)
 		return j.save(ctx, a.e)
 	}
 	if h != nil {
 		h.Unique = uuid.Nil
+		a.released = append(a.released, h.Seq)
 		if err := h.save(ctx, a.e); err != nil {
 			return err
 		}

@@ -24,9 +24,9 @@ type Target struct {
 // ByID selects the job with an id.
 func ByID(id outbox.ID) Target { return Target{id: id} }
 
-// ByUnique selects the job that has the name and unique fields of args. Other fields are ignored.
-// A job that is unique while pending is found only until it starts. For a job that is unique
-// within a period, At or After selects a window other than the current one.
+// ByUnique selects every unfinished job that has the name and unique fields of args. Other fields
+// are ignored. For a job that is unique within a period, At or After selects a window other than
+// the current one.
 func ByUnique(args Args, opts ...Option) Target { return Target{args: args, opts: opts} }
 
 // Matched counts the unfinished jobs that a Target selected.
@@ -103,7 +103,7 @@ func ReplaceTx(
 // withdraw cancels the jobs that d replaces.
 func (c caller) withdraw(ctx context.Context, t Target, d *draft) error {
 	s, err := c.resolve(ctx, t)
-	if err == nil && s.value != uuid.Nil && d.spec.Type.Unique != "" {
+	if err == nil && d.spec.Type.Unique != "" {
 		err = d.setUnique(ctx, c)
 		s.replaced = s.value == d.job.Unique
 	}
@@ -116,6 +116,19 @@ func (c caller) withdraw(ctx context.Context, t Target, d *draft) error {
 	}
 	if slices.ContainsFunc(held, func(r *record) bool { return !r.replaceable() }) {
 		return &outbox.EventError{Type: d.spec.Type.String(), Err: errReplacesRequest}
+	}
+	if d.job.Unique != uuid.Nil && !s.replaced {
+		// The enqueue meets only the twin that holds the value.
+		twins, err := c.holdLive(ctx,
+			selection{value: d.job.Unique, replaced: true, released: true})
+		if err != nil {
+			return err
+		}
+		for _, r := range twins {
+			if r.replaceable() && r.ID != s.id {
+				held = append(held, r)
+			}
+		}
 	}
 	_, err = c.apply(ctx, held, func(r *record) error { return r.cancel(ctx, c.Editor(), true) })
 	return err
@@ -162,6 +175,7 @@ type selection struct {
 	id, value outbox.ID
 	queue     string
 	replaced  bool // by a twin, for which a runner cancels any job that the caller has missed
+	released  bool // only the jobs that have released the value
 }
 
 func (c caller) resolve(ctx context.Context, t Target) (selection, error) {
@@ -219,7 +233,9 @@ func (c caller) hold(ctx context.Context, s selection) (held []*record, _ error)
 			return nil, errNewerJob
 		}
 	}
-	found := s.id != uuid.Nil && len(seqs) > 0 || slices.ContainsFunc(held, (*record).live)
+	// A job that has released the value does not rule out a newer holder.
+	found := s.id != uuid.Nil && len(seqs) > 0 || slices.ContainsFunc(held,
+		func(r *record) bool { return r.live() && (r.Unique != uuid.Nil || r.standby()) })
 	if !stale || found || s.replaced || !guard.ConflictLocks {
 		return held, nil
 	}
@@ -227,7 +243,7 @@ func (c caller) hold(ctx context.Context, s selection) (held []*record, _ error)
 	if r == nil {
 		return held, err
 	}
-	return []*record{r}, nil
+	return append(slices.DeleteFunc(held, func(h *record) bool { return h.Seq == r.Seq }), r), nil
 }
 
 // holdNewer locks the selected job if it is newer than the caller's snapshot.
@@ -255,7 +271,7 @@ func (newerJobError) Error() string {
 }
 
 // lookUp returns the seqs of the selected jobs.
-func lookUp(ctx context.Context, e jobstore.Editor, s selection) (seqs []int64, _ error) {
+func lookUp(ctx context.Context, e jobstore.Editor, s selection) (seqs []int64, err error) {
 	if s.id != uuid.Nil {
 		r, err := recordOf(e.Inspect(ctx, s.id))
 		if r != nil && r.meta.Into != uuid.Nil {
@@ -266,19 +282,43 @@ func lookUp(ctx context.Context, e jobstore.Editor, s selection) (seqs []int64, 
 		}
 		return []int64{r.Seq}, nil
 	}
-	// The standbys are read first, since one may become the holder.
+	// A standby may become the holder and then release the value, so the reads follow that order.
+	if !s.released {
+		if seqs, err = standbysAndHolder(ctx, e, s); err != nil {
+			return nil, err
+		}
+	}
+	twins, err := tracked(ctx, e, s.value)
+	for _, r := range twins {
+		seqs = append(seqs, r.Seq)
+	}
+	return seqs, err
+}
+
+// standbysAndHolder returns the seqs of a value's holder, and of the standbys that may yet run.
+func standbysAndHolder(ctx context.Context, e jobstore.Editor, s selection) ([]int64, error) {
 	others, err := standbys(ctx, e, s.queue, s.value, batchSize)
 	if err != nil {
 		return nil, err
 	}
+	var seqs []int64
+	runs := map[outbox.ID]bool{} // by twin: whether its shadows are jobs in their own right
+	for _, r := range others {
+		if _, known := runs[r.meta.Into]; r.shadow() && !known {
+			twin, err := recordOf(e.Inspect(ctx, r.meta.Into))
+			if err != nil {
+				return nil, err
+			}
+			runs[r.meta.Into] = twin == nil ||
+				!twin.Cancel && twin.Unique == uuid.Nil && !twin.standby()
+		}
+		if !r.shadow() || runs[r.meta.Into] {
+			seqs = append(seqs, r.Seq)
+		}
+	}
 	holder, err := e.Holder(ctx, s.value)
 	if holder != nil {
 		seqs = append(seqs, holder.Seq)
-	}
-	for _, r := range others {
-		if !r.shadow() {
-			seqs = append(seqs, r.Seq)
-		}
 	}
 	return seqs, err
 }

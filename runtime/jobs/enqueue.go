@@ -52,12 +52,24 @@ func optionsOf(ctx context.Context, opts []Option) options {
 
 func (o options) due(now time.Time) time.Time { return later(now.Add(o.job.Delay), o.job.At) }
 
+// intended returns the time for which the job is meant. Unlike its due time, that may be past.
+func (o options) intended(now time.Time) time.Time {
+	switch {
+	case !o.headers.Tick.IsZero():
+		return o.headers.Tick
+	case o.job.At.Unix() > 0:
+		return o.job.At
+	}
+	return o.due(now)
+}
+
 // After delays the job by d from this call, by the database's clock. Later jobs of its key wait.
 func After(d time.Duration) Option {
 	return func(o *options) { o.job.At, o.job.Delay, o.timed = time.Time{}, max(0, d), true }
 }
 
-// At is like After for a point in time. A past time means no delay.
+// At is like After for a point in time. A past time means no delay, but still selects the window of
+// a job that is unique within a period.
 func At(t time.Time) Option {
 	return func(o *options) { o.job.At, o.job.Delay, o.timed = t, 0, true }
 }
@@ -121,7 +133,7 @@ func (c caller) enqueue(ctx context.Context, d *draft) (ref Ref, err error) {
 	if span != nil {
 		defer func() { endEnqueueSpan(span, ref, err) }()
 	}
-	if d.spec.Type.Unique != "" {
+	if d.spec.Type.Unique != "" && d.job.Unique == uuid.Nil { // ReplaceTx has set the value
 		if err := d.setUnique(ctx, c); err != nil {
 			return Ref{}, err
 		}
@@ -155,7 +167,8 @@ func (d *draft) trace(ctx context.Context) (context.Context, tracing.Span) {
 	return ctx, span
 }
 
-// setUnique computes the job's unique value. A job with a window is kept until the window ends.
+// setUnique computes the job's unique value. A job with a window is kept until the window ends,
+// or for one period if the window has already ended.
 func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 	var due time.Time
 	if period := d.spec.Type.UniquePeriod; period > 0 {
@@ -165,9 +178,13 @@ func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 		}
 		due = now // a legacy job belongs to the window in which it is enqueued
 		if !d.spec.Type.isLegacy(s.Editor()) {
-			due, d.headers.DropArgs = d.due(now), d.keptForWindowOnly()
+			due, d.headers.DropArgs = d.intended(now), d.keptForWindowOnly()
 		}
-		d.job.Retention = max(d.job.Retention, due.Truncate(period).Add(period).Sub(now))
+		remaining := due.Truncate(period).Add(period).Sub(now)
+		if remaining <= 0 {
+			remaining = period
+		}
+		d.job.Retention = max(d.job.Retention, remaining)
 	}
 	d.job.Unique, d.job.UniqueWhile = d.spec.value(due), d.spec.Type.Unique
 	d.headers.Unique, d.headers.Parent = d.job.Unique, d.parent

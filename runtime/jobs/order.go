@@ -46,7 +46,7 @@ func (q *queue) claimInOrder(
 			chosen.s, chosen.claim = s, c
 			seqs, blocked, err = chosen.choose(ctx)
 			if err == nil && len(seqs) > 0 {
-				claimed, err = s.Start(ctx, c, seqs)
+				claimed, err = q.start(ctx, s, c, seqs)
 			}
 			return len(claimed), err
 		})

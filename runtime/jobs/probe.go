@@ -151,7 +151,7 @@ func (q *queue) askForChores(back time.Duration) []question {
 	all = append(all, q.questions(choreSweep, StateDone, -back, 0)...)
 	all = append(all, q.question(choreAdmit, StateReady, firstStandby, 0, 0),
 		q.question(choreAdmit, jobstore.Ended, firstStandby, 0, 0))
-	if kept := q.DeadRetention; kept > 0 {
+	if kept := q.shortestRetention(); kept > 0 {
 		from := -min(back, anyTime-kept) - kept
 		all = append(all, q.questions(choreSweepDead, StateDead, from, -kept)...)
 	}

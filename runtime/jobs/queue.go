@@ -36,7 +36,8 @@ type queue struct {
 	admitFrom  int // the standby priority at which admission continues
 	nextStrays time.Time
 
-	failedSweeps atomic.Uint32 // chores
+	failedSweeps  atomic.Uint32 // chores
+	nextSweepDead time.Time
 
 	busy   atomic.Int64 // workers
 	rescan atomic.Bool  // the next claim reads every priority from the start
@@ -258,7 +259,7 @@ func (q *queue) claimLane(
 		claimed, progress, more, err = q.claimInOrder(ctx, c)
 		q.throttled = more
 	} else {
-		claimed, err = q.r.db.Claim(ctx, c)
+		claimed, err = q.claimPlain(ctx, c)
 	}
 	if err != nil {
 		claimed, q.unanswered = nil, append(q.unanswered, c.Fence)

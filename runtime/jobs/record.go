@@ -53,13 +53,16 @@ func guardOf(value outbox.ID) int {
 // inserting duplicates, but makes it wait for the transaction of a concurrent twin.
 func guardValue(ctx context.Context, e jobstore.Editor, value outbox.ID) (jobstore.Guard, error) {
 	g, err := e.Guard(ctx, guardOf(value))
-	// On PostgreSQL, the error has aborted the transaction.
-	if !handlertx.IsDenied(err) || handlertx.SQLState(err) == "42501" {
+	if !handlertx.IsDenied(err) || deniedAndAborted(err) {
 		return g, err
 	}
 	warnOfDeniedLocks()
 	return e.Guard(ctx, 0)
 }
+
+// deniedAndAborted reports whether PostgreSQL has refused a statement for lack of rights. Unlike
+// MySQL, it then aborts the transaction.
+func deniedAndAborted(err error) bool { return handlertx.SQLState(err) == "42501" }
 
 var warnOfDeniedLocks = sync.OnceFunc(func() {
 	slog.Warn("jobs: unique jobs can wait for each other's transactions; " +
@@ -127,6 +130,21 @@ func (r *record) retain(ctx context.Context, e jobstore.Editor, d time.Duration)
 	return r.save(ctx, e)
 }
 
+// delayedBeyond reports whether the job would do a duplicate's work later than the duplicate's due
+// time. A backoff does not count, since duplicates would otherwise use up the job's attempts.
+func (r *record) delayedBeyond(due time.Time) bool {
+	return r.waiting() && r.Attempts == 0 && r.AvailableAt.After(later(due, r.Now))
+}
+
+// bringForward gives a locked job the due time of its duplicate, if that is earlier.
+func (r *record) bringForward(ctx context.Context, e jobstore.Editor, due time.Time) error {
+	if !r.delayedBeyond(due) {
+		return nil
+	}
+	r.AvailableAt = later(due, r.Now)
+	return r.save(ctx, e)
+}
+
 // standbys returns up to limit standbys of a value, in enqueue order.
 func standbys(
 	ctx context.Context, e jobstore.Editor, queue string, value outbox.ID, limit int,
@@ -148,9 +166,11 @@ func standbys(
 type rule struct {
 	e    jobstore.Editor
 	next map[jobstore.KeyScan]int64
+	// bounded makes covers return false rather than read a key's whole backlog.
+	bounded bool
 }
 
-func newRule(e jobstore.Editor) rule { return rule{e, map[jobstore.KeyScan]int64{}} }
+func newRule(e jobstore.Editor) rule { return rule{e: e, next: map[jobstore.KeyScan]int64{}} }
 
 // covers reports whether twin, which has the same unique value, will do j's work or has done it
 // within their window.
@@ -168,7 +188,7 @@ func (u rule) covers(ctx context.Context, twin, j *record) (_ bool, err error) {
 	// A job between the two may undo the first one's work.
 	scan := jobstore.KeyScan{
 		Queue: j.Queue, Key: j.Key, After: min(twin.Seq, j.Seq),
-		ExceptPriority: standbyPriority(j.meta.Unique),
+		ExceptPriority: standbyPriority(j.meta.Unique), Bounded: u.bounded,
 	}
 	if j.UniqueWhile == whileUnfinished {
 		scan.ExceptType = j.Type // capturing an account's other charge must not repeat this one

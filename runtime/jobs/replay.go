@@ -25,6 +25,9 @@ func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err erro
 		})
 	}
 	found, err := finalised(ctx, db, ids)
+	if err == nil {
+		err = untrackDead(ctx, db.Editor(), found)
+	}
 	if err != nil {
 		return 0, err
 	}

@@ -29,6 +29,7 @@ type Runner struct {
 	schedules []*schedule
 	ticked    time.Time // when the schedules were last read
 
+	tracker  tracker
 	prober   prober
 	active   atomic.Bool
 	suspects suspects
@@ -56,12 +57,12 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 		switch {
 		case q.Workers < 0 || q.Limit < 0:
 			return nil, fmt.Errorf("jobs: queue %s: Workers and Limit must not be negative", q.Name)
-		case !q.Rate.valid() || q.DeadRetention < 0:
-			return nil, fmt.Errorf("jobs: queue %s: Rate and DeadRetention must be positive or "+
-				"unset", q.Name)
+		case !q.Rate.valid() || min(q.DeadRetention, q.CancelledRetention) < 0:
+			return nil, fmt.Errorf("jobs: queue %s: Rate, DeadRetention and CancelledRetention "+
+				"must be positive or unset", q.Name)
 		case q.err != nil:
 			return nil, fmt.Errorf("jobs: queue %s: %w", q.Name, q.err)
-		case q.hasHooks() && r.db.Editor() == nil:
+		case (q.hasHooks() || q.CancelledRetention > 0) && r.db.Editor() == nil:
 			return nil, errRegenerate
 		case slices.ContainsFunc(r.queues, func(other *queue) bool { return other.Name == q.Name }):
 			return nil, fmt.Errorf("jobs: queue %s is given twice", q.Name)

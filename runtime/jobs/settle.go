@@ -112,6 +112,9 @@ func (k *keeper) send(ctx context.Context, r *round, timeout time.Duration) erro
 		if err := r.move(ctx, s, r.renewals, renew); err != nil {
 			return err
 		}
+		if err := k.r.tracker.track(ctx, s, r.postponed(), true); err != nil {
+			return err
+		}
 		for v, attempts := range r.groups {
 			if err := r.move(ctx, s, attempts, v.move); err != nil {
 				return err

@@ -22,13 +22,15 @@ type offer struct {
 	caller
 	*draft
 	guard jobstore.Guard
+	asked bool // whether the guard's holder is likely to have a twin
 
 	// The results of the last search.
 	twin *record // makes the job a duplicate
 	held bool    // the unique value is taken, so the job can only be a standby
 }
 
-// insert stores a job unless it is a duplicate. Only a legacy duplicate locks the existing job.
+// insert stores a job unless it is a duplicate. A duplicate locks the existing job only if it has
+// legacy defaults or must change that job.
 func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
 	if c.Editor() == nil || d.job.Unique == uuid.Nil && !d.chosenID {
 		return c.insertOrLock(ctx, d)
@@ -48,13 +50,43 @@ func (c caller) insert(ctx context.Context, d *draft) (Ref, error) {
 			return Ref{ID: d.job.ID}, nil
 		case o.twin != nil:
 			return o.duplicate(ctx)
-		case o.held, !o.guard.Locked && !c.pause(ctx, began):
+		case o.held:
 			return o.standBy(ctx)
 		case o.guard.Locked:
 			conflicts++
+			continue
+		}
+		if unrelated, err := o.guardIsUnrelated(ctx, began); err != nil {
+			return Ref{}, err
+		} else if unrelated || !c.pause(ctx, began) {
+			break
 		}
 	}
 	return o.standBy(ctx)
+}
+
+const (
+	// briefWait lets most twins commit, or at least write their value after taking its guard.
+	briefWait = 5 * time.Millisecond
+	// manyGuards is the number of guards from which a transaction counts as a bulk enqueue.
+	manyGuards = 16
+)
+
+// guardIsUnrelated reports whether another transaction seems to hold the job's guard for a
+// different value, so that waiting for it would reveal no twin. It asks once, after a brief wait. A
+// wrong answer is harmless, because a runner merges the standby.
+func (o *offer) guardIsUnrelated(ctx context.Context, began time.Time) (bool, error) {
+	if o.asked || time.Since(began) < briefWait {
+		return false, nil
+	}
+	o.asked = true
+	if o.guard.ConflictLocks { // a twin's transaction has then locked the value itself
+		return o.aside(ctx, func(ctx context.Context) error {
+			return o.db.Editor().NoWait(ctx, o.job.Unique)
+		}), nil
+	}
+	n, err := o.Editor().GuardsHeld(ctx, guardOf(o.job.Unique))
+	return n >= manyGuards, err
 }
 
 // tryLegacy inserts a legacy job, or finds that it is a duplicate. It leaves the job unsettled if
@@ -68,8 +100,11 @@ func (o *offer) tryLegacy(ctx context.Context) (ref Ref, settled bool, err error
 	if err != nil || holder == nil { // the holder is newer than the caller's snapshot
 		return ref, true, err
 	}
-	err = o.choose(ctx, o.Editor(), holder)
-	return ref, o.twin != nil, err
+	if err = o.choose(ctx, o.Editor(), holder); err != nil || o.twin == nil {
+		return ref, false, err
+	}
+	settled, err = o.bringTwinForward(ctx)
+	return ref, settled, err
 }
 
 // try inserts the job as the holder of its value, or else searches for a twin. After a conflict it
@@ -144,12 +179,15 @@ func (o *offer) choose(ctx context.Context, e jobstore.Editor, twins ...*record)
 		Ref:   jobstore.Ref{Seq: math.MaxInt64, Key: o.job.Key},
 		Queue: o.job.Queue, Type: o.job.Type, UniqueWhile: o.job.UniqueWhile,
 	}}
+	// A runner can finish a long search, unless the job must not become a standby.
+	u := newRule(e)
+	u.bounded = !o.headers.Request && !o.spec.Type.Legacy
 	o.twin = nil
 	for _, twin := range twins {
 		if twin == nil || o.headers.Replace && twin.replaceable() {
 			continue
 		}
-		if covers, err := newRule(e).covers(ctx, twin, j); covers || err != nil {
+		if covers, err := u.covers(ctx, twin, j); covers || err != nil {
 			o.twin = twin
 			return err
 		}
@@ -191,6 +229,11 @@ func (o *offer) duplicate(ctx context.Context) (_ Ref, err error) {
 			return o.standBy(ctx)
 		}
 	}
+	if inTime, err := o.bringTwinForward(ctx); err != nil {
+		return Ref{}, err
+	} else if !inTime {
+		return o.standBy(ctx)
+	}
 	if o.job.UniqueWhile == whilePending && o.twin.UniqueWhile == whilePending &&
 		!o.guard.Alone && o.twin.Attempts == 0 && o.twin.live() {
 		o.headers.Into, o.headers.Retain = ref.ID, o.job.Retention
@@ -200,6 +243,22 @@ func (o *offer) duplicate(ctx context.Context) (_ Ref, err error) {
 		}
 	}
 	return ref, err
+}
+
+// bringTwinForward makes the twin due no later than the job. It returns false if it cannot do so
+// without waiting or risking a serialisation failure. A runner does it then, as it merges the two.
+func (o *offer) bringTwinForward(ctx context.Context) (inTime bool, _ error) {
+	if o.twin.ID == o.job.ID || !o.twin.delayedBeyond(o.due(o.twin.Now)) {
+		return true, nil
+	}
+	if o.guard.Snapshot && !o.guard.ConflictLocks {
+		return false, nil
+	}
+	r, err := recordOf(o.Editor().Hold(ctx, o.twin.Seq, false))
+	if r == nil || !r.live() {
+		return false, err
+	}
+	return true, r.bringForward(ctx, o.Editor(), o.due(r.Now))
 }
 
 // retainTwin raises the twin's retention, if possible without keeping it locked. That change is

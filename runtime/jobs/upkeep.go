@@ -55,6 +55,7 @@ func (r *Runner) upkeepLoop(ctx context.Context) {
 // upkeep does the work that any runner may do, and reports whether a step filled its batch.
 func (r *Runner) upkeep(ctx context.Context) (more bool, err error) {
 	err = r.call(ctx, r.tick)
+	more, pruneErr := r.pruneTracked(ctx)
 	for _, q := range r.queues {
 		chores := q.takeChores(allChores &^ choreHooks)
 		for _, step := range []struct {
@@ -81,7 +82,7 @@ func (r *Runner) upkeep(ctx context.Context) (more bool, err error) {
 			q.measurePruning()
 		}
 	}
-	return more, err
+	return more, errors.Join(err, pruneErr, r.adoptUntracked(ctx))
 }
 
 // expire makes jobs with expired leases ready. The next claim finds out if they have attempts left.

@@ -7,7 +7,7 @@ database: {engine: postgresql}
 migrations: {dir: migrations, format: plain}
 
 queues:
-  timeouts: {dead_retention: 168h} # each paid order leaves a cancelled timeout
+  timeouts: {cancelled_retention: 168h} # each paid order leaves a cancelled timeout
   partners: {rate: 100/1s}
 
 jobs:

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ErrBusy reports that another transaction has taken or locked a unique value.
@@ -17,12 +18,24 @@ func (Base) Editor() Editor { return nil }
 // Spare implements DB.
 func (Base) Spare() bool { return false }
 
+// GuardsHeld implements Editor.
+func (Base) GuardsHeld(context.Context, int) (int, error) { return 0, nil }
+
+// Expired implements Editor for stores that were generated without it.
+func (Base) Expired(context.Context, Scan, bool) ([]Ref, error) {
+	return nil, storage.ErrUnsupported
+}
+
 // Editor reads and rewrites single jobs. Its methods return nil for a job that does not exist.
 type Editor interface {
 	base()
+	tracker
 	// Guard tries to take one of 1,024 locks, numbered from 1, until the transaction ends. It never
 	// waits. With 0 it only describes the transaction.
 	Guard(ctx context.Context, lock int) (Guard, error)
+	// GuardsHeld returns how many of those locks belong to the transaction that has the given one,
+	// or 0 if the store cannot tell.
+	GuardsHeld(ctx context.Context, lock int) (int, error)
 	// Offer is Insert for a transaction with a snapshot: a newer duplicate is not an error.
 	Offer(ctx context.Context, j NewJob) (bool, error)
 	// InsertMany adds jobs in order. They are not unique, and differ only in ID, Key, Payload and
@@ -37,6 +50,8 @@ type Editor interface {
 	Ranked(ctx context.Context, r Range) ([]*Record, error)
 	// Next returns the seq of a key's next ready or blocked job that is not cancelled, or 0.
 	Next(ctx context.Context, k KeyScan) (int64, error)
+	// Expired is Statements.Due for either the cancelled jobs or the others.
+	Expired(ctx context.Context, s Scan, cancelled bool) ([]Ref, error)
 	// Locate returns the seq of a job that is newer than the snapshot, by id or unique value. It
 	// returns 0 if there is none, or if the engine could not change such a job. It may lock the
 	// id and the value.
@@ -89,4 +104,6 @@ type KeyScan struct {
 	After          int64
 	ExceptPriority int
 	ExceptType     string
+	// Bounded lets the store return an excepted job once it has skipped many of them.
+	Bounded bool
 }

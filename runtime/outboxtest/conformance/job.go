@@ -27,6 +27,9 @@ func TestJobs(t *testing.T, open func(*testing.T) JobHarness) {
 		jobChanges.run(t, open)
 		jobDeaths.run(t, open)
 	}
+	if tracksJobs(t, open) {
+		jobIdentity.run(t, open)
+	}
 }
 
 // TestJobsOverlap adds the checks for engines on which write transactions can overlap.
@@ -37,6 +40,9 @@ func TestJobsOverlap(t *testing.T, open func(*testing.T) JobHarness) {
 		jobUniqueOverlap.run(t, open)
 	} else {
 		jobLockingOverlap.run(t, open)
+	}
+	if tracksJobs(t, open) {
+		jobIdentityOverlap.run(t, open)
 	}
 }
 

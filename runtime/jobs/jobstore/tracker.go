@@ -1,0 +1,49 @@
+package jobstore
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// tracker is the part of Editor that uses the table job_tracked. Base implements it for stores that
+// were generated before that table existed.
+type tracker interface {
+	// Track records jobs with their unique values. If postponed is set, it also records the time,
+	// unless a job already has one. It must run in a transaction or on a reserved connection.
+	Track(ctx context.Context, seqs []int64, postponed bool) error
+	// Untrack deletes the records of jobs.
+	Untrack(ctx context.Context, seqs []int64) error
+	// Tracked returns the unfinished jobs that were recorded with a unique value.
+	Tracked(ctx context.Context, value outbox.ID) ([]*Record, error)
+	// Untracked returns the unfinished unique jobs that are not holders, standbys or recorded. It
+	// reads all of the queue's unfinished jobs.
+	Untracked(ctx context.Context, queue string) ([]int64, error)
+	// EndedTracked returns the recorded jobs that have ended or been deleted, in seq order.
+	EndedTracked(ctx context.Context, after int64, limit int) ([]int64, error)
+	// Postponed returns the queue's unfinished job that was postponed first, and how long ago that
+	// was. The seq is 0 if there is no such job.
+	Postponed(ctx context.Context, queue string) (seq int64, age time.Duration, err error)
+}
+
+// Track returns storage.ErrUnsupported.
+func (Base) Track(context.Context, []int64, bool) error { return storage.ErrUnsupported }
+
+// Untrack does nothing.
+func (Base) Untrack(context.Context, []int64) error { return nil }
+
+// Tracked finds no jobs.
+func (Base) Tracked(context.Context, outbox.ID) ([]*Record, error) { return nil, nil }
+
+// Untracked finds no jobs.
+func (Base) Untracked(context.Context, string) ([]int64, error) { return nil, nil }
+
+// EndedTracked returns storage.ErrUnsupported.
+func (Base) EndedTracked(context.Context, int64, int) ([]int64, error) {
+	return nil, storage.ErrUnsupported
+}
+
+// Postponed finds no job.
+func (Base) Postponed(context.Context, string) (int64, time.Duration, error) { return 0, 0, nil }

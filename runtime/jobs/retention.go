@@ -1,0 +1,68 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// sweepDead deletes the dead and cancelled jobs whose retention has passed, unless their hook has
+// yet to run.
+func (q *queue) sweepDead(ctx context.Context) (int, error) {
+	if q.shortestRetention() == 0 || time.Now().Before(q.nextSweepDead) {
+		return 0, nil
+	}
+	jobs, err := q.pastRetention(ctx)
+	if len(jobs) > 0 && q.hasHooks() {
+		var due []*jobstore.Record
+		due, err = q.r.db.Editor().Ranked(ctx, jobstore.Range{
+			Queue: q.Name, State: StateDead, From: priorityHookDue, To: priorityHookDue,
+			Limit: batchSize,
+		})
+		for _, r := range due {
+			jobs = slices.DeleteFunc(jobs, func(j jobstore.Ref) bool { return j.Seq == r.Seq })
+		}
+	}
+	if len(jobs) == 0 || err != nil {
+		return 0, err
+	}
+	deleted, err := q.r.db.Delete(ctx, jobs, StateDead)
+	return len(deleted), err
+}
+
+// shortestRetention returns the age from which a dead or cancelled job may be deleted, or 0 if both
+// kinds are kept.
+func (q Queue) shortestRetention() time.Duration {
+	dead, cancelled := q.DeadRetention, q.CancelledRetention
+	return min(cmp.Or(dead, cancelled), cmp.Or(cancelled, dead))
+}
+
+// pastRetention returns a batch of the dead and cancelled jobs whose retention has passed.
+func (q *queue) pastRetention(ctx context.Context) ([]jobstore.Ref, error) {
+	olderThan := func(age time.Duration, limit int) jobstore.Scan {
+		return jobstore.Scan{Queue: q.Name, State: StateDead, Ahead: -age, Limit: limit}
+	}
+	if q.CancelledRetention == 0 {
+		return q.r.db.Due(ctx, olderThan(q.DeadRetention, batchSize))
+	}
+	e, began := q.r.db.Editor(), time.Now()
+	jobs, err := e.Expired(ctx, olderThan(q.CancelledRetention, batchSize), true)
+	if errors.Is(err, storage.ErrUnsupported) {
+		return nil, errRegenerate
+	}
+	if err == nil && q.DeadRetention > 0 {
+		var dead []jobstore.Ref
+		dead, err = e.Expired(ctx, olderThan(q.DeadRetention, batchSize-len(jobs)), false)
+		jobs = append(jobs, dead...)
+	}
+	// The search for one kind reads past the jobs of the kind that is kept for longer.
+	if took := time.Since(began); err == nil && len(jobs) < batchSize && took > slowProbe {
+		q.nextSweepDead = time.Now().Add(min(100*took, time.Minute))
+	}
+	return jobs, err
+}

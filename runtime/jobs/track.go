@@ -1,0 +1,206 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// tracker maintains the table job_tracked for a runner. See "Tracked jobs" in doc.go.
+type tracker struct {
+	off   atomic.Bool  // the store cannot use the table; each pruning checks again
+	added atomic.Int64 // the jobs that were recorded since the last pruning
+
+	// Only upkeep uses these.
+	pruneAfter           int64 // the seq at which an unfinished pruning continues
+	nextPrune, nextAdopt time.Time
+}
+
+// track records jobs in the transaction of s.
+func (t *tracker) track(
+	ctx context.Context, s jobstore.Statements, seqs []int64, postponed bool,
+) error {
+	if len(seqs) == 0 || t.off.Load() || s.Editor() == nil {
+		return nil
+	}
+	t.added.Add(int64(len(seqs)))
+	err := s.Editor().Track(ctx, seqs, postponed)
+	if !cannotTrack(err) {
+		return err
+	}
+	t.off.Store(true)
+	if deniedAndAborted(err) {
+		return err
+	}
+	return nil
+}
+
+// cannotTrack reports whether err shows that the store lacks the queries or the rights for
+// job_tracked. Jobs still run then, as they did before the table existed.
+func cannotTrack(err error) bool {
+	if handlertx.IsDenied(err) {
+		warnOfDeniedTracking()
+		return true
+	}
+	return errors.Is(err, storage.ErrUnsupported)
+}
+
+var warnOfDeniedTracking = sync.OnceFunc(func() {
+	slog.Warn("jobs: ByUnique can miss jobs that have started, and long snoozes are not " +
+		"reported; grant the same rights on job_tracked as on job")
+})
+
+// tracked returns the unfinished jobs that were recorded with a unique value.
+func tracked(ctx context.Context, e jobstore.Editor, value outbox.ID) (all []*record, _ error) {
+	rows, err := e.Tracked(ctx, value)
+	if cannotTrack(err) && !deniedAndAborted(err) {
+		return nil, nil
+	}
+	for _, row := range rows {
+		// Another job can have the seq if the job table has been truncated.
+		if r, _ := recordOf(row, nil); r.meta.Unique == value {
+			all = append(all, r)
+		}
+	}
+	return all, err
+}
+
+// releasesAtStart reports whether the route's jobs release their unique value when they start.
+func releasesAtStart(r Route) bool { return r.Type.Unique == whilePending }
+
+// claimPlain is Statements.Claim, and also tracks the jobs that release their value.
+func (q *queue) claimPlain(
+	ctx context.Context, c jobstore.Claim,
+) (claimed []jobstore.Claimed, err error) {
+	if q.r.tracker.off.Load() || !slices.ContainsFunc(q.Routes, releasesAtStart) {
+		return q.r.db.Claim(ctx, c)
+	}
+	err = q.r.db.Transact(ctx, c.Lease/3, func(s jobstore.Statements) (err error) {
+		if claimed, err = s.Claim(ctx, c); err != nil {
+			return err
+		}
+		return q.trackStarted(ctx, s, claimed)
+	})
+	return claimed, err
+}
+
+// start is Statements.Start, and also tracks the jobs that release their value.
+func (q *queue) start(
+	ctx context.Context, s jobstore.Statements, c jobstore.Claim, seqs []int64,
+) ([]jobstore.Claimed, error) {
+	claimed, err := s.Start(ctx, c, seqs)
+	if err != nil {
+		return nil, err
+	}
+	return claimed, q.trackStarted(ctx, s, claimed)
+}
+
+func (q *queue) trackStarted(
+	ctx context.Context, s jobstore.Statements, claimed []jobstore.Claimed,
+) error {
+	var seqs []int64
+	for _, j := range claimed {
+		if releasesAtStart(q.routes[j.Type]) {
+			seqs = append(seqs, j.Seq)
+		}
+	}
+	return q.r.tracker.track(ctx, s, seqs, false)
+}
+
+// postponed returns the jobs that the round makes ready after a snooze or an error. A shutdown
+// makes jobs ready without a delay, and does not count.
+func (r *round) postponed() (seqs []int64) {
+	for v, attempts := range r.groups {
+		if v.move.To != StateReady || v.outcome == outcomeReleased && v.move.Delay == 0 {
+			continue
+		}
+		for _, a := range attempts {
+			seqs = append(seqs, a.job.Seq)
+		}
+	}
+	return seqs
+}
+
+// untrackDead deletes the records of dead jobs before a replay, so that their earlier failures do
+// not count towards the time for which they have been postponed.
+func untrackDead(ctx context.Context, e jobstore.Editor, jobs []jobstore.Job) error {
+	var seqs []int64
+	for _, j := range jobs {
+		if j.State == StateDead {
+			seqs = append(seqs, j.Seq)
+		}
+	}
+	if err := e.Untrack(ctx, seqs); !cannotTrack(err) {
+		return err
+	}
+	return nil
+}
+
+// pruneTracked deletes a batch of the records of ended jobs, and reports whether there may be more.
+// It starts once a minute, or sooner if the runner has recorded many jobs.
+func (r *Runner) pruneTracked(ctx context.Context) (more bool, err error) {
+	t, e := &r.tracker, r.db.Editor()
+	if e == nil || t.pruneAfter == 0 && t.added.Load() < batchSize &&
+		time.Now().Before(t.nextPrune) {
+		return false, nil
+	}
+	t.added.Store(0)
+	t.nextPrune = time.Now().Add(time.Minute)
+	err = r.call(ctx, func(ctx context.Context) error {
+		seqs, err := e.EndedTracked(ctx, t.pruneAfter, batchSize)
+		t.pruneAfter = 0
+		if len(seqs) == 0 {
+			return err
+		}
+		if len(seqs) == batchSize {
+			t.pruneAfter = seqs[batchSize-1]
+		}
+		return e.Untrack(ctx, seqs)
+	})
+	off := cannotTrack(err)
+	t.off.Store(off)
+	if off {
+		return false, nil
+	}
+	return t.pruneAfter > 0, err
+}
+
+// adoptUntracked records the jobs that released their value under a runner that does not track
+// jobs. The search reads whole queues, so it gets at most a thousandth of the runner's time.
+func (r *Runner) adoptUntracked(ctx context.Context) (err error) {
+	t, began := &r.tracker, time.Now()
+	if r.db.Editor() == nil || t.off.Load() || began.Before(t.nextAdopt) {
+		return nil
+	}
+	mayRelease := func(r Route) bool {
+		return releasesAtStart(r) || r.Type.Unique == whileUnfinished && r.Type.Keyed
+	}
+	for _, q := range r.queues {
+		if slices.ContainsFunc(q.Routes, mayRelease) {
+			err = errors.Join(err, r.call(ctx, q.adoptUntracked))
+		}
+	}
+	t.nextAdopt = time.Now().Add(max(time.Minute, 1000*time.Since(began)))
+	return err
+}
+
+func (q *queue) adoptUntracked(ctx context.Context) error {
+	all, err := q.r.db.Editor().Untracked(ctx, q.Name)
+	for seqs := range slices.Chunk(all, batchSize) {
+		if err := q.r.db.Transact(ctx, q.r.config.Lease/3, func(s jobstore.Statements) error {
+			return q.r.tracker.track(ctx, s, seqs, false)
+		}); err != nil {
+			return err
+		}
+	}
+	return err
+}
