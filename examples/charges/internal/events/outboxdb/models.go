@@ -43,6 +43,13 @@ type JobControl struct {
 	LastTick int64
 }
 
+type JobTracked struct {
+	Seq         int64
+	Queue       string
+	UniqueValue *string
+	PostponedAt *int64
+}
+
 type Outbox struct {
 	Seq         int64
 	Shard       int64

@@ -595,10 +595,27 @@ FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS T
 ORDER BY j.priority, j.available_at LIMIT @count;
 
 -- name: NextJobOfKey :many
-SELECT j.seq FROM "job" j WHERE j.key = @key AND j.key <> ''
-  AND j.queue = @queue AND j.state IN ('ready', 'blocked') AND j.seq > CAST(@after AS INTEGER)
-  AND j.cancel = 0 AND j.priority <> @priority AND j.type <> @type
-ORDER BY j.seq + 0 LIMIT 1;
+-- Each state is one range of the index. A bounded search also stops at the 100th job of a range.
+SELECT n.seq FROM (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(@key AS TEXT) AND j.key <> '' AND j.queue = CAST(@queue AS TEXT) AND j.state = 'ready' AND j.seq > CAST(@after AS INTEGER)
+    AND ((j.cancel = 0 AND j.priority <> CAST(@priority AS INTEGER) AND j.type <> CAST(@type AS TEXT))
+        OR (CAST(@bounded AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(@key AS TEXT) AND j.key <> '' AND j.queue = CAST(@queue AS TEXT) AND j.state = 'ready' AND j.seq > CAST(@after AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    ORDER BY j.seq LIMIT 1) AS n
+UNION ALL
+SELECT n.seq FROM (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(@key AS TEXT) AND j.key <> '' AND j.queue = CAST(@queue AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(@after AS INTEGER)
+    AND ((j.cancel = 0 AND j.priority <> CAST(@priority AS INTEGER) AND j.type <> CAST(@type AS TEXT))
+        OR (CAST(@bounded AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(@key AS TEXT) AND j.key <> '' AND j.queue = CAST(@queue AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(@after AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    ORDER BY j.seq LIMIT 1) AS n
+ORDER BY 1 LIMIT 1;
+
+-- name: ListExpiredJobs :many
+-- ListDueJobs for either the cancelled jobs or the others.
+SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS TEXT) AND j.cancel = @cancel
+  AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@ahead_us AS INTEGER)
+LIMIT @count;
 
 -- name: SaveJob :exec
 UPDATE "job" SET state = @state, outcome = @outcome, cancel = @cancel, priority = @priority,
@@ -653,6 +670,36 @@ UPDATE "job_control" SET paused = @paused, last_tick = @last_tick WHERE name = @
 
 -- name: ListJobControls :many
 SELECT c.paused, c.last_tick, c.name FROM "job_control" c ORDER BY c.name;
+
+-- name: TrackJobs :exec
+INSERT INTO "job_tracked" (seq, queue, unique_value, postponed_at)
+SELECT j.seq, j.queue, CASE WHEN json_valid(j.headers) THEN json_extract(j.headers, '$.unique') END,
+       CASE WHEN CAST(@postponed AS INTEGER) THEN CAST(unixepoch('subsec') * 1000000 AS INTEGER) END
+FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v)
+ON CONFLICT (seq) DO UPDATE SET queue = excluded.queue, unique_value = excluded.unique_value,
+    postponed_at = coalesce(postponed_at, excluded.postponed_at);
+
+-- name: UntrackJobs :execrows
+DELETE FROM "job_tracked" WHERE seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v);
+
+-- name: FindTrackedJobs :many
+SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+FROM "job" j WHERE j.seq IN (SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = CAST(@unique_value AS TEXT))
+  AND j.state NOT IN ('ended', 'done', 'dead');
+
+-- name: ListUntrackedJobs :many
+SELECT j.seq FROM "job" j WHERE j.queue = @queue AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
+  AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "job_tracked" t WHERE t.seq = j.seq) = 0;
+
+-- name: ListEndedTrackedJobs :many
+SELECT t.seq FROM "job_tracked" t WHERE t.seq > CAST(@after AS INTEGER) AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+ORDER BY t.seq LIMIT @count;
+
+-- name: FindPostponedJob :many
+SELECT t.seq, CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - t.postponed_at AS INTEGER) AS age_us
+FROM "job_tracked" t WHERE t.queue = @queue AND t.postponed_at IS NOT NULL AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 1
+ORDER BY t.postponed_at LIMIT 1;
 
 -- name: ReadKey :many
 SELECT k.fingerprint, k.response, CAST(k.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS live

@@ -1137,6 +1137,110 @@ func (q *Queries) FindLastReadyJob(ctx context.Context, arg FindLastReadyJobPara
 	return items, nil
 }
 
+const findPostponedJob = `-- name: FindPostponedJob :many
+SELECT t.seq, CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - t.postponed_at AS INTEGER) AS age_us
+FROM "job_tracked" t WHERE t.queue = ?1 AND t.postponed_at IS NOT NULL AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 1
+ORDER BY t.postponed_at LIMIT 1
+`
+
+type FindPostponedJobRow struct {
+	Seq   int64
+	AgeUs int64
+}
+
+func (q *Queries) FindPostponedJob(ctx context.Context, queue string) ([]*FindPostponedJobRow, error) {
+	rows, err := q.db.QueryContext(ctx, findPostponedJob, queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindPostponedJobRow
+	for rows.Next() {
+		var i FindPostponedJobRow
+		if err := rows.Scan(&i.Seq, &i.AgeUs); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const findTrackedJobs = `-- name: FindTrackedJobs :many
+SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+FROM "job" j WHERE j.seq IN (SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = CAST(?1 AS TEXT))
+  AND j.state NOT IN ('ended', 'done', 'dead')
+`
+
+type FindTrackedJobsRow struct {
+	Seq         int64
+	Fence       int64
+	Key         string
+	Outcome     string
+	ID          []byte
+	Queue       string
+	Type        string
+	State       string
+	Priority    int64
+	Attempts    int64
+	Cancel      int64
+	UniqueKey   []byte
+	UniqueWhile string
+	Headers     string
+	LastError   string
+	AvailableAt int64
+	RetentionUs int64
+	ReadAt      int64
+}
+
+func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*FindTrackedJobsRow, error) {
+	rows, err := q.db.QueryContext(ctx, findTrackedJobs, uniqueValue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindTrackedJobsRow
+	for rows.Next() {
+		var i FindTrackedJobsRow
+		if err := rows.Scan(
+			&i.Seq,
+			&i.Fence,
+			&i.Key,
+			&i.Outcome,
+			&i.ID,
+			&i.Queue,
+			&i.Type,
+			&i.State,
+			&i.Priority,
+			&i.Attempts,
+			&i.Cancel,
+			&i.UniqueKey,
+			&i.UniqueWhile,
+			&i.Headers,
+			&i.LastError,
+			&i.AvailableAt,
+			&i.RetentionUs,
+			&i.ReadAt,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const forgetRelays = `-- name: ForgetRelays :exec
 DELETE FROM "outbox_relay" WHERE expired AND unreachable NOT LIKE '{%'
   AND relay NOT IN (SELECT s.relay FROM "outbox_shard" s WHERE s.relay IS NOT NULL)
@@ -1804,6 +1908,39 @@ func (q *Queries) ListDueJobs(ctx context.Context, arg ListDueJobsParams) ([]*Li
 	return items, nil
 }
 
+const listEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
+SELECT t.seq FROM "job_tracked" t WHERE t.seq > CAST(?1 AS INTEGER) AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+ORDER BY t.seq LIMIT ?2
+`
+
+type ListEndedTrackedJobsParams struct {
+	After int64
+	Count int64
+}
+
+func (q *Queries) ListEndedTrackedJobs(ctx context.Context, arg ListEndedTrackedJobsParams) ([]int64, error) {
+	rows, err := q.db.QueryContext(ctx, listEndedTrackedJobs, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const listEnqueued = `-- name: ListEnqueued :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
@@ -1925,6 +2062,62 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.NotDue,
 			&i.CreatedAt,
 			&i.Policy,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const listExpiredJobs = `-- name: ListExpiredJobs :many
+SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.cancel = ?3
+  AND j.priority IN (1, 2, 3, 4) AND j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?4 AS INTEGER)
+LIMIT ?5
+`
+
+type ListExpiredJobsParams struct {
+	Queue   string
+	State   string
+	Cancel  int64
+	AheadUs int64
+	Count   int64
+}
+
+type ListExpiredJobsRow struct {
+	Seq     int64
+	Fence   int64
+	Key     string
+	Outcome string
+}
+
+// ListDueJobs for either the cancelled jobs or the others.
+func (q *Queries) ListExpiredJobs(ctx context.Context, arg ListExpiredJobsParams) ([]*ListExpiredJobsRow, error) {
+	rows, err := q.db.QueryContext(ctx, listExpiredJobs,
+		arg.Queue,
+		arg.State,
+		arg.Cancel,
+		arg.AheadUs,
+		arg.Count,
+	)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListExpiredJobsRow
+	for rows.Next() {
+		var i ListExpiredJobsRow
+		if err := rows.Scan(
+			&i.Seq,
+			&i.Fence,
+			&i.Key,
+			&i.Outcome,
 		); err != nil {
 			return nil, err
 		}
@@ -2451,6 +2644,34 @@ func (q *Queries) ListUnreachable(ctx context.Context) ([]*ListUnreachableRow, e
 	return items, nil
 }
 
+const listUntrackedJobs = `-- name: ListUntrackedJobs :many
+SELECT j.seq FROM "job" j WHERE j.queue = ?1 AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
+  AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "job_tracked" t WHERE t.seq = j.seq) = 0
+`
+
+func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64, error) {
+	rows, err := q.db.QueryContext(ctx, listUntrackedJobs, queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const lockJobControl = `-- name: LockJobControl :many
 SELECT c.paused, c.last_tick FROM "job_control" c WHERE c.name = ?1
 `
@@ -2576,10 +2797,20 @@ func (q *Queries) NameStore(ctx context.Context, arg NameStoreParams) error {
 }
 
 const nextJobOfKey = `-- name: NextJobOfKey :many
-SELECT j.seq FROM "job" j WHERE j.key = ?1 AND j.key <> ''
-  AND j.queue = ?2 AND j.state IN ('ready', 'blocked') AND j.seq > CAST(?3 AS INTEGER)
-  AND j.cancel = 0 AND j.priority <> ?4 AND j.type <> ?5
-ORDER BY j.seq + 0 LIMIT 1
+SELECT n.seq FROM (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'ready' AND j.seq > CAST(?3 AS INTEGER)
+    AND ((j.cancel = 0 AND j.priority <> CAST(?4 AS INTEGER) AND j.type <> CAST(?5 AS TEXT))
+        OR (CAST(?6 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'ready' AND j.seq > CAST(?3 AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    ORDER BY j.seq LIMIT 1) AS n
+UNION ALL
+SELECT n.seq FROM (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(?3 AS INTEGER)
+    AND ((j.cancel = 0 AND j.priority <> CAST(?4 AS INTEGER) AND j.type <> CAST(?5 AS TEXT))
+        OR (CAST(?6 AS INTEGER) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = CAST(?1 AS TEXT) AND j.key <> '' AND j.queue = CAST(?2 AS TEXT) AND j.state = 'blocked' AND j.seq > CAST(?3 AS INTEGER) ORDER BY j.seq LIMIT 1 OFFSET 99)))
+    ORDER BY j.seq LIMIT 1) AS n
+ORDER BY 1 LIMIT 1
 `
 
 type NextJobOfKeyParams struct {
@@ -2588,8 +2819,10 @@ type NextJobOfKeyParams struct {
 	After    int64
 	Priority int64
 	Type     string
+	Bounded  int64
 }
 
+// Each state is one range of the index. A bounded search also stops at the 100th job of a range.
 func (q *Queries) NextJobOfKey(ctx context.Context, arg NextJobOfKeyParams) ([]int64, error) {
 	rows, err := q.db.QueryContext(ctx, nextJobOfKey,
 		arg.Key,
@@ -2597,6 +2830,7 @@ func (q *Queries) NextJobOfKey(ctx context.Context, arg NextJobOfKeyParams) ([]i
 		arg.After,
 		arg.Priority,
 		arg.Type,
+		arg.Bounded,
 	)
 	if err != nil {
 		return nil, err
@@ -3550,6 +3784,25 @@ func (q *Queries) TakeShard(ctx context.Context, arg TakeShardParams) error {
 	return err
 }
 
+const trackJobs = `-- name: TrackJobs :exec
+INSERT INTO "job_tracked" (seq, queue, unique_value, postponed_at)
+SELECT j.seq, j.queue, CASE WHEN json_valid(j.headers) THEN json_extract(j.headers, '$.unique') END,
+       CASE WHEN CAST(?1 AS INTEGER) THEN CAST(unixepoch('subsec') * 1000000 AS INTEGER) END
+FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?2 AS TEXT)) AS v)
+ON CONFLICT (seq) DO UPDATE SET queue = excluded.queue, unique_value = excluded.unique_value,
+    postponed_at = coalesce(postponed_at, excluded.postponed_at)
+`
+
+type TrackJobsParams struct {
+	Postponed int64
+	Seqs      string
+}
+
+func (q *Queries) TrackJobs(ctx context.Context, arg TrackJobsParams) error {
+	_, err := q.db.ExecContext(ctx, trackJobs, arg.Postponed, arg.Seqs)
+	return err
+}
+
 const tryHoldJob = `-- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
@@ -3617,4 +3870,16 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*TryHoldJobRow, 
 		return nil, err
 	}
 	return items, nil
+}
+
+const untrackJobs = `-- name: UntrackJobs :execrows
+DELETE FROM "job_tracked" WHERE seq IN (SELECT v.value FROM json_each(CAST(?1 AS TEXT)) AS v)
+`
+
+func (q *Queries) UntrackJobs(ctx context.Context, seqs string) (int64, error) {
+	result, err := q.db.ExecContext(ctx, untrackJobs, seqs)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected()
 }

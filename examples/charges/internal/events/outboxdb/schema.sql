@@ -194,6 +194,20 @@ CREATE TABLE "job_control" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('jobs', 1, 1);
 
+-- The unfinished jobs that no index of "job" can find: unique jobs that have released their value, and jobs that
+-- have snoozed or failed. This is a table of its own, because adding an index to "job" would block enqueues.
+CREATE TABLE "job_tracked" (
+    seq          INTEGER PRIMARY KEY, -- the job's
+    queue        TEXT    NOT NULL,
+    unique_value TEXT, -- a hash of the name and the unique fields
+    postponed_at INTEGER -- when the job first snoozed or failed
+) STRICT;
+
+CREATE INDEX "job_tracked_value" ON "job_tracked" (unique_value) WHERE unique_value IS NOT NULL;
+CREATE INDEX "job_tracked_age" ON "job_tracked" (queue, postponed_at) WHERE postponed_at IS NOT NULL;
+
+UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';
+
 -- Completed requests. The id is derived from the endpoint, the caller and the client's key, and the response is encrypted.
 CREATE TABLE "idempotency_key" (
     id          BLOB    NOT NULL PRIMARY KEY,

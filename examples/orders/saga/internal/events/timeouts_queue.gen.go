@@ -19,8 +19,8 @@ type TimeoutsWorker interface {
 // TimeoutsQueue returns the "timeouts" queue, for jobs.NewRunner.
 func TimeoutsQueue(w TimeoutsWorker) jobs.Queue {
 	return jobs.Queue{
-		Name:          "timeouts",
-		DeadRetention: 168 * time.Hour,
+		Name:               "timeouts",
+		CancelledRetention: 168 * time.Hour,
 		Routes: []jobs.Route{
 			{
 				Type: jobOrderExpireV1,

@@ -27,7 +27,7 @@ var schema = storage.Schema{
 	Migrations: "db/migrations",
 	Features: []storage.FeatureVersion{
 		{Feature: "outbox", Version: 3},
-		{Feature: "jobs", Version: 1},
+		{Feature: "jobs", Version: 2},
 		{Feature: "idempotency", Version: 1},
 	},
 }

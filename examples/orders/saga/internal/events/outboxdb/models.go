@@ -41,6 +41,13 @@ type JobControl struct {
 	LastTick time.Time
 }
 
+type JobTracked struct {
+	Seq         int64
+	Queue       string
+	UniqueValue pgtype.Text
+	PostponedAt pgtype.Timestamptz
+}
+
 type Outbox struct {
 	Xid         pgtype.Uint64
 	Seq         int64

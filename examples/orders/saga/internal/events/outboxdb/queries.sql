@@ -853,10 +853,36 @@ FROM "job" j WHERE j.queue = (@queue::text) AND j.state = (@state::text) AND j.p
 ORDER BY j.priority, j.available_at LIMIT @count::integer;
 
 -- name: NextJobOfKey :many
-SELECT j.seq FROM "job" j WHERE j.key = @key AND j.key <> ''
-  AND j.queue || ' ' || j.state IN ((@queue::text) || ' ready', (@queue::text) || ' blocked') AND j.seq + 0 > (@after::bigint)
-  AND NOT j.cancel AND j.priority <> @priority AND j.type <> @type
-ORDER BY j.seq + 0 LIMIT 1;
+-- Each state is one range of the index. A bounded search also stops at the 100th job of a range.
+SELECT n.seq FROM "job" n WHERE n.seq = least((SELECT j.seq FROM "job" j
+    WHERE j.key = (@key::text) AND j.key <> '' AND j.queue || ' ' || j.state = (@queue::text) || ' ready' AND j.seq + 0 > (@after::bigint)
+    AND (NOT j.cancel AND j.priority <> (@priority::integer) AND j.type <> (@type::text)
+        OR (@bounded::boolean) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = (@key::text) AND j.key <> '' AND j.queue || ' ' || j.state = (@queue::text) || ' ready' AND j.seq + 0 > (@after::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    ORDER BY j.seq + 0 LIMIT 1),
+    (SELECT j.seq FROM "job" j
+    WHERE j.key = (@key::text) AND j.key <> '' AND j.queue || ' ' || j.state = (@queue::text) || ' blocked' AND j.seq + 0 > (@after::bigint)
+    AND (NOT j.cancel AND j.priority <> (@priority::integer) AND j.type <> (@type::text)
+        OR (@bounded::boolean) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = (@key::text) AND j.key <> '' AND j.queue || ' ' || j.state = (@queue::text) || ' blocked' AND j.seq + 0 > (@after::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    ORDER BY j.seq + 0 LIMIT 1));
+
+-- name: ListExpiredJobs :many
+-- ListDueJobs for either the cancelled jobs or the others.
+SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
+    SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = (@queue::text) AND j.state = (@state::text) AND j.cancel = (@cancel::boolean)
+      AND j.priority = p.level AND j.available_at <= statement_timestamp() + (@ahead_us::bigint) * interval '1 microsecond'
+    ORDER BY j.available_at LIMIT @count::integer) AS d
+LIMIT @count::integer;
+
+-- name: CountJobGuards :one
+-- Counts the locks of GuardJob that are held by the transaction that holds lock n.
+WITH held AS (
+    SELECT l.pid, l.objid FROM pg_catalog.pg_locks l
+    WHERE l.locktype = 'advisory' AND l.classid = '"job"'::regclass::oid AND l.objsubid = 2
+      AND l.database = (SELECT d.oid FROM pg_catalog.pg_database d WHERE d.datname = current_database())
+)
+SELECT count(*) FROM held a WHERE a.pid IN (SELECT b.pid FROM held b WHERE b.objid::bigint = (@n::integer));
 
 -- name: SaveJob :exec
 UPDATE "job" SET state = @state, outcome = @outcome, cancel = @cancel, priority = @priority,
@@ -949,6 +975,38 @@ SELECT format('SET CONSTRAINTS ALL IMMEDIATE; SET role = %L; %s; SET LOCAL enabl
     CASE WHEN s.setting = s.reset_val THEN 'RESET search_path'
          ELSE format('SELECT set_config(%L, %L, false)', s.name, s.setting) END)::text AS statements
 FROM pg_catalog.pg_settings s WHERE s.name = 'search_path';
+
+-- name: TrackJobs :exec
+-- The value is the last member named unique in the headers. A cast to json would fail on text that it cannot convert.
+INSERT INTO "job_tracked" AS t (seq, queue, unique_value, postponed_at)
+SELECT j.seq, j.queue, CASE WHEN j.unique_while <> '' THEN substring(j.headers, '.*"unique":"([^"]{36})"') END,
+       CASE WHEN (@postponed::boolean) THEN statement_timestamp() END
+FROM "job" j WHERE j.seq = ANY (@seqs::bigint[]) ORDER BY j.seq
+ON CONFLICT (seq) DO UPDATE SET queue = excluded.queue, unique_value = excluded.unique_value,
+    postponed_at = coalesce(t.postponed_at, excluded.postponed_at);
+
+-- name: UntrackJobs :execrows
+DELETE FROM "job_tracked" WHERE seq = ANY (ARRAY(
+    SELECT t.seq FROM "job_tracked" t WHERE t.seq = ANY (@seqs::bigint[]) FOR UPDATE SKIP LOCKED));
+
+-- name: FindTrackedJobs :many
+SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+FROM "job" j WHERE j.seq = ANY (ARRAY(SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = (@unique_value::text)))
+  AND j.state NOT IN ('ended', 'done', 'dead');
+
+-- name: ListUntrackedJobs :many
+SELECT j.seq FROM "job" j WHERE j.queue = @queue AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
+  AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "job_tracked" t WHERE t.seq = j.seq) = 0;
+
+-- name: ListEndedTrackedJobs :many
+SELECT t.seq FROM "job_tracked" t WHERE t.seq > (@after::bigint) AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+ORDER BY t.seq LIMIT @count::integer;
+
+-- name: FindPostponedJob :many
+SELECT t.seq, (extract(epoch FROM statement_timestamp() - t.postponed_at) * 1000000)::bigint AS age_us
+FROM "job_tracked" t WHERE t.queue = @queue AND t.postponed_at IS NOT NULL AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 1
+ORDER BY t.postponed_at LIMIT 1;
 
 -- name: NameStore :exec
 -- Fails if the store has a name. The first row's version says whether the name enters derived ids.

@@ -386,6 +386,23 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	return items, nil
 }
 
+const CountJobGuards = `-- name: CountJobGuards :one
+WITH held AS (
+    SELECT l.pid, l.objid FROM pg_catalog.pg_locks l
+    WHERE l.locktype = 'advisory' AND l.classid = '"job"'::regclass::oid AND l.objsubid = 2
+      AND l.database = (SELECT d.oid FROM pg_catalog.pg_database d WHERE d.datname = current_database())
+)
+SELECT count(*) FROM held a WHERE a.pid IN (SELECT b.pid FROM held b WHERE b.objid::bigint = ($1::integer))
+`
+
+// Counts the locks of GuardJob that are held by the transaction that holds lock n.
+func (q *Queries) CountJobGuards(ctx context.Context, n int32) (int64, error) {
+	row := q.db.QueryRow(ctx, CountJobGuards, n)
+	var count int64
+	err := row.Scan(&count)
+	return count, err
+}
+
 const CountJobs = `-- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, count(*) FILTER (WHERE c.available_at <= statement_timestamp()) AS due,
        count(*) FILTER (WHERE c.cancel) AS cancelled,
@@ -1084,6 +1101,104 @@ func (q *Queries) FindLastReadyJob(ctx context.Context, arg FindLastReadyJobPara
 	for rows.Next() {
 		var i FindLastReadyJobRow
 		if err := rows.Scan(&i.AvailableAt, &i.Seq); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const FindPostponedJob = `-- name: FindPostponedJob :many
+SELECT t.seq, (extract(epoch FROM statement_timestamp() - t.postponed_at) * 1000000)::bigint AS age_us
+FROM "job_tracked" t WHERE t.queue = $1 AND t.postponed_at IS NOT NULL AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 1
+ORDER BY t.postponed_at LIMIT 1
+`
+
+type FindPostponedJobRow struct {
+	Seq   int64
+	AgeUs int64
+}
+
+func (q *Queries) FindPostponedJob(ctx context.Context, queue string) ([]*FindPostponedJobRow, error) {
+	rows, err := q.db.Query(ctx, FindPostponedJob, queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindPostponedJobRow
+	for rows.Next() {
+		var i FindPostponedJobRow
+		if err := rows.Scan(&i.Seq, &i.AgeUs); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const FindTrackedJobs = `-- name: FindTrackedJobs :many
+SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
+       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+FROM "job" j WHERE j.seq = ANY (ARRAY(SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = ($1::text)))
+  AND j.state NOT IN ('ended', 'done', 'dead')
+`
+
+type FindTrackedJobsRow struct {
+	Seq         int64
+	Fence       int64
+	Key         string
+	Outcome     string
+	ID          pgtype.UUID
+	Queue       string
+	Type        string
+	State       string
+	Priority    int32
+	Attempts    int32
+	Cancel      bool
+	UniqueKey   pgtype.UUID
+	UniqueWhile string
+	Headers     string
+	LastError   string
+	AvailableAt time.Time
+	RetentionUs int64
+	ReadAt      time.Time
+}
+
+func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*FindTrackedJobsRow, error) {
+	rows, err := q.db.Query(ctx, FindTrackedJobs, uniqueValue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*FindTrackedJobsRow
+	for rows.Next() {
+		var i FindTrackedJobsRow
+		if err := rows.Scan(
+			&i.Seq,
+			&i.Fence,
+			&i.Key,
+			&i.Outcome,
+			&i.ID,
+			&i.Queue,
+			&i.Type,
+			&i.State,
+			&i.Priority,
+			&i.Attempts,
+			&i.Cancel,
+			&i.UniqueKey,
+			&i.UniqueWhile,
+			&i.Headers,
+			&i.LastError,
+			&i.AvailableAt,
+			&i.RetentionUs,
+			&i.ReadAt,
+		); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -1856,6 +1971,36 @@ func (q *Queries) ListDueJobs(ctx context.Context, arg ListDueJobsParams) ([]*Li
 	return items, nil
 }
 
+const ListEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
+SELECT t.seq FROM "job_tracked" t WHERE t.seq > ($1::bigint) AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
+ORDER BY t.seq LIMIT $2::integer
+`
+
+type ListEndedTrackedJobsParams struct {
+	After int64
+	Count int32
+}
+
+func (q *Queries) ListEndedTrackedJobs(ctx context.Context, arg ListEndedTrackedJobsParams) ([]int64, error) {
+	rows, err := q.db.Query(ctx, ListEndedTrackedJobs, arg.After, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const ListEnqueued = `-- name: ListEnqueued :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
@@ -1974,6 +2119,61 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.NotDue,
 			&i.CreatedAt,
 			&i.Policy,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ListExpiredJobs = `-- name: ListExpiredJobs :many
+SELECT d.seq, d.fence, d.key, d.outcome FROM generate_series(1, 4) AS p(level), LATERAL (
+    SELECT j.seq, j.fence, j.key, j.outcome FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.cancel = ($3::boolean)
+      AND j.priority = p.level AND j.available_at <= statement_timestamp() + ($4::bigint) * interval '1 microsecond'
+    ORDER BY j.available_at LIMIT $5::integer) AS d
+LIMIT $5::integer
+`
+
+type ListExpiredJobsParams struct {
+	Queue   string
+	State   string
+	Cancel  bool
+	AheadUs int64
+	Count   int32
+}
+
+type ListExpiredJobsRow struct {
+	Seq     int64
+	Fence   int64
+	Key     string
+	Outcome string
+}
+
+// ListDueJobs for either the cancelled jobs or the others.
+func (q *Queries) ListExpiredJobs(ctx context.Context, arg ListExpiredJobsParams) ([]*ListExpiredJobsRow, error) {
+	rows, err := q.db.Query(ctx, ListExpiredJobs,
+		arg.Queue,
+		arg.State,
+		arg.Cancel,
+		arg.AheadUs,
+		arg.Count,
+	)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListExpiredJobsRow
+	for rows.Next() {
+		var i ListExpiredJobsRow
+		if err := rows.Scan(
+			&i.Seq,
+			&i.Fence,
+			&i.Key,
+			&i.Outcome,
 		); err != nil {
 			return nil, err
 		}
@@ -2428,6 +2628,31 @@ func (q *Queries) ListUnreachable(ctx context.Context) ([]*ListUnreachableRow, e
 	return items, nil
 }
 
+const ListUntrackedJobs = `-- name: ListUntrackedJobs :many
+SELECT j.seq FROM "job" j WHERE j.queue = $1 AND j.state IN ('ready', 'running', 'blocked') AND j.priority <= 4
+  AND j.unique_while <> '' AND j.unique_key IS NULL AND (SELECT count(*) FROM "job_tracked" t WHERE t.seq = j.seq) = 0
+`
+
+func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64, error) {
+	rows, err := q.db.Query(ctx, ListUntrackedJobs, queue)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const LocateJob = `-- name: LocateJob :many
 SELECT j.ctid::text FROM "job" j WHERE j.seq = $1 AND j.fence = $2 AND (j.state = 'running') IS TRUE
 `
@@ -2712,10 +2937,18 @@ func (q *Queries) NameStore(ctx context.Context, arg NameStoreParams) error {
 }
 
 const NextJobOfKey = `-- name: NextJobOfKey :many
-SELECT j.seq FROM "job" j WHERE j.key = $1 AND j.key <> ''
-  AND j.queue || ' ' || j.state IN (($2::text) || ' ready', ($2::text) || ' blocked') AND j.seq + 0 > ($3::bigint)
-  AND NOT j.cancel AND j.priority <> $4 AND j.type <> $5
-ORDER BY j.seq + 0 LIMIT 1
+SELECT n.seq FROM "job" n WHERE n.seq = least((SELECT j.seq FROM "job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' AND j.seq + 0 > ($3::bigint)
+    AND (NOT j.cancel AND j.priority <> ($4::integer) AND j.type <> ($5::text)
+        OR ($6::boolean) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' ready' AND j.seq + 0 > ($3::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    ORDER BY j.seq + 0 LIMIT 1),
+    (SELECT j.seq FROM "job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' blocked' AND j.seq + 0 > ($3::bigint)
+    AND (NOT j.cancel AND j.priority <> ($4::integer) AND j.type <> ($5::text)
+        OR ($6::boolean) AND j.seq + 0 = (SELECT j.seq FROM "job" j
+    WHERE j.key = ($1::text) AND j.key <> '' AND j.queue || ' ' || j.state = ($2::text) || ' blocked' AND j.seq + 0 > ($3::bigint) ORDER BY j.seq + 0 LIMIT 1 OFFSET 99)) IS TRUE
+    ORDER BY j.seq + 0 LIMIT 1))
 `
 
 type NextJobOfKeyParams struct {
@@ -2724,8 +2957,10 @@ type NextJobOfKeyParams struct {
 	After    int64
 	Priority int32
 	Type     string
+	Bounded  bool
 }
 
+// Each state is one range of the index. A bounded search also stops at the 100th job of a range.
 func (q *Queries) NextJobOfKey(ctx context.Context, arg NextJobOfKeyParams) ([]int64, error) {
 	rows, err := q.db.Query(ctx, NextJobOfKey,
 		arg.Key,
@@ -2733,6 +2968,7 @@ func (q *Queries) NextJobOfKey(ctx context.Context, arg NextJobOfKeyParams) ([]i
 		arg.After,
 		arg.Priority,
 		arg.Type,
+		arg.Bounded,
 	)
 	if err != nil {
 		return nil, err
@@ -4007,6 +4243,26 @@ func (q *Queries) TakeSnapshot(ctx context.Context) (*TakeSnapshotRow, error) {
 	return &i, err
 }
 
+const TrackJobs = `-- name: TrackJobs :exec
+INSERT INTO "job_tracked" AS t (seq, queue, unique_value, postponed_at)
+SELECT j.seq, j.queue, CASE WHEN j.unique_while <> '' THEN substring(j.headers, '.*"unique":"([^"]{36})"') END,
+       CASE WHEN ($1::boolean) THEN statement_timestamp() END
+FROM "job" j WHERE j.seq = ANY ($2::bigint[]) ORDER BY j.seq
+ON CONFLICT (seq) DO UPDATE SET queue = excluded.queue, unique_value = excluded.unique_value,
+    postponed_at = coalesce(t.postponed_at, excluded.postponed_at)
+`
+
+type TrackJobsParams struct {
+	Postponed bool
+	Seqs      []int64
+}
+
+// The value is the last member named unique in the headers. A cast to json would fail on text that it cannot convert.
+func (q *Queries) TrackJobs(ctx context.Context, arg TrackJobsParams) error {
+	_, err := q.db.Exec(ctx, TrackJobs, arg.Postponed, arg.Seqs)
+	return err
+}
+
 const TryHoldJob = `-- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
        j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
@@ -4071,4 +4327,17 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*TryHoldJobRow, 
 		return nil, err
 	}
 	return items, nil
+}
+
+const UntrackJobs = `-- name: UntrackJobs :execrows
+DELETE FROM "job_tracked" WHERE seq = ANY (ARRAY(
+    SELECT t.seq FROM "job_tracked" t WHERE t.seq = ANY ($1::bigint[]) FOR UPDATE SKIP LOCKED))
+`
+
+func (q *Queries) UntrackJobs(ctx context.Context, seqs []int64) (int64, error) {
+	result, err := q.db.Exec(ctx, UntrackJobs, seqs)
+	if err != nil {
+		return 0, err
+	}
+	return result.RowsAffected(), nil
 }

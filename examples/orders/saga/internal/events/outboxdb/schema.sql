@@ -282,3 +282,32 @@ CREATE TABLE "job_control" (
 );
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('jobs', 1, 1);
+
+-- The unfinished jobs that no index of "job" can find: unique jobs that have released their value, and jobs that
+-- have snoozed or failed. This is a table of its own, because adding an index to "job" would block enqueues.
+CREATE TABLE "job_tracked" (
+    seq          bigint NOT NULL PRIMARY KEY, -- the job's
+    queue        text   COLLATE "C" NOT NULL,
+    unique_value text   COLLATE "C", -- a hash of the name and the unique fields
+    postponed_at timestamptz -- when the job first snoozed or failed
+) WITH (autovacuum_vacuum_scale_factor = 0.02, vacuum_truncate = false);
+
+CREATE INDEX "job_tracked_value" ON "job_tracked" (unique_value) WHERE unique_value IS NOT NULL;
+CREATE INDEX "job_tracked_age" ON "job_tracked" (queue, postponed_at) WHERE postponed_at IS NOT NULL;
+
+-- Every role that has rights on "job" gets the same on the new table.
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(coalesce(c.relacl, pg_catalog.acldefault('r', c.relowner))) AS a
+        WHERE c.oid = '"job"'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"job_tracked"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';

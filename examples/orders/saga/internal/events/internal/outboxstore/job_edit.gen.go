@@ -41,9 +41,21 @@ func (q jobQueries) Ranked(ctx context.Context, r jobstore.Range) ([]*jobstore.R
 func (q jobQueries) Next(ctx context.Context, k jobstore.KeyScan) (int64, error) {
 	seqs, err := q.db.NextJobOfKey(ctx, outboxdb.NextJobOfKeyParams{
 		Queue: k.Queue, Key: k.Key, After: k.After,
-		Priority: toInt(k.ExceptPriority), Type: k.ExceptType,
+		Priority: toInt(k.ExceptPriority), Type: k.ExceptType, Bounded: toBool(k.Bounded),
 	})
 	return cmp.Or(seqs...), failed("jobs: read", err)
+}
+
+func (q jobQueries) Expired(
+	ctx context.Context, s jobstore.Scan, cancelled bool,
+) ([]jobstore.Ref, error) {
+	rows, err := q.db.ListExpiredJobs(ctx, outboxdb.ListExpiredJobsParams{
+		Queue: s.Queue, State: string(s.State), Cancel: toBool(cancelled),
+		AheadUs: s.Ahead.Microseconds(), Count: toInt(s.Limit),
+	})
+	return adapter.Map(rows, func(r *outboxdb.ListExpiredJobsRow) jobstore.Ref {
+		return jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key}
+	}), failed("jobs: find expired jobs", err)
 }
 
 func (q jobQueries) save(ctx context.Context, r *jobstore.Record) error {
@@ -57,7 +69,7 @@ func (q jobQueries) save(ctx context.Context, r *jobstore.Record) error {
 
 type jobRecordRow interface {
 	outboxdb.InspectJobRow | outboxdb.FindJobHolderRow | outboxdb.HoldJobRow |
-		outboxdb.TryHoldJobRow | outboxdb.RankJobsRow
+		outboxdb.TryHoldJobRow | outboxdb.RankJobsRow | outboxdb.FindTrackedJobsRow
 }
 
 func firstJobRecord[R jobRecordRow](rows []*R, err error) (*jobstore.Record, error) {
@@ -93,6 +105,11 @@ func (q jobQueries) Guard(ctx context.Context, lock int) (jobstore.Guard, error)
 		return jobstore.Guard{}, failed("jobs: enqueue", err)
 	}
 	return jobstore.Guard{Locked: r.Locked, Snapshot: r.HasSnapshot}, nil
+}
+
+func (q jobQueries) GuardsHeld(ctx context.Context, lock int) (int, error) {
+	n, err := q.db.CountJobGuards(ctx, toInt(lock))
+	return int(n), failed("jobs: enqueue", err)
 }
 
 func (q jobQueries) Offer(ctx context.Context, j jobstore.NewJob) (bool, error) {

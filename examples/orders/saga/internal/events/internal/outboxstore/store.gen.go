@@ -31,7 +31,7 @@ var schema = storage.Schema{
 	Migrations: "migrations",
 	Features: []storage.FeatureVersion{
 		{Feature: "outbox", Version: 4},
-		{Feature: "jobs", Version: 1},
+		{Feature: "jobs", Version: 2},
 	},
 }
 
