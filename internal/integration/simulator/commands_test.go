@@ -173,8 +173,8 @@ func (w *world) prepare(command string, scope, selected []*event) {
 			e.requested = 0
 		case is("inbox replay") && !e.discarded:
 			e.ban, e.replayed = nil, true
-		case is("events park"): // a relay looks for changes to held keys once a minute
-			e.lane.excused = time.Now().Add(time.Minute)
+		case is("events park"):
+			e.freed = true
 		case is("events replay"):
 			e.repeats, e.lane.unsure, e.ban = true, true, nil
 		}

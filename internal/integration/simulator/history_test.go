@@ -66,6 +66,7 @@ type event struct {
 	rows      []inbox.DeadMessage // in the inbox's list
 	state     storage.State       // in the outbox, if inOutbox
 	inOutbox  bool
+	freed     bool      // events park may have made it a dead letter that blocks no key
 	charged   int       // the most attempts that a relay has counted for it
 	letter    outbox.ID // of its last dead letter, which may be a consumer's copy
 	replayed  bool      // a command may have requested its replay
@@ -194,7 +195,7 @@ func (w *world) readOutbox(d *database, state storage.State) {
 			}
 			e.inOutbox, e.state = true, state
 			if state == storage.StateDead {
-				e.letter = row.ID
+				e.letter, e.left = row.ID, e.left || e.freed
 			}
 			// After the last attempt, a relay goes on before it has stored the dead letter.
 			if !w.isStrict(e) && (state == storage.StateDead || row.Attempts >= relayAttempts-1) {

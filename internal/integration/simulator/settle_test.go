@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
@@ -28,13 +29,16 @@ func (w *world) settle() {
 				}
 			}
 		})
+		problems := w.problems()
+		for _, p := range problems {
+			unknown = unknown || strings.Contains(p.Reason, "deploy a release")
+		}
 		if unknown && !upgraded { // only a release that handles these events can resolve them
 			upgraded = true
 			for place := range w.replicas {
 				w.do(step{Do: "deploy", N: place, Versions: both})
 			}
 		}
-		problems := w.problems()
 		for _, p := range problems {
 			w.follow(p)
 		}
@@ -53,9 +57,6 @@ func (w *world) settle() {
 	for err := round(); err != nil && w.pass(2*tick); err = round() {
 		w.locked(func() {
 			allowed := 6*time.Minute + time.Duration(2*len(w.events))*w.Latency
-			if len(left) == 0 { // a replica still reports a failing message that another applied
-				allowed += 10 * time.Minute
-			}
 			if waited := time.Since(latest(began, w.calm)); waited > allowed {
 				w.fail("resolved", "%v after the repairs, %v", waited, err)
 			}

@@ -97,9 +97,14 @@ func WaitingState(d *inbox.DeadMessage) string {
 	switch {
 	case d.Error == "":
 		return "queued"
-	case strings.Contains(d.Error, inbox.ErrUnknownVersion.Error()):
+	case HasUnknownVersion(d):
 		return "unknown version"
 	default:
 		return "retrying"
 	}
+}
+
+// HasUnknownVersion reports whether the release that last tried d did not handle d's version.
+func HasUnknownVersion(d *inbox.DeadMessage) bool {
+	return strings.Contains(d.Error, inbox.ErrUnknownVersion.Error())
 }

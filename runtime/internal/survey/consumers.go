@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -27,6 +28,8 @@ type Consumer struct {
 	running time.Duration // the age of the longest slow attempt
 	silent  string        // the name of a process that ran the consumer and has stopped reporting
 	removed bool          // this release lacks the consumer, and no process reports that it runs it
+
+	lacksVersion bool // the consumer knows no version of the oldest waiting event
 }
 
 func (r *Reader) readConsumers(
@@ -83,7 +86,9 @@ func (c *Consumer) readMessages(
 		c.Dead.Oldest = max(c.Dead.Oldest, now.Sub(n.Oldest))
 	}
 	if err == nil && c.Dead.Count > 0 {
-		c.Dead.Error, err = firstError(ctx, store, f)
+		var first *inbox.DeadMessage
+		first, err = firstMessage(ctx, store, f)
+		c.Dead.Error = messageError(first)
 	}
 	if err == nil && c.Dead.Count > 0 {
 		c.Replays, err = pendingReplays(ctx, store, c.Name)
@@ -102,16 +107,34 @@ func (c *Consumer) readMessages(
 	if c.Waiting.Count == 0 {
 		return err
 	}
-	c.Waiting.Error, err = firstError(ctx, store, f)
+	first, err := firstMessage(ctx, store, f)
+	c.Waiting.Error, c.lacksVersion = messageError(first), operation.HasUnknownVersion(first)
 	return err
 }
 
-func firstError(ctx context.Context, store inbox.Operator, f inbox.Filter) (string, error) {
-	first, err := store.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Filter: f, Limit: 1})
-	if len(first.Messages) == 0 {
-		return "", err
+// firstMessage returns the oldest message that matches f, or an empty one. Among the versions of an
+// event it prefers one that the consumer knows, because that version's error explains the wait.
+func firstMessage(
+	ctx context.Context, store inbox.Operator, f inbox.Filter,
+) (*inbox.DeadMessage, error) {
+	r, err := store.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Filter: f, Limit: 1})
+	if len(r.Messages) == 0 {
+		return new(inbox.DeadMessage), err
 	}
-	return messageError(&first.Messages[0]), err
+	first := &r.Messages[0]
+	if !operation.HasUnknownVersion(first) {
+		return first, err
+	}
+	const maxVersions = 100
+	f.IDs = []storage.ID{first.ID}
+	r, err = store.ListDeadMessages(ctx,
+		inbox.ListDeadMessagesParams{Filter: f, Limit: maxVersions})
+	for _, version := range r.Messages {
+		if !operation.HasUnknownVersion(&version) {
+			return &version, err
+		}
+	}
+	return first, err
 }
 
 // addReports takes the latest lag. The consumer is stalled only if all its replicas are.

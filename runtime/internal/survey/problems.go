@@ -162,8 +162,12 @@ func (c Consumer) problems() []Problem {
 		note = "; this release does not have the consumer; discard them unless another runs it"
 	}
 	if c.Waiting.Count > 0 {
+		reason := c.Waiting.describe("waiting messages") + note
+		if c.lacksVersion && !c.removed {
+			reason += "; first deploy a release that handles its version, or use inbox park"
+		}
 		all = append(all, Problem{
-			Reason: c.Waiting.describe("waiting messages") + note, Error: c.Waiting.Error,
+			Reason: reason, Error: c.Waiting.Error,
 			Command: forWaiting + " --consumer " + c.Name,
 			Page:    "waiting?consumer=" + url.QueryEscape(c.Name),
 		})
