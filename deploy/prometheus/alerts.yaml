@@ -142,6 +142,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }}: a job of queue {{ $labels.queue }} is still failing {{ $value | humanizeDuration }} after it was enqueued."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxretryingjobs
+      - alert: OutboxPostponedJobs
+        expr: max by (namespace, job, queue) (outboxgen_oldest_postponed_job_seconds) > 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }}: a job of queue {{ $labels.queue }} has been snoozing or retrying for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxpostponedjobs
       - alert: OutboxConsumerPaused
         expr: max by (namespace, job, consumer) (outboxgen_consumer_paused) == 1
         for: 10m

@@ -272,6 +272,19 @@ tests:
             exp_annotations:
               summary: "shop: a job of queue mail is still failing 15m 0s after it was enqueued."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxretryingjobs
+  - name: a job that snoozes for over an hour fires, but shorter snoozes do not
+    interval: 1m
+    input_series:
+      - {series: 'outboxgen_oldest_postponed_job_seconds{job="shop",queue="mail"}', values: 0+60x70}
+      - {series: 'outboxgen_oldest_postponed_job_seconds{job="shop",queue="polls"}', values: 1800x70}
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: OutboxPostponedJobs
+        exp_alerts:
+          - exp_labels: {job: shop, queue: mail, severity: warning}
+            exp_annotations:
+              summary: "shop: a job of queue mail has been snoozing or retrying for 1h 10m 0s."
+              runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxpostponedjobs
   - name: a forgotten pause of a consumer fires, and is not a lost connection
     interval: 1m
     input_series:

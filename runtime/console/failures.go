@@ -45,7 +45,7 @@ func (r *request) groupFailures(ctx context.Context) (*failuresView, error) {
 		case "delayed", "published":
 			continue
 		case "jobs":
-			states = []jobs.State{operation.StateRetrying, jobs.StateDead}
+			states = []jobs.State{operation.StateRetrying, operation.StateFailed}
 		}
 		for _, state := range states {
 			rows, err := r.read(ctx, l, operation.Selection{State: state},

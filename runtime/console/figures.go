@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// countLimit bounds each count of the overview, so that its cost does not grow with the backlog.
+// countLimit is the number of rows beyond which the overview counts a state less often.
 const countLimit = 10_000
 
 // amount is a count that may have been cut short.
@@ -58,9 +58,8 @@ func (t *tallies) of(name string) *tally {
 	return t.By[name]
 }
 
-// sum computes the totals, marks the amounts that the limit may have cut, and reports whether there
-// are any.
-func (t *tallies) sum(limit int) (cut bool) {
+// sum computes the totals, and marks the amounts that the limit may have cut.
+func (t *tallies) sum(limit int) {
 	amounts := func(t *tally) []*amount { return []*amount{&t.Pending, &t.Delayed, &t.Dead} }
 	for i, total := range amounts(&t.tally) {
 		for _, part := range t.By {
@@ -70,9 +69,7 @@ func (t *tallies) sum(limit int) (cut bool) {
 		for _, part := range t.By {
 			amounts(part)[i].AtLeast = total.AtLeast
 		}
-		cut = cut || total.AtLeast
 	}
-	return cut
 }
 
 // figures is the state of the service at one time. Consumers and Queues are nil if it has none.
@@ -88,7 +85,7 @@ type figures struct {
 	Idle                      bool // and a process starts its relay when it has events
 }
 
-// measure counts at most limit rows of each state, or all if it is 0.
+// measure reads the figures. The limit is as for census.Count.
 func (h *Handler) measure(ctx context.Context, limit int) (*figures, error) {
 	now, err := h.now(ctx)
 	f := &figures{At: now}
@@ -99,8 +96,14 @@ func (h *Handler) measure(ctx context.Context, limit int) (*figures, error) {
 			err = step(ctx, f, limit)
 		}
 	}
+	f.Cut = limit > 0 && h.reader.Census.Partial()
+	if !f.Cut {
+		limit = 0
+	}
 	for _, t := range []*tallies{f.Topics, f.Consumers, f.Queues} {
-		f.Cut = t != nil && t.sum(limit) || f.Cut
+		if t != nil {
+			t.sum(limit)
+		}
 	}
 	return f, err
 }
@@ -110,7 +113,7 @@ func (h *Handler) measureTopics(ctx context.Context, f *figures, limit int) erro
 	for _, state := range []storage.State{
 		storage.StatePending, storage.StateDelayed, storage.StateDead,
 	} {
-		counts, err := survey.CountEvents(ctx, h.store, state, limit)
+		counts, err := h.reader.CountEvents(ctx, state, limit)
 		if err != nil {
 			return err
 		}
@@ -187,9 +190,8 @@ func (h *Handler) measureHandlers(ctx context.Context, f *figures, limit int) (e
 	for _, q := range f.Survey.Queues {
 		t := f.Queues.of(q.Queue)
 		t.Pending.N, t.Delayed.N = q.Ready, q.Delayed
-		t.Dead.N, t.Oldest = q.Dead+q.Cancelled, q.Oldest
+		t.Dead.N, t.Oldest = q.Dead, q.Oldest
 		f.Queues.Retrying += q.Retrying.Count
-		f.Cut = f.Cut || limit > 0 && max(q.Blocked, q.Ready+q.Delayed) >= limit
 	}
 	return nil
 }

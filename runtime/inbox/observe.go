@@ -3,9 +3,11 @@ package inbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -77,8 +79,21 @@ func outcomeLabel(outcome Outcome, err error) string {
 	}
 }
 
-// maxDeadCount limits the work of counting dead messages.
+// maxDeadCount is the number of dead messages beyond which they are counted less often.
 const maxDeadCount = 10_000
+
+func (i *Inbox[Tx]) countStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
+	return census.Count(ctx, &i.census, fmt.Sprint("messages ", f.Consumer, " ", f.State),
+		maxDeadCount,
+		func(ctx context.Context, limit int) (r CountDeadMessagesResult, rows int, err error) {
+			r, err = inTime(ctx, recordTimeout, i.store.CountDeadMessages,
+				CountDeadMessagesParams{Filter: f, Limit: limit})
+			for _, c := range r.Counts {
+				rows += c.Messages
+			}
+			return r, rows, err
+		})
+}
 
 // measureDead sets the gauges of the dead inbox, to zero if it is empty.
 func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
@@ -86,8 +101,7 @@ func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
 	if o == nil {
 		return nil
 	}
-	r, err := inTime(ctx, recordTimeout, i.store.CountDeadMessages,
-		CountDeadMessagesParams{Filter: Filter{Consumer: i.consumer}, Limit: maxDeadCount})
+	r, err := i.countStored(ctx, Filter{Consumer: i.consumer})
 	if err != nil {
 		return err
 	}
@@ -104,9 +118,7 @@ func (i *Inbox[Tx]) measureDead(ctx context.Context) error {
 }
 
 func (i *Inbox[Tx]) measureWaiting(ctx context.Context, o metrics.Observer) error {
-	r, err := inTime(ctx, recordTimeout, i.store.CountDeadMessages, CountDeadMessagesParams{
-		Filter: Filter{Consumer: i.consumer, State: StateWaiting}, Limit: maxDeadCount,
-	})
+	r, err := i.countStored(ctx, Filter{Consumer: i.consumer, State: StateWaiting})
 	if err != nil {
 		return err
 	}

@@ -75,6 +75,21 @@
 // begin. Without a spare connection, raising a twin's retention locks the twin. A merged job's id
 // lasts only for its retention.
 //
+// A transaction with many unique jobs holds most of the locks. After 5 ms, an enqueuer therefore
+// checks whether it is waiting for an unrelated value, and if so stores a standby at once. On MySQL
+// that check needs a spare connection, so a handler's transaction can still wait once for 200 ms.
+//
+// # Tracked jobs
+//
+// A pending job releases its value when it starts, and a keyed job when a later twin is admitted.
+// The same transaction records the job in job_tracked, so ByUnique finds each unfinished job as a
+// standby, a holder or a tracked job. A runner also records there when a job first snoozes or
+// fails. Other jobs never touch the table. Readers check each record against its job, so upkeep can
+// delete the records of ended jobs later, and older runners can ignore the table.
+//
+// On MySQL, a transaction with a snapshot and no spare connection misses a job that was both
+// enqueued and started after the snapshot. A locking read would find it, but would block claims.
+//
 // # Idle queues
 //
 // A queue polls at doubling intervals after a wake-up. On PostgreSQL it then stops, and one probe

@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -29,6 +30,7 @@ type Runner struct {
 	schedules []*schedule
 	ticked    time.Time // when the schedules were last read
 
+	census   census.Census
 	tracker  tracker
 	prober   prober
 	active   atomic.Bool

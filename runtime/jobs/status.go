@@ -114,6 +114,7 @@ type Filter struct {
 	Error            string    // text within the last error
 	Since, Before    time.Time // when the job died or, if it is not dead, was enqueued
 	Retrying         bool      // only jobs for which Status.Retrying is true
+	Cancelled        *bool     // only jobs whose Status.Cancelled has this value
 	After            int64     // a Seq
 	Payloads         bool      // also read Args, Result and Failure
 }
@@ -126,7 +127,7 @@ func (f Filter) matches(j jobstore.Job) bool {
 	return allows(f.Queue, j.Queue) && allows(f.Type, j.Type) && allows(f.Version, j.Version) &&
 		allows(f.Key, j.Key) && allows(f.State, state) && strings.Contains(j.Error, f.Error) &&
 		!at.Before(f.Since) && (f.Before.IsZero() || at.Before(f.Before)) && j.Seq > f.After &&
-		(!f.Retrying || statusOf(j).Retrying())
+		(!f.Retrying || statusOf(j).Retrying()) && (f.Cancelled == nil || *f.Cancelled == j.Cancel)
 }
 
 func allows[T comparable](filter, value T) bool { return cmp.Or(filter, value) == value }
@@ -177,6 +178,7 @@ type Backlog struct {
 }
 
 // Count returns the backlog, counting at most limit jobs per queue and state, or all if it is 0.
+// Cancelled jobs do not use up the limit of dead jobs, so Count may read all of them.
 func Count(ctx context.Context, store Store, limit int) (all []Backlog, err error) {
 	for db, queue := store.JobStore(), ""; ; {
 		if queue, err = db.NextQueue(ctx, queue); queue == "" {
@@ -193,7 +195,7 @@ func Count(ctx context.Context, store Store, limit int) (all []Backlog, err erro
 func countQueue(ctx context.Context, db jobstore.DB, queue string, limit int) ([]Backlog, error) {
 	var all []Backlog
 	for _, state := range []State{StateReady, StateBlocked, StateRunning, StateDead} {
-		counts, err := db.Count(ctx, jobstore.Scan{Queue: queue, State: state, Limit: limit})
+		counts, err := countState(ctx, db, jobstore.Scan{Queue: queue, State: state, Limit: limit})
 		if err != nil {
 			return nil, err
 		}
@@ -212,9 +214,23 @@ func countQueue(ctx context.Context, db jobstore.DB, queue string, limit int) ([
 			case StateRunning:
 				b.Running = c.Jobs
 			case StateDead:
-				b.Dead, b.Cancelled = c.Jobs-c.Cancelled, c.Cancelled
+				b.Dead, b.Cancelled = min(limit, c.Jobs-c.Cancelled), min(limit, c.Cancelled)
 			}
 		}
 	}
 	return all, nil
+}
+
+// countState is Statements.Count, but ignores the limit if cancelled jobs may be hiding dead ones.
+func countState(ctx context.Context, db jobstore.DB, s jobstore.Scan) ([]jobstore.Count, error) {
+	counts, err := db.Count(ctx, s)
+	var rows, cancelled int
+	for _, c := range counts {
+		rows, cancelled = rows+c.Jobs, cancelled+c.Cancelled
+	}
+	if s.State != StateDead || rows < s.Limit || cancelled == 0 {
+		return counts, err
+	}
+	s.Limit = math.MaxInt32
+	return db.Count(ctx, s)
 }

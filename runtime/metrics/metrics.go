@@ -108,7 +108,7 @@ var (
 // Every replica of a consumer reads these from the database during its upkeep.
 var (
 	DeadMessages = &Metric{"outboxgen_dead_messages", Gauge, []string{"consumer"},
-		"Parked and blocking messages in the dead inbox, counted up to 10,000."}
+		"Parked and blocking messages in the dead inbox."}
 	BlockingMessages = &Metric{"outboxgen_blocking_messages", Gauge, []string{"consumer"},
 		"Dead messages that block later events of their key."}
 )
@@ -127,7 +127,8 @@ func All() []*Metric {
 		JobAttempts, JobsExpired, JobTime, JobWait, Jobs, OldestJob, NextTick, DroppedTicks,
 		Requests, RequestTime, Lag, DeliveryTime, RelayUp,
 		MonitorUp, ConsumerSeen, ConsumerConnected, ConsumerPaused, QueueSeen, QueuePaused,
-		RetryingJobs, OldestRetryingJob, LastTick, ScheduleOverdue, SchedulePaused, PruningUp,
+		RetryingJobs, OldestRetryingJob, OldestPostponedJob,
+		LastTick, ScheduleOverdue, SchedulePaused, PruningUp,
 		WaitingMessages, OldestWaiting, OldestFailing, BrokerProblems, Stores, StoreFailing,
 		OldestRunning,
 	}

@@ -18,6 +18,8 @@ var (
 		"Unfinished jobs that have failed at least once."}
 	OldestRetryingJob = &Metric{"outboxgen_oldest_retrying_job_seconds", Gauge, []string{"queue"},
 		"Time since the oldest retrying job was enqueued."}
+	OldestPostponedJob = &Metric{"outboxgen_oldest_postponed_job_seconds", Gauge, []string{"queue"},
+		"Longest time since an unfinished job first snoozed or failed."}
 	LastTick = &Metric{"outboxgen_schedule_last_tick_seconds", Gauge, []string{"type"},
 		"Unix time of a schedule's last tick, or 0."}
 	ScheduleOverdue = &Metric{"outboxgen_schedule_overdue", Gauge, []string{"type"},
@@ -27,7 +29,7 @@ var (
 	PruningUp = &Metric{"outboxgen_pruning_up", Gauge, []string{"subject"},
 		"1 if this process deletes expired rows, 0 if that is paused or failing."}
 	WaitingMessages = &Metric{"outboxgen_waiting_messages", Gauge, []string{"consumer"},
-		"Messages that wait in the database for a retry or for their key, up to 10,000."}
+		"Messages that wait in the database for a retry or for their key."}
 	OldestWaiting = &Metric{"outboxgen_oldest_waiting_seconds", Gauge, []string{"consumer"},
 		"Age of the oldest waiting message."}
 	OldestFailing = &Metric{"outboxgen_oldest_failing_seconds", Gauge, []string{"consumer"},

@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -212,12 +213,13 @@ type deadMessagesJSON struct {
 }
 
 // printInbox prints what consumers gave up on, if anything.
-func (c *call) printInbox(ctx context.Context, limit int, now time.Time) error {
-	operator, ok := c.Store.(inbox.Operator)
-	if !ok {
+func (c *call) printInbox(
+	ctx context.Context, reader *survey.Reader, limit int, now time.Time,
+) error {
+	if _, ok := c.Store.(inbox.Operator); !ok {
 		return nil
 	}
-	r, err := operator.CountDeadMessages(ctx, inbox.CountDeadMessagesParams{Limit: limit})
+	r, err := reader.CountMessages(ctx, inbox.Filter{}, limit)
 	if err != nil || len(r.Counts) == 0 {
 		return ignoreUnsupported(err)
 	}

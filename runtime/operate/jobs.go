@@ -58,7 +58,8 @@ func (c jobCall) selectJobs(ctx context.Context) (jobSelection, error) {
 	c.textFilter(&s.typeName, "type", "select by `type`: payment.capture or payment.capture@1")
 	c.textFilter(&queue, "queue", "select by `queue`")
 	c.textFilter(&state, "state",
-		"select by `state`: ready, running, retrying, blocked, done or dead")
+		"select by `state`: ready, running, retrying, blocked, done, failed, cancelled, "+
+			"or dead for the last two")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	c.ageFilter(&s.older, "older",

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -24,25 +25,22 @@ type jobBacklogJSON struct {
 }
 
 // printJobs prints the job backlog, the schedules and the paused queues, if there are any.
-func (c *call) printJobs(ctx context.Context, limit int) error {
+func (c *call) printJobs(ctx context.Context, reader *survey.Reader, limit int) error {
 	store, ok := c.Store.(jobStore)
 	if !ok {
 		return nil
 	}
-	backlog, err := jobs.Count(ctx, store, limit)
+	backlog, err := reader.CountJobs(ctx, limit)
 	if err != nil {
 		return err
 	}
-	t, cut := newTable(c.Stdout), false
+	t := newTable(c.Stdout)
 	if len(backlog) > 0 && !c.json {
 		fmt.Fprintln(c.Stdout)
 		t.row("QUEUE", "JOB", "READY", "OLDEST", "DELAYED", "BLOCKED", "RUNNING", "DEAD",
 			"CANCELLED")
 	}
-	counted := map[string]int{}
 	for _, b := range backlog {
-		counted[b.Queue] += notDone(b)
-		cut = cut || limit > 0 && counted[b.Queue] >= limit
 		if !c.json {
 			t.row(b.Queue, b.Type, b.Ready, age(b.Oldest), b.Delayed, b.Blocked, b.Running, b.Dead,
 				b.Cancelled)
@@ -53,10 +51,7 @@ func (c *call) printJobs(ctx context.Context, limit int) error {
 			return err
 		}
 	}
-	if t.flush(); cut {
-		fmt.Fprintf(c.Stderr, "At most %d jobs per queue and state were counted; use --all to "+
-			"count everything.\n", limit)
-	}
+	t.flush()
 	return errors.Join(c.printSchedules(ctx, store), c.printPaused(ctx, store))
 }
 

@@ -54,13 +54,12 @@ type relaysJSON struct {
 	Relays int `json:"relays"`
 }
 
-// countLimit is how many events of each state status counts, so that it answers at once.
+// countLimit is how many rows of each state status counts if counting them all takes too long.
 const countLimit = 10_000
 
 func runStatus(ctx context.Context, c *call) error {
 	byShard := c.flags.Bool("shards", false, "group by shard instead of by type")
-	all := c.flags.Bool("all", false,
-		"count all events instead of at most 10,000 per state")
+	all := c.flags.Bool("all", false, "count all rows, however long that takes")
 	if err := c.parseAlone(); err != nil {
 		return err
 	}
@@ -77,36 +76,27 @@ func runStatus(ctx context.Context, c *call) error {
 		limit = 0
 	}
 	var counts []survey.EventCount
-	cut := false
+	reader := survey.NewReader(c.Store, c.consumerNames())
 	// Published events are left out: there may be many, and nobody has to do anything about them.
 	for _, s := range []storage.State{
 		storage.StatePending, storage.StateDelayed, storage.StateDead,
 	} {
-		found, err := survey.CountEvents(ctx, c.Store, s, limit)
+		found, err := reader.CountEvents(ctx, s, limit)
 		if err != nil {
 			return err
 		}
 		counts = append(counts, found...)
-		n := 0
-		for _, group := range found {
-			n += group.Events
-		}
-		cut = cut || limit > 0 && n >= limit
 	}
 	if *byShard {
 		err = c.printShards(counts, shards.Shards, now)
 	} else {
 		err = c.printTypes(counts, now)
 	}
-	if cut {
-		fmt.Fprintf(c.Stderr, "Only %d events per state were counted; use --all to count "+
-			"everything.\n", limit)
+	if err == nil {
+		err = c.printInbox(ctx, reader, limit, now)
 	}
 	if err == nil {
-		err = c.printInbox(ctx, limit, now)
-	}
-	if err == nil {
-		err = c.printJobs(ctx, limit)
+		err = c.printJobs(ctx, reader, limit)
 	}
 	var streaming bool
 	if err == nil {
@@ -129,8 +119,12 @@ func runStatus(ctx context.Context, c *call) error {
 	}
 	relaying := streaming ||
 		slices.ContainsFunc(shards.Shards, func(s storage.ShardStatus) bool { return s.Alive })
-	err = c.printProgress(ctx, now, limit,
+	err = c.printProgress(ctx, reader, now, limit,
 		survey.TopicsOf(counts, unreachable.Topics, relaying, now))
+	if reader.Census.Partial() {
+		fmt.Fprintf(c.Stderr, "Some counts stopped at %d rows, so problems may be missing; "+
+			"use --all to count everything.\n", limit)
+	}
 	if err == nil && c.member != nil {
 		err = c.member.CheckServiceMigrations(ctx)
 	}

@@ -26,9 +26,9 @@ type progressJSON struct {
 
 // printProgress prints who runs each consumer and queue, and why work is not progressing.
 func (c *call) printProgress(
-	ctx context.Context, now time.Time, limit int, topics []survey.Topic,
+	ctx context.Context, reader *survey.Reader, now time.Time, limit int, topics []survey.Topic,
 ) error {
-	s, err := survey.NewReader(c.Store, c.consumerNames()).Read(ctx, now, limit)
+	s, err := reader.Read(ctx, now, limit)
 	if err != nil {
 		fmt.Fprintf(c.Stderr, "The status is incomplete: %v\n", err)
 	}

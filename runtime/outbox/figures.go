@@ -2,7 +2,8 @@ package outbox
 
 import "time"
 
-// BacklogLimit caps the counts in a Backlog, to keep counting cheap.
+// BacklogLimit caps the counts in a Backlog, to keep counting cheap. A relay with an Observer
+// also counts the rest, less often, so that one topic's backlog hides no alert.
 const BacklogLimit = 100_000
 
 // Backlog describes the unpublished events of an outbox, across all relays.

@@ -105,7 +105,7 @@ func (r *Relay) startUpkeep(ctx context.Context, wg *sync.WaitGroup) {
 	}
 	reported := map[string]bool{}
 	wg.Go(func() {
-		r.upkeep.countBacklog(ctx, func() { r.observeState(reported) })
+		r.upkeep.countBacklog(ctx, r.config.Observer != nil, func() { r.observeState(reported) })
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	liveness "github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -20,6 +21,7 @@ type upkeep struct {
 	counters *counters
 	backlog  atomic.Pointer[storage.CountBacklogResult] // nil until the first count
 	delayed  *delayedHint
+	census   census.Census
 }
 
 // listen runs the store's listener, restarts it when it fails, and passes on the wake-ups of other
@@ -70,16 +72,21 @@ func (u *upkeep) maintain(ctx context.Context, purged func(deadLetters int)) {
 const backlogInterval = 10 * time.Second
 
 // countBacklog keeps the backlog of Stats up to date until ctx ends, and calls counted after each
-// count.
-func (u *upkeep) countBacklog(ctx context.Context, counted func()) {
+// count. If the counts become gauges, they go beyond BacklogLimit, because alerts depend on them.
+func (u *upkeep) countBacklog(ctx context.Context, forGauges bool, counted func()) {
 	queryCtx, cancel := lingering(ctx)
 	defer cancel()
 	loop := liveness.Watch(ctx, "relay metrics loop", 3*backlogInterval)
 	defer loop.Done()
 	for ctx.Err() == nil {
 		loop.Beat()
-		err := bounded(queryCtx, u.store, backlogInterval, func(ctx context.Context) error {
-			b, err := u.store.CountBacklog(ctx, storage.CountBacklogParams{Limit: BacklogLimit})
+		err := bounded(queryCtx, u.store, backlogInterval, func(ctx context.Context) (err error) {
+			var b storage.CountBacklogResult
+			if forGauges {
+				b, err = u.census.Backlog(ctx, u.store, BacklogLimit)
+			} else {
+				b, err = u.store.CountBacklog(ctx, storage.CountBacklogParams{Limit: BacklogLimit})
+			}
 			if err == nil {
 				u.backlog.Store(&b)
 			}

@@ -79,7 +79,7 @@ func (m *monitor) measureConsumer(c survey.Consumer) {
 func (m *monitor) measureQueue(q survey.Queue) {
 	for state, n := range map[string]int{
 		"ready": q.Ready, "delayed": q.Delayed, "blocked": q.Blocked, "running": q.Running,
-		"dead": q.Dead,
+		"dead": q.Dead, "cancelled": q.Cancelled,
 	} {
 		m.set(metrics.Jobs, float64(n), q.Queue, state)
 	}
@@ -88,6 +88,7 @@ func (m *monitor) measureQueue(q survey.Queue) {
 	m.set(metrics.QueuePaused, oneIf(q.Paused), q.Queue)
 	m.set(metrics.RetryingJobs, float64(q.Retrying.Count), q.Queue)
 	m.set(metrics.OldestRetryingJob, q.Retrying.Oldest.Seconds(), q.Queue)
+	m.set(metrics.OldestPostponedJob, q.Postponed.Seconds(), q.Queue)
 }
 
 // measureTopics stands in for the relay while this process runs none.
@@ -95,7 +96,7 @@ func (m *monitor) measureTopics(ctx context.Context) error {
 	if m.relaying.Load() && m.stores == nil {
 		return nil
 	}
-	b, err := m.store.CountBacklog(ctx, storage.CountBacklogParams{Limit: survey.Limit})
+	b, err := m.reader.Census.Backlog(ctx, m.store, survey.Limit)
 	for _, t := range b.Topics {
 		m.set(metrics.Pending, float64(t.Pending), t.Topic)
 		m.set(metrics.Oldest, t.Oldest.Seconds(), t.Topic)

@@ -79,7 +79,7 @@ type Summary struct {
 	Jobs            int           `json:"jobs"` // due or running
 	DeadJobs        int           `json:"dead_jobs"`
 
-	Capped   bool             `json:"capped,omitzero"` // a count has reached the limit
+	Capped   bool             `json:"capped,omitzero"` // a count has stopped at the limit
 	Problems []survey.Problem `json:"-"`               // without those of the processes
 }
 
@@ -100,18 +100,20 @@ func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (
 	if err != nil {
 		return Summary{}, err
 	}
-	topics, relaying, err := readTopics(ctx, st.Store, now, limit)
+	reader := survey.NewReader(st.Store, consumers)
+	topics, relaying, err := readTopics(ctx, reader, st.Store, now, limit)
 	if err != nil {
 		return Summary{}, err
 	}
-	s, err := survey.NewReader(st.Store, consumers).Read(ctx, now, limit)
+	s, err := reader.Read(ctx, now, limit)
 	if handlertx.IsDenied(err) {
 		warn("the status is incomplete", err)
 	} else if err != nil {
 		return Summary{}, err
 	}
 	s.Topics = topics
-	v := summaryOf(s, relaying, limit)
+	v := summaryOf(s, relaying)
+	v.Capped = reader.Census.Partial()
 	v.Problems = append(problems, v.Problems...)
 	return v, nil
 }
@@ -132,11 +134,11 @@ func (st *Store) CheckServiceMigrations(ctx context.Context) (err error) {
 }
 
 func readTopics(
-	ctx context.Context, store storage.Operator, now time.Time, limit int,
+	ctx context.Context, reader *survey.Reader, store storage.Operator, now time.Time, limit int,
 ) (_ []survey.Topic, relaying bool, _ error) {
 	var counts []survey.EventCount
 	for _, state := range []storage.State{storage.StatePending, storage.StateDead} {
-		found, err := survey.CountEvents(ctx, store, state, limit)
+		found, err := reader.CountEvents(ctx, state, limit)
 		if err != nil {
 			return nil, false, err
 		}
@@ -152,7 +154,7 @@ func readTopics(
 	return survey.TopicsOf(counts, unreachable.Topics, relaying, now), relaying, err
 }
 
-func summaryOf(s *survey.Survey, active bool, limit int) Summary {
+func summaryOf(s *survey.Survey, active bool) Summary {
 	v := Summary{State: "idle", Problems: s.StoreProblems()}
 	for _, t := range s.Topics {
 		v.Pending, v.DeadLetters = v.Pending+t.Pending, v.DeadLetters+t.Dead
@@ -169,7 +171,5 @@ func summaryOf(s *survey.Survey, active bool, limit int) Summary {
 	if active {
 		v.State = "active"
 	}
-	v.Capped = limit > 0 && limit <= max(v.Pending, v.DeadLetters, v.WaitingMessages,
-		v.DeadMessages, v.Jobs, v.DeadJobs)
 	return v
 }

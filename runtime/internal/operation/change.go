@@ -196,7 +196,8 @@ func unfinished(j jobs.Status, _ Selection) bool { return j.State.Unfinished() }
 func dead(j jobs.Status, _ Selection) bool       { return j.State == jobs.StateDead }
 
 func replayable(j jobs.Status, s Selection) bool {
-	return dead(j, s) && (!j.Cancelled || len(s.IDs) > 0 || s.Cancelled)
+	return dead(j, s) &&
+		(!j.Cancelled || len(s.IDs) > 0 || s.Cancelled || s.State == StateCancelled)
 }
 
 // waitingJobs selects jobs that are not yet due. A job that has never failed was delayed on

@@ -29,11 +29,17 @@ type Selection struct {
 
 // JobStates lists the valid values of Selection.State.
 func JobStates() []string {
-	return []string{"ready", "running", "retrying", "blocked", "done", "dead"}
+	return []string{
+		"ready", "running", "retrying", "blocked", "done", "dead", "failed", "cancelled",
+	}
 }
 
-// StateRetrying selects the ready and running jobs that have failed before.
-const StateRetrying jobs.State = "retrying"
+// These states select a part of the jobs in the stored states.
+const (
+	StateRetrying  jobs.State = "retrying"  // ready or running, after a failure
+	StateFailed    jobs.State = "failed"    // dead, and not cancelled
+	StateCancelled jobs.State = "cancelled" // dead after a cancellation
+)
 
 // Messages returns the filter for dead messages.
 func (s Selection) Messages() inbox.Filter {
@@ -46,8 +52,12 @@ func (s Selection) Jobs() jobs.Filter {
 		IDs: s.IDs, Queue: s.Queue, Type: s.Type, Version: int(s.Version), Key: s.Key,
 		State: s.State, Error: s.Error, Since: s.Since, Before: s.Before,
 	}
-	if s.State == StateRetrying {
+	switch s.State {
+	case StateRetrying:
 		f.State, f.Retrying = "", true
+	case StateFailed, StateCancelled:
+		cancelled := s.State == StateCancelled
+		f.State, f.Cancelled = jobs.StateDead, &cancelled
 	}
 	return f
 }

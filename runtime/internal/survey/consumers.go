@@ -37,8 +37,7 @@ func (r *Reader) readConsumers(
 ) error {
 	// A consumer that has left the catalogue may still have messages.
 	names := r.ConsumerNames()
-	stored, err := store.CountDeadMessages(ctx,
-		inbox.CountDeadMessagesParams{Filter: inbox.Filter{State: inbox.StateAny}, Limit: limit})
+	stored, err := r.CountMessages(ctx, inbox.Filter{State: inbox.StateAny}, limit)
 	if errors.Is(err, storage.ErrUnsupported) {
 		return nil
 	} else if err != nil {
@@ -58,7 +57,7 @@ func (r *Reader) readConsumers(
 			}
 		}
 		if err == nil && len(stored.Counts) > 0 {
-			err = c.readMessages(ctx, store, s.Now, limit)
+			err = c.readMessages(ctx, r, store, s.Now, limit)
 		}
 		if err == nil && c.Waiting.Count > 0 {
 			err = c.addFirstAttempts(ctx, store, s.Processes)
@@ -77,10 +76,10 @@ func (r *Reader) readConsumers(
 }
 
 func (c *Consumer) readMessages(
-	ctx context.Context, store inbox.Operator, now time.Time, limit int,
+	ctx context.Context, reader *Reader, store inbox.Operator, now time.Time, limit int,
 ) error {
 	f := inbox.Filter{Consumer: c.Name}
-	r, err := store.CountDeadMessages(ctx, inbox.CountDeadMessagesParams{Filter: f, Limit: limit})
+	r, err := reader.CountMessages(ctx, f, limit)
 	for _, n := range r.Counts {
 		c.Dead.Count, c.Blocking = c.Dead.Count+n.Messages, c.Blocking+n.Blocking
 		c.Dead.Oldest = max(c.Dead.Oldest, now.Sub(n.Oldest))
@@ -97,7 +96,7 @@ func (c *Consumer) readMessages(
 		return err
 	}
 	f.State = inbox.StateWaiting
-	r, err = store.CountDeadMessages(ctx, inbox.CountDeadMessagesParams{Filter: f, Limit: limit})
+	r, err = reader.CountMessages(ctx, f, limit)
 	for _, n := range r.Counts {
 		c.Retrying += n.Retrying
 		if c.Waiting.Count += n.Waiting; n.Waiting > 0 { // older stores ignore the state

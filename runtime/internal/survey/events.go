@@ -4,6 +4,7 @@ import (
 	"context"
 	"regexp"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -15,22 +16,28 @@ type EventCount struct {
 	Refused int // the held keys whose event has failed, and is not merely delayed
 }
 
-// CountEvents counts up to limit events in one state, or all if limit is 0.
-func CountEvents(
-	ctx context.Context, store storage.Operator, state storage.State, limit int,
+// CountEvents counts the events in one state. The limit is as for census.Count.
+func (r *Reader) CountEvents(
+	ctx context.Context, state storage.State, limit int,
 ) ([]EventCount, error) {
-	r, err := store.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: limit})
-	if err != nil {
-		return nil, err
+	stored, err := r.countEvents(ctx, state, limit)
+	if err != nil || state != storage.StatePending {
+		return eventCounts(stored), err
 	}
-	counts := make([]EventCount, len(r.Counts))
-	for i, c := range r.Counts {
+	return census.Count(ctx, &r.Census, "held keys", limit,
+		func(ctx context.Context, limit int) ([]EventCount, int, error) {
+			counts := eventCounts(stored)
+			read, err := countHeldKeys(ctx, r.store, counts, limit)
+			return counts, read, err
+		})
+}
+
+func eventCounts(stored []storage.EventCount) []EventCount {
+	counts := make([]EventCount, len(stored))
+	for i, c := range stored {
 		counts[i] = EventCount{c, c.Holding}
 	}
-	if state == storage.StatePending {
-		err = countHeldKeys(ctx, store, counts, limit)
-	}
-	return counts, err
+	return counts
 }
 
 // attemptBegun matches the text that a relay stores as an event's error when it counts an attempt
@@ -42,7 +49,7 @@ var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
 // key can have many, so this function reads the events in question.
 func countHeldKeys(
 	ctx context.Context, store storage.Operator, counts []EventCount, limit int,
-) error {
+) (read int, err error) {
 	type group struct {
 		shard, version int32
 		topic, event   string
@@ -56,11 +63,11 @@ func countHeldKeys(
 		}
 	}
 	if notDue == 0 {
-		return nil
+		return 0, nil
 	}
-	held, read := map[[2]string]bool{}, 0
+	held := map[[2]string]bool{}
 	p := storage.FindEventsParams{State: storage.StatePending, Limit: 1000}
-	return operation.EachPage(ctx, store, p, func(page []storage.EventStatus) (bool, error) {
+	err = operation.EachPage(ctx, store, p, func(page []storage.EventStatus) (bool, error) {
 		for _, e := range page {
 			c := groups[group{e.Shard, int32(e.Version), e.Topic, e.Type}]
 			if c == nil || e.NextAt.IsZero() || e.Key == "" {
@@ -78,6 +85,7 @@ func countHeldKeys(
 			}
 		}
 		read += len(page)
-		return notDue > 0 && (limit == 0 || read < limit), nil
+		return notDue > 0 && read < limit, nil
 	})
+	return read, err
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Problem is a reason why work is not progressing.
@@ -203,8 +204,14 @@ func (q Queue) problems() (all []Problem) {
 		add(q.awaitingRetry.describe("retrying jobs"), "jobs run-now --queue", "&state=retrying")
 		all[len(all)-1].Error = q.awaitingRetry.Error
 	}
+	if id := q.postponedJob; id != (outbox.ID{}) {
+		all = append(all, Problem{
+			Reason:  "a job has been snoozing or retrying for " + operation.Age(q.Postponed),
+			Command: "jobs show " + id.String(), Page: "jobs?id=" + id.String(),
+		})
+	}
 	if q.Dead > 0 {
-		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=dead")
+		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=failed")
 	}
 	return all
 }

@@ -1,17 +1,18 @@
 package survey
 
 import (
-	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -21,8 +22,11 @@ type Queue struct {
 	Seen         Presence
 	Paused       bool
 	Retrying     Rows // the ready and running jobs that have failed before
+	// Postponed is the longest time since an unfinished job first snoozed or failed.
+	Postponed time.Duration
 
-	awaitingRetry Rows // those of them that are not running
+	postponedJob  outbox.ID // that job, if the time exceeds longPostponed
+	awaitingRetry Rows      // those of them that are not running
 }
 
 // Schedule is the state of a scheduled job.
@@ -34,8 +38,10 @@ type Schedule struct {
 // Late reports whether the schedule is overdue, or no worker has ever started it.
 func (s Schedule) Late() bool { return s.Overdue || !s.Paused && s.Next.IsZero() }
 
-func (s *Survey) readJobs(ctx context.Context, store operation.JobStore, limit int) error {
-	queues, err := countQueues(ctx, store, limit)
+func (r *Reader) readJobs(
+	ctx context.Context, s *Survey, store operation.JobStore, limit int,
+) error {
+	queues, err := r.countQueues(ctx, store, limit)
 	if err != nil {
 		return err
 	}
@@ -59,7 +65,10 @@ func (s *Survey) readJobs(ctx context.Context, store operation.JobStore, limit i
 				q.Seen.saw(p.Ago)
 			}
 		}
-		if err := q.readRetrying(ctx, store, s.Now, limit); err != nil {
+		if err := q.readPostponed(ctx, store.JobStore()); err != nil {
+			return err
+		}
+		if err := q.readRetrying(ctx, &r.Census, store, s.Now, limit); err != nil {
 			return err
 		}
 		s.Queues = append(s.Queues, q)
@@ -76,14 +85,14 @@ func (s *Survey) readJobs(ctx context.Context, store operation.JobStore, limit i
 }
 
 // countQueues returns the catalogue's queues, and any others that have jobs.
-func countQueues(
+func (r *Reader) countQueues(
 	ctx context.Context, store operation.JobStore, limit int,
 ) (map[string]Queue, error) {
 	queues := map[string]Queue{}
 	for _, t := range store.JobTypes() {
 		queues[t.Queue] = Queue{}
 	}
-	backlog, err := jobs.Count(ctx, store, limit)
+	backlog, err := r.CountJobs(ctx, limit)
 	for _, b := range backlog {
 		q := queues[b.Queue]
 		q.Ready, q.Delayed, q.Blocked = q.Ready+b.Ready, q.Delayed+b.Delayed, q.Blocked+b.Blocked
@@ -95,7 +104,7 @@ func countQueues(
 }
 
 func (q *Queue) readRetrying(
-	ctx context.Context, store operation.JobStore, now time.Time, limit int,
+	ctx context.Context, c *census.Census, store operation.JobStore, now time.Time, limit int,
 ) error {
 	db := store.JobStore()
 	counter, ok := db.(interface {
@@ -104,10 +113,17 @@ func (q *Queue) readRetrying(
 	if !ok || q.Ready+q.Delayed+q.Running == 0 {
 		return nil
 	}
-	scan := jobstore.Scan{Queue: q.Queue, Limit: cmp.Or(limit, math.MaxInt32)}
+	scan := jobstore.Scan{Queue: q.Queue}
+	rows := map[jobs.State]int{jobs.StateReady: q.Ready + q.Delayed, jobs.StateRunning: q.Running}
+	count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
+		scan.Limit = limit
+		n, err := counter.CountRetrying(ctx, scan)
+		return n, rows[scan.State], err
+	}
 	for _, scan.State = range []jobs.State{jobs.StateReady, jobs.StateRunning} {
 		var first []jobstore.Job
-		n, err := counter.CountRetrying(ctx, scan)
+		subject := "retries among the " + string(scan.State) + " jobs of queue " + q.Queue
+		n, err := census.Count(ctx, c, subject, limit, count)
 		if n.Jobs > 0 {
 			first, err = db.List(ctx, jobstore.Page{After: n.First - 1, Limit: 1})
 		}
@@ -127,4 +143,27 @@ func (q *Queue) readRetrying(
 		}
 	}
 	return nil
+}
+
+// longPostponed is how long a job may snooze or retry before that is reported. The alert
+// OutboxPostponedJobs has the same threshold.
+const longPostponed = time.Hour
+
+func (q *Queue) readPostponed(ctx context.Context, db jobstore.DB) error {
+	if db.Editor() == nil || q.Ready+q.Delayed+q.Running+q.Blocked == 0 {
+		return nil
+	}
+	seq, age, err := db.Editor().Postponed(ctx, q.Queue)
+	if handlertx.IsDenied(err) { // the role's grants are older than job_tracked
+		return nil
+	}
+	q.Postponed = max(0, age)
+	if age <= longPostponed {
+		return err
+	}
+	found, err := db.List(ctx, jobstore.Page{After: seq - 1, Limit: 1})
+	if len(found) > 0 && found[0].Seq == seq {
+		q.postponedJob = found[0].ID
+	}
+	return err
 }

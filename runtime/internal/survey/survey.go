@@ -11,11 +11,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Limit is the usual bound on each count.
+// Limit is the usual number of rows beyond which a count is completed by a census.
 const Limit = 10_000
 
 // patience is how long a process may be silent, or work may wait, before that is reported.
@@ -36,6 +37,8 @@ type Survey struct {
 
 // Reader surveys a service. It is safe for concurrent use.
 type Reader struct {
+	Census census.Census // of all the reader's counts
+
 	store     storage.Operator
 	consumers map[string]witness // the value is nil if the store does not declare the consumer
 	declares  bool               // the store declares all consumers of its catalogue
@@ -65,8 +68,8 @@ func NewReader(store storage.Operator, consumers []string) *Reader {
 // ConsumerNames returns the consumers' names, sorted.
 func (r *Reader) ConsumerNames() []string { return slices.Sorted(maps.Keys(r.consumers)) }
 
-// Read counts up to limit rows per consumer or queue and state, or all if it is 0. A database role
-// may lack the rights for some tables, so with an error it still returns the parts that it read.
+// Read surveys the service. The limit is as for census.Count. A database role may lack the rights
+// for some tables, so with an error it still returns the parts that it read.
 func (r *Reader) Read(ctx context.Context, now time.Time, limit int) (*Survey, error) {
 	s := &Survey{Now: now, shared: processesOf(ctx) != nil}
 	var err error
@@ -75,7 +78,7 @@ func (r *Reader) Read(ctx context.Context, now time.Time, limit int) (*Survey, e
 		err = errors.Join(err, r.readConsumers(ctx, s, store, limit))
 	}
 	if store, ok := r.store.(operation.JobStore); ok {
-		err = errors.Join(err, s.readJobs(ctx, store, limit))
+		err = errors.Join(err, r.readJobs(ctx, s, store, limit))
 	}
 	return s, err
 }

@@ -1,0 +1,60 @@
+package jobs_test
+
+import (
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/metrics"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+)
+
+// In each table, the row that needs attention follows 10,000 others.
+func TestBacklogsHideNoProblem(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	const rows = " FROM generate_series(-10000, 0) AS n;"
+	w.exec(`INSERT INTO job (id, version, queue, type, payload, state, cancel)
+		SELECT gen_random_uuid(), 1, 'chores', 'old', '', 'dead', n < 0` + rows + `
+		INSERT INTO job (id, version, queue, type, payload, priority, attempts, available_at)
+		SELECT gen_random_uuid(), 1, 'chores', 'old', '', 2 + (n = 0)::int, (n = 0)::int,
+			now() - n * interval '1 day'` + rows + `
+		INSERT INTO outbox (shard, id, type, version, topic, key, payload, content_type)
+		SELECT 0, gen_random_uuid(), 'e', 1, 'hidden_' || (n = 0), '', '', 'text/plain'` + rows + `
+		INSERT INTO inbox_dead (consumer, event_id, type, version, source, topic, key, payload,
+			content_type, created_at, attempts, last_error, blocking)
+		SELECT 'hidden_' || (n = 0), gen_random_uuid(), 'e', 1, '', 't', '', '', '', now(), 1, '',
+			false` + rows)
+	for _, problem := range []string{
+		"dead jobs: 1", "retrying jobs: 1", "topic hidden_true:", "consumer hidden_true:",
+	} {
+		eventually.True(t, problem, func() bool { // a stalled process can miss a count's deadline
+			status := servicetest.Command(t, operate.Config{Store: w.store}, "status")
+			return strings.Contains(status, problem)
+		})
+	}
+	backlog, err := jobs.Count(t.Context(), w.store, 5)
+	w.must(err)
+	w.want("dead and cancelled", []int{backlog[0].Dead, backlog[0].Cancelled}, []int{1, 5})
+
+	var gauges jobGauges
+	w.start(jobs.Config{Observer: &gauges}, w.chores(nil))
+	for _, state := range []string{"dead", "ready"} {
+		eventually.True(t, "one "+state+" job on the gauge", func() bool {
+			value, _ := gauges.Load(state)
+			return value == 1.0
+		})
+	}
+}
+
+// jobGauges keeps the last count of jobs in each state.
+type jobGauges struct{ sync.Map }
+
+func (g *jobGauges) Observe(m metrics.Measurement) {
+	if m.Metric == metrics.Jobs {
+		g.Store(m.LabelValues[1], m.Value)
+	}
+}

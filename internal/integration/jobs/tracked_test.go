@@ -1,0 +1,91 @@
+package jobs_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
+)
+
+var reminder = modelJob{Kind: "pending", By: "order"}
+
+// snoozeReminders runs the due reminders, which snooze, and checks their number.
+func (w *world) snoozeReminders(want int) {
+	w.t.Helper()
+	stats := jobstest.Drain(w.t, w.store, jobs.Queue{Name: "q", Routes: []jobs.Route{{
+		Type: reminder.OutboxJob().Type,
+		Run: func(context.Context, *jobs.Attempt, jobs.Args) error {
+			return jobs.Snooze(time.Hour)
+		},
+	}}})
+	w.want("outcomes", stats, jobs.Stats{Snoozed: want})
+}
+
+func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
+	t.Parallel()
+	for _, engine := range []string{"postgresql", "mysql", "sqlite"} {
+		w := newWorld(t, engine)
+		w.enqueue(reminder)
+		w.snoozeReminders(1)
+		w.exec("DROP TABLE job_tracked")
+		w.exec("UPDATE outbox_schema SET version = version - 1 WHERE feature = 'jobs'")
+		files, err := filepath.Glob("../../fixtures/" + engine + "/payments/migrations/00004_*")
+		w.must(err)
+		text, err := os.ReadFile(files[0])
+		w.must(err)
+		statements, app := []string{string(text)}, w
+		switch engine {
+		case "postgresql":
+			w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor")
+			app = open(t, w.url+"&role=pg_monitor")
+		case "mysql":
+			statements = strings.Split(strings.TrimSpace(string(text)), ";\n")
+		}
+		w.must(w.transact(t.Context(), func(tx any) error {
+			if engine == "sqlite" { // which has a single writer
+				return execIn(t.Context(), tx, string(text))
+			}
+			_, err := jobs.Enqueue(t.Context(), w.store, tx, modelJob{Kind: "unfinished"})
+			for _, statement := range statements {
+				w.exec(statement)
+			}
+			return err
+		}))
+		app.snoozeReminders(0)
+		w.must(app.transact(t.Context(), func(tx any) error {
+			m, err := jobs.CancelTx(t.Context(), app.store, tx, jobs.ByUnique(reminder))
+			w.want(engine, m, jobs.Matched{Waiting: 1})
+			return err
+		}))
+	}
+}
+
+func TestJobsRunWithoutRightsOnTrackedJobs(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor")
+	w.enqueue(reminder)
+	open(t, w.url+"&role=pg_monitor").snoozeReminders(1)
+}
+
+func TestBulkEnqueueIsRecognisedByItsGuards(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "postgresql")
+	db := w.store.JobStore()
+	w.must(w.transact(t.Context(), func(tx any) error {
+		s, err := db.In(t.Context(), tx)
+		for lock := 1; lock <= 20 && err == nil; lock++ {
+			_, err = s.Editor().Guard(t.Context(), lock)
+		}
+		for lock, want := range map[int]int{20: 20, 21: 0} {
+			n, err := db.Editor().GuardsHeld(t.Context(), lock)
+			w.want("guards", []any{n, err}, []any{want, nil})
+		}
+		return err
+	}))
+}

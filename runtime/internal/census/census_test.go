@@ -1,0 +1,45 @@
+package census
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestFullCountsArePacedAndMayFail(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c Census
+		for _, step := range []struct {
+			name              string
+			after             time.Duration
+			rows, limit, want int
+			partial           bool
+		}{
+			{"below the limit", 0, 9, 10, 9, false},
+			{"completed in a second", 0, 1000, 10, 1000, false},
+			{"reused", 99 * time.Second, 2000, 10, 1000, false},
+			{"repeated", time.Second, 2000, 10, 2000, false},
+			{"below the limit again", 0, 3, 10, 3, false},
+			{"without a limit", 0, 60_000, 0, 60_000, false},
+			{"too slow", 0, 60_000, 10, 10, true},
+			{"not repeated at once", time.Minute, 20, 10, 10, true},
+			{"recovered", maxReuse, 20, 10, 20, false},
+		} {
+			time.Sleep(step.after)
+			got, err := Count(t.Context(), &c, "rows", step.limit,
+				func(ctx context.Context, limit int) (int, int, error) {
+					n := min(step.rows, limit)
+					select {
+					case <-ctx.Done():
+					case <-time.After(time.Duration(n) * time.Millisecond):
+					}
+					return n, n, ctx.Err()
+				})
+			if got != step.want || err != nil || c.Partial() != step.partial {
+				t.Errorf("%s: got %d, partial %v, error %v; want %d, partial %v",
+					step.name, got, c.Partial(), err, step.want, step.partial)
+			}
+		}
+	})
+}

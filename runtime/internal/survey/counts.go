@@ -1,0 +1,57 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/census/jobcensus"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// CountJobs returns the backlog of a store with jobs. The limit is as for census.Count.
+func (r *Reader) CountJobs(ctx context.Context, limit int) ([]jobs.Backlog, error) {
+	store := r.store.(jobs.Store)
+	db := jobcensus.DB{DB: store.JobStore(), Census: &r.Census, Limit: limit}
+	return jobs.Count(ctx, countedJobs{store, db}, 0)
+}
+
+type countedJobs struct {
+	jobs.Store
+	db jobstore.DB
+}
+
+func (s countedJobs) JobStore() jobstore.DB { return s.db }
+
+// CountMessages counts messages by f's consumer and state, in a store with an inbox. The limit is
+// as for census.Count.
+func (r *Reader) CountMessages(
+	ctx context.Context, f inbox.Filter, limit int,
+) (inbox.CountDeadMessagesResult, error) {
+	return census.Count(ctx, &r.Census, fmt.Sprint("messages ", f.Consumer, " ", f.State), limit,
+		func(ctx context.Context, limit int) (_ inbox.CountDeadMessagesResult, rows int, _ error) {
+			found, err := r.store.(inbox.Operator).CountDeadMessages(ctx,
+				inbox.CountDeadMessagesParams{Filter: f, Limit: limit})
+			for _, c := range found.Counts {
+				rows += c.Messages
+			}
+			return found, rows, err
+		})
+}
+
+func (r *Reader) countEvents(
+	ctx context.Context, state storage.State, limit int,
+) ([]storage.EventCount, error) {
+	return census.Count(ctx, &r.Census, string(state)+" events", limit,
+		func(ctx context.Context, limit int) (_ []storage.EventCount, rows int, _ error) {
+			found, err := r.store.CountEvents(ctx,
+				storage.CountEventsParams{State: state, Limit: limit})
+			for _, c := range found.Counts {
+				rows += c.Events
+			}
+			return found.Counts, rows, err
+		})
+}
