@@ -877,12 +877,11 @@ LIMIT @count::integer;
 
 -- name: CountJobGuards :one
 -- Counts the locks of GuardJob that are held by the transaction that holds lock n.
-WITH held AS (
-    SELECT l.pid, l.objid FROM pg_catalog.pg_locks l
+SELECT coalesce(max(h.locks), 0)::bigint FROM (
+    SELECT count(*) AS locks FROM pg_catalog.pg_locks l
     WHERE l.locktype = 'advisory' AND l.classid = '"job"'::regclass::oid AND l.objsubid = 2
       AND l.database = (SELECT d.oid FROM pg_catalog.pg_database d WHERE d.datname = current_database())
-)
-SELECT count(*) FROM held a WHERE a.pid IN (SELECT b.pid FROM held b WHERE b.objid::bigint = (@n::integer));
+    GROUP BY l.pid HAVING bool_or(l.objid::bigint = (@n::integer))) AS h;
 
 -- name: SaveJob :exec
 UPDATE "job" SET state = @state, outcome = @outcome, cancel = @cancel, priority = @priority,

@@ -387,20 +387,19 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 }
 
 const CountJobGuards = `-- name: CountJobGuards :one
-WITH held AS (
-    SELECT l.pid, l.objid FROM pg_catalog.pg_locks l
+SELECT coalesce(max(h.locks), 0)::bigint FROM (
+    SELECT count(*) AS locks FROM pg_catalog.pg_locks l
     WHERE l.locktype = 'advisory' AND l.classid = '"job"'::regclass::oid AND l.objsubid = 2
       AND l.database = (SELECT d.oid FROM pg_catalog.pg_database d WHERE d.datname = current_database())
-)
-SELECT count(*) FROM held a WHERE a.pid IN (SELECT b.pid FROM held b WHERE b.objid::bigint = ($1::integer))
+    GROUP BY l.pid HAVING bool_or(l.objid::bigint = ($1::integer))) AS h
 `
 
 // Counts the locks of GuardJob that are held by the transaction that holds lock n.
 func (q *Queries) CountJobGuards(ctx context.Context, n int32) (int64, error) {
 	row := q.db.QueryRow(ctx, CountJobGuards, n)
-	var count int64
-	err := row.Scan(&count)
-	return count, err
+	var column_1 int64
+	err := row.Scan(&column_1)
+	return column_1, err
 }
 
 const CountJobs = `-- name: CountJobs :many
