@@ -129,10 +129,13 @@ func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
 
 // mysqlReads returns how many steps along an index the session has taken.
 func (w *world) mysqlReads(tx any) (total int) {
-	for _, name := range []string{"Handler_read_next", "Handler_read_prev"} {
+	counters := []string{"Handler_read_next", "Handler_read_prev", "Handler_icp_attempts"}
+	for _, name := range counters {
 		var n int
 		row := tx.(*sql.Tx).QueryRowContext(w.t.Context(), "SHOW SESSION STATUS LIKE '"+name+"'")
-		w.must(row.Scan(&name, &n))
+		if err := row.Scan(&name, &n); !errors.Is(err, sql.ErrNoRows) { // only MariaDB has the last
+			w.must(err)
+		}
 		total += n
 	}
 	return total
