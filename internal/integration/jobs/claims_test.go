@@ -118,6 +118,7 @@ func TestMySQLClaimsReadLittleOfABacklog(t *testing.T) {
 		check(s.Candidates(ctx, c))
 		check(s.Heads(ctx, "q", []string{"k1"}))
 		check(s.Heads(ctx, "q", []string{"k1", "k2", "other"}))
+		check(s.Editor().Next(ctx, jobstore.KeyScan{Queue: "q", Key: "k1", After: 900}))
 		check(s.Seeker().Keys(ctx, "q", "k1", 16))
 		check(s.Seeker().Startable(ctx, c, []int64{2000, 2001}))
 		c.After, err = s.Seeker().LastReady(ctx, "q", "k1")
