@@ -115,6 +115,7 @@ tier_mysql() {
 	packages=$(list -tags servers) || return
 	pick '/integration/mysql$' | run -skip "$slow" || status=1
 	pick '/integration/(consumers|migrations|operate)$' | run -run 'MySQL|TestScripts/MySQL' || status=1
+	pick '/integration/handlers$' | run -run 'TestHandlerTransaction/mysql/Deadlock' || status=1
 	pick '/integration/(endpoints|jobs|reconcile)$' | run -run 'MySQL|/(?i)mysql|WhereverKilled//mysql' || status=1
 	return $status
 }

@@ -46,7 +46,7 @@ func hiddenDeadlock(w *world) {
 // commitThenDeadlock checks that a deadlock does not hide an earlier commit.
 func commitThenDeadlock(w *world) {
 	for _, commit := range []handler{
-		sends("COMMIT", "BEGIN"), sends("DROP TABLE IF EXISTS missing"),
+		sends("COMMIT", "BEGIN"), sends("DROP VIEW IF EXISTS missing"),
 		sends("SET autocommit = 1", "BEGIN"),
 	} {
 		w.want("outcome", w.task()(func(t tx) error {
@@ -54,4 +54,12 @@ func commitThenDeadlock(w *world) {
 		}), failed)
 		w.effects(1)
 	}
+}
+
+// temporaryThenDeadlock uses a temporary table in the handler that deadlocks, or in the one before.
+func temporaryThenDeadlock(w *world) {
+	temporary := sends("CREATE TEMPORARY TABLE scratch (n int)", "DROP TEMPORARY TABLE scratch")
+	w.want("the connection's previous handler", w.task()(temporary), done)
+	w.recovers(w.loseDeadlock)
+	w.recovers(func(t tx) error { return cmp.Or(temporary(t), w.loseDeadlock(t)) })
 }

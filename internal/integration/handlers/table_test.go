@@ -48,6 +48,7 @@ func TestHandlerTransaction(t *testing.T) {
 		{"FailureAfterAViolatedConstraintEndsTheJob", violatedConstraint, "job", ""},
 		{"HiddenDeadlockCostsNoAttempt", hiddenDeadlock, "", "mysql"},
 		{"DeadlockDoesNotHideACommit", commitThenDeadlock, "consumer job endpoint", "mysql"},
+		{"DeadlockAfterATemporaryTableCostsNoAttempt", temporaryThenDeadlock, "job", "mysql"},
 		{"AtomicallyCommitsWithItsHandler", joins, everyKind, ""},
 		{"AtomicallyUndoesOnlyItself", undoesOnlyItself, "set job endpoint", ""},
 		{"AtomicallyKeepsABatchesHandlersApart", inBatches, "consumer", ""},
@@ -292,6 +293,11 @@ func sessionState(w *world) {
 	w.want("after a commit", read(), before)
 	w.want("outcome", w.task()(writesThen(change, errRefused)), failed)
 	w.want("after a rollback", read(), before)
+	w.want("outcome", w.task()(func(t tx) error {
+		_ = w.atomically(t, failing(change))
+		return w.atomically(t, change)
+	}), done)
+	w.want("after a rollback to a savepoint", read(), before)
 	if w.pooler && w.driver == "" {
 		query = "SHOW pooler.region"
 		w.want("the setting of connect_query", read(), "east")

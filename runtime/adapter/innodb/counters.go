@@ -14,6 +14,7 @@ import (
 // the counters show who ended it. The server's last error cannot, since later errors replace it.
 type counters struct {
 	commits   int // statements that may commit: COMMIT, START TRANSACTION, schema changes and more
+	tables    int // on MySQL, CREATE TABLE and DROP TABLE, which commit unless they are TEMPORARY
 	rollbacks int // ROLLBACK statements
 	undone    int // statements and transactions that were rolled back, for any reason
 }
@@ -27,7 +28,9 @@ var harmless = regexp.MustCompile(`^Com_(select|insert|update|delete|replace|loa
 
 func readCounters(ctx context.Context, db Querier) (*counters, error) {
 	status, err := pairs(ctx, db, "SHOW SESSION STATUS WHERE Value <> '0' AND "+
-		"(LEFT(Variable_name, 4) = 'Com_' OR Variable_name = 'Handler_rollback')")
+		"(LEFT(Variable_name, 4) = 'Com_' OR Variable_name = 'Handler_rollback') OR "+
+		"Variable_name = 'Com_create_temporary_table'")
+	_, countsTemporary := status["Com_create_temporary_table"] // only MariaDB does
 	c := new(counters)
 	for name, value := range status {
 		n, _ := strconv.Atoi(value) // always a number
@@ -36,6 +39,8 @@ func readCounters(ctx context.Context, db Querier) (*counters, error) {
 			c.undone = n
 		case name == "Com_rollback":
 			c.rollbacks = n
+		case !countsTemporary && (name == "Com_create_table" || name == "Com_drop_table"):
+			c.tables += n
 		case !harmless.MatchString(name):
 			c.commits += n
 		}
@@ -88,6 +93,8 @@ func (c *handlerConn) whoEnded(ctx context.Context, tx *sql.Tx) ender {
 		return unknownEnder
 	case now.commits != c.expected.commits || isOn(autocommit):
 		return handlerCommit
+	case now.tables != c.expected.tables:
+		return unknownEnder
 	case now.rollbacks == c.expected.rollbacks && now.undone > c.expected.undone:
 		return serverRollback
 	}
@@ -113,6 +120,9 @@ func (k *keptConns) keep(c *handlerConn, pool *sql.DB) bool {
 	stats := pool.Stats()
 	exhausted := stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections
 	if c.expected == nil || c.uses == maxUses || exhausted || isClosed(c.Conn) {
+		return false
+	}
+	if c.expected.tables > 0 { // a handler may use temporary tables, which outdates the counters
 		return false
 	}
 	k.mu.Lock()

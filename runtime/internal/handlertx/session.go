@@ -90,7 +90,8 @@ func saveAndRestore(names ...string) (save, restore string) {
 	var saves, restores []string
 	for _, name := range names {
 		saves = append(saves, fmt.Sprintf(`set_config('outboxgen.saved.%s',
-			concat('=', current_setting('%[1]s', true)), true)`, name))
+			coalesce(nullif(current_setting('outboxgen.saved.%[1]s', true), ''),
+				concat('=', current_setting('%[1]s', true))), true)`, name))
 		restores = append(restores, fmt.Sprintf(`CASE WHEN %s NOT IN
 			('', concat('=', current_setting('%s', true)))
 			THEN set_config('%[2]s', substr(%[1]s, 2), false) END`,
@@ -115,8 +116,11 @@ func (p *Postgres) Watch(sql string) (statements []string) {
 		if name == "role" || name == "search_path" || strings.HasPrefix(name, "transaction_") {
 			continue
 		}
-		if save, restore := saveAndRestore(name); !slices.Contains(p.watched, restore) {
-			statements, p.watched = append(statements, save), append(p.watched, restore)
+		// A rollback to a savepoint may have erased the saved value. Otherwise save keeps it.
+		save, restore := saveAndRestore(name)
+		statements = append(statements, save)
+		if !slices.Contains(p.watched, restore) {
+			p.watched = append(p.watched, restore)
 		}
 	}
 	return statements
