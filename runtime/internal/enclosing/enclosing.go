@@ -45,6 +45,7 @@ type Tx struct {
 	mu      sync.Mutex
 	raw     any           // the driver's transaction; nil while closed
 	busy    chan struct{} // set while a joined call runs, and closed when the call ends
+	lent    chan struct{} // set by Lend, and closed when Lend returns
 	joined  bool
 	failure error // why the transaction must not commit
 }
@@ -64,7 +65,10 @@ func (t *Tx) Close(err error) error {
 	t.raw = nil
 	t.mu.Unlock()
 	if running { // half of that call's writes may be missing, or may still follow
-		t.Fail(cmp.Or(err, errStillRunning))
+		t.Fail(errStillRunning)
+		if err != nil { // not wrapped, because a job commits with some errors
+			return fmt.Errorf("%w, with the error: %v", t.Failure(), err)
+		}
 	}
 	return cmp.Or(t.Failure(), err)
 }
@@ -138,8 +142,8 @@ func Join(ctx context.Context, store any) (*Call, error) {
 		select {
 		case <-busy:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("outbox: wait for another call of Atomically (a nested call "+
-				"needs the context that the outer function received): %w", ctx.Err())
+			return nil, fmt.Errorf("outbox: wait for Atomically, Complete or Checkpoint (a nested "+
+				"call or goroutine needs the context that Atomically passes on): %w", ctx.Err())
 		}
 	}
 }
@@ -153,6 +157,8 @@ func (t *Tx) enter() (raw any, busy <-chan struct{}, err error) {
 		return nil, nil, nil
 	case t.raw == nil:
 		return nil, nil, errEnded
+	case t.lent != nil && !insideLend():
+		return nil, t.lent, nil
 	case t.failure != nil:
 		return nil, nil, t.failure
 	case t.busy != nil:

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"testing/synctest"
 )
 
 func open(ctx context.Context) (context.Context, *int) {
@@ -43,5 +44,44 @@ func TestNestedCallWithTheOuterContextWaitsOnlyUntilThatEnds(t *testing.T) {
 	cancel()
 	if _, err := Join(ctx, store); !errors.Is(err, context.Canceled) {
 		t.Errorf("got %v, want %v", err, context.Canceled)
+	}
+}
+
+func TestOtherGoroutinesDoNotJoinALentTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tx, store := &Tx{Intermittent: true}, new(int)
+		ctx := tx.Context(t.Context(), Handler{Store: store})
+		joins := func() bool {
+			call, err := Join(ctx, store)
+			if err != nil {
+				t.Error(err)
+			}
+			if call != nil {
+				call.Leave()
+			}
+			return call != nil
+		}
+		other, own := make(chan bool), false
+		err := tx.Lend("the driver's transaction", func() error {
+			go func() { other <- joins() }()
+			synctest.Wait()
+			own = joins()
+			return nil
+		})
+		if joined := <-other; joined || !own || err != nil {
+			t.Errorf("another goroutine joined: %t; the function joined: %t; %v", joined, own, err)
+		}
+	})
+}
+
+func TestAnswerDoesNotCountWhileACallIsRunning(t *testing.T) {
+	ctx, store := open(t.Context())
+	if _, err := Join(ctx, store); err != nil {
+		t.Fatal(err)
+	}
+	answer := errors.New("declined")
+	err := innermost(ctx).tx.Close(answer)
+	if errors.Is(err, answer) || !errors.Is(err, errStillRunning) {
+		t.Errorf("got %v, want it to wrap only %v", err, errStillRunning)
 	}
 }
