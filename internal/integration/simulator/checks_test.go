@@ -229,7 +229,7 @@ func (w *world) checkRetry(e *event) {
 // or discarded the message.
 func (w *world) checkCancelled(e *event) {
 	if b := e.ban; w.simulated && b != nil && e.waited && e.running > 0 && !e.repeats &&
-		time.Since(b.from) > 2*tick {
+		!b.ended.IsZero() && time.Since(b.ended) > 2*tick {
 		w.fail("command", "the handler of %v still runs after %q", e, b.command)
 	}
 }

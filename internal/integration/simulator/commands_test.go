@@ -19,6 +19,7 @@ import (
 type ban struct {
 	command string
 	from    time.Time
+	ended   time.Time // when the command returned, or zero while it runs
 }
 
 // output is a line that a command prints with --json.
@@ -129,7 +130,7 @@ func (w *world) command(s step) {
 	// A command holds the key until it ends, so a slow one is no chance to apply what it selected.
 	if is("inbox discard") && w.simulated {
 		for _, e := range selected {
-			e.ban = &ban{line, began.Add(time.Second)}
+			e.ban = &ban{command: line, from: began.Add(time.Second)}
 		}
 	}
 	w.mu.Unlock()
@@ -139,7 +140,11 @@ func (w *world) command(s step) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.observeAll()
+	now := time.Now()
 	for _, e := range selected {
+		if e.ban != nil && e.ban.ended.IsZero() {
+			e.ban.ended = now
+		}
 		parked := len(e.rows) > 0 && !slices.ContainsFunc(e.rows,
 			func(row inbox.DeadMessage) bool { return row.Blocking || row.Replaying })
 		switch {
@@ -148,9 +153,9 @@ func (w *world) command(s step) {
 		case is("inbox discard") && e.lane.unsure && len(e.rows) == 0:
 			e.discarded = !e.applied() // after --again, the inbox records another id
 		case is("inbox park") && parked && !e.repeats && !e.corrected && e.versions != both:
-			e.ban = &ban{line, time.Now()} // only a redelivery may apply a parked message
+			e.ban = &ban{line, now, now} // only a redelivery may apply a parked message
 		case is("inbox discard") && e.discarded && e.ban == nil:
-			e.ban = &ban{line, time.Now()}
+			e.ban = &ban{line, now, now}
 		case w.simulated && !e.repeats && !e.corrected && selects(s.Do, e) &&
 			(is("inbox discard") || is("inbox park") || is("dead discard")) && e.versions != both:
 			w.fail("command", "%q reported %d rows, but left %v as %v", line, reported, e, e.rows)

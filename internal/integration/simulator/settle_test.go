@@ -24,7 +24,8 @@ func (w *world) settle() {
 			for _, e := range w.events {
 				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
 					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
-					unknown = unknown || e.unknown() && (w.Unknown != "ignore" || e.left) ||
+					unknown = unknown ||
+						e.unknown() && (w.Unknown != "ignore" || e.left || e.failures > 0) ||
 						e.missed != 0 && (e.discarded || e.lane.unsure)
 				}
 			}

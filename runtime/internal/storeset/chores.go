@@ -214,6 +214,16 @@ func (st *Store) planVisit(d *duty, at time.Time) {
 	signal(st.chores)
 }
 
+// revisitRunning plans an early visit for each running duty. If the store becomes idle, the visit
+// repeats the upkeep that has failed, so that status does not report the failure for long.
+func (st *Store) revisitRunning() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for d := range st.shifts {
+		st.visits[d] = minTime(st.visits[d], time.Now().Add(revisitDelay))
+	}
+}
+
 // needsMeasuring reports whether the store's gauges may be out of date. Those of the home always
 // may be, since they show which consumers and queues are running.
 func (st *Store) needsMeasuring() bool {

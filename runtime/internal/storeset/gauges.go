@@ -48,6 +48,9 @@ var (
 type storeObserver struct{ st *Store }
 
 func (o storeObserver) Observe(m metrics.Measurement) {
+	if m.Metric == metrics.PruningUp && m.Value == 0 {
+		o.st.revisitRunning()
+	}
 	g := &o.st.set.gauges
 	if m.Kind != metrics.Gauge || m.Metric == metrics.Lag { // which is the broker's
 		g.observer.Observe(m)
