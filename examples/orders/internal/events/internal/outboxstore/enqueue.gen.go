@@ -5,6 +5,7 @@ package outboxstore
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -118,6 +119,11 @@ func queue(batch *pgx.Batch, rows []outbox.Row) {
 func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error) {
 	if pgxtx.Defer(tx, deferredInsert{}, rows) {
 		return nil
+	}
+	if slices.ContainsFunc(rows, func(r outbox.Row) bool { return r.Due.Delayed() }) {
+		batch := &pgx.Batch{} // each delayed event needs a statement
+		queue(batch, rows)
+		return tx.SendBatch(ctx, batch).Close()
 	}
 	for err == nil && len(rows) > 0 {
 		n := pgsql.Bulk(rows)
