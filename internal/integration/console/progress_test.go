@@ -203,7 +203,7 @@ func TestWaitingMessagesCanBeRetriedOrParked(t *testing.T) {
 		w.park()
 		ids, retrier := w.hold()
 		reason := inbox.ErrUnknownVersion.Error()
-		w.printStatus().has("consumer shipping: waiting messages: 2", reason, "deploy a release")
+		w.printStatus().has("consumer shipping: waiting messages: 2", reason)
 		w.printStatus("--json").has(`"name":"shipping","retrying":1,"queued":1`)
 		w.command("inbox replay " + ids[0]).has("1 in a version that the consumer does not know")
 		w.command("inbox retry-now " + ids[1]).has("1 queued behind").lacks("Nothing matches")

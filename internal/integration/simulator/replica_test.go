@@ -58,6 +58,11 @@ func (w *world) crash(r *replica) {
 	w.upset(0)
 	var wasAlive bool
 	w.locked(func() {
+		// If a member dies during a rebalance, kfake waits for it until the rebalance times out,
+		// and starts that timeout again whenever a member joins.
+		if w.crashed && !w.Local && w.Replicas > 1 {
+			w.calm = latest(w.calm, time.Now().Add(2*recovery))
+		}
 		w.crashed, wasAlive = true, r.alive.Err() == nil
 		r.crash()
 	})

@@ -1,6 +1,7 @@
 package innodb
 
 import (
+	"container/list"
 	"context"
 	"database/sql"
 	"errors"
@@ -111,7 +112,7 @@ const (
 // keptConns holds connections between two handlers. The zero value is ready for concurrent use.
 type keptConns struct {
 	mu    sync.Mutex
-	conns []*handlerConn
+	conns list.List // of *handlerConn; unlike a slice, a list keeps Server comparable
 }
 
 // keep reports whether it has taken c. It refuses if others may be waiting for a connection.
@@ -128,7 +129,7 @@ func (k *keptConns) keep(c *handlerConn, pool *sql.DB) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	c.expiry = time.AfterFunc(keepFor, func() { _ = c.Close() })
-	k.conns = append(k.conns, c)
+	k.conns.PushBack(c)
 	return true
 }
 
@@ -136,9 +137,8 @@ func (k *keptConns) keep(c *handlerConn, pool *sql.DB) bool {
 func (k *keptConns) take() *handlerConn {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for len(k.conns) > 0 {
-		c := k.conns[0]
-		k.conns = k.conns[1:]
+	for k.conns.Len() > 0 {
+		c := k.conns.Remove(k.conns.Front()).(*handlerConn)
 		if c.expiry.Stop() {
 			return c
 		}

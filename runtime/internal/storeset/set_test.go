@@ -293,3 +293,27 @@ func TestOnlyRepeatedRefusalsLastLongEnoughForAnAlert(t *testing.T) {
 		}
 	})
 }
+
+func TestFailedPruningIsRepeatedOnceTheStoreIsIdle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		visits := make(chan time.Time, 100)
+		s, _ := start(t, 1, Duty{
+			Kind: Jobs,
+			Run: func(ctx context.Context, st *Store) error {
+				st.Observer().Observe(metrics.PruningUp.With(0, "outbox"))
+				fakeOf(st).busy.Store(false)
+				<-ctx.Done()
+				return nil
+			},
+			Visit: func(context.Context, *Store) (time.Time, error) {
+				visits <- time.Now()
+				return time.Time{}, nil
+			},
+		})
+		first := <-visits
+		fakeOf(s.all()[0]).busy.Store(true)
+		if pause := (<-visits).Sub(first); pause >= shared.VisitInterval/2 {
+			t.Errorf("the next visit followed after %v, want it before the regular one", pause)
+		}
+	})
+}
