@@ -46,6 +46,7 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 	if err != nil {
 		return nil, false, err
 	}
+	c.blockSuccessors()
 	var waiting []jobstore.Ref
 	slices.SortStableFunc(c.found,
 		func(a, b jobstore.Candidate) int { return a.DueAt.Compare(b.DueAt) })
@@ -62,6 +63,22 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 	}
 	moved, err := move(ctx, c.s, waiting, jobstore.Move{From: StateReady, To: StateBlocked})
 	return seqs, len(moved) > 0, err
+}
+
+// blockSuccessors marks the candidates that follow another candidate in their key. Two of them can
+// both seem to be first, if the earlier job was replayed or committed between the claim's reads.
+func (c *choice) blockSuccessors() {
+	first := map[string]int64{}
+	for _, j := range c.found {
+		if seq, known := first[j.Key]; !known || j.Seq < seq {
+			first[j.Key] = j.Seq
+		}
+	}
+	for i, j := range c.found {
+		if j.Key != "" && j.Seq != first[j.Key] {
+			c.found[i].Blocked = true
+		}
+	}
 }
 
 // readOn reads enough candidates from a cursor to fill the claim, and moves the cursor past those
