@@ -177,10 +177,14 @@ func (a *admission) run(ctx context.Context, queue string) error {
 
 func (a *admission) decide(ctx context.Context, j *record) error {
 	covered, err := a.covers(ctx, a.holder, j)
-	if err == nil && j.shadow() && !covered {
+	if err == nil && j.shadow() && (!covered || a.holder.ID != j.meta.Into) {
 		var twin *jobstore.Record
 		twin, err = a.e.Inspect(ctx, j.meta.Into)
-		covered = twin != nil && twin.Cancel // its duplicates are cancelled with it
+		if twin != nil && twin.Cancel { // its duplicates are cancelled with it
+			covered = true
+		} else if covered && err == nil { // the enqueue brought only its own twin forward
+			err = a.holder.bringForward(ctx, a.e, j.AvailableAt)
+		}
 	}
 	if err != nil {
 		return err

@@ -173,6 +173,7 @@ func (c caller) apply(
 // selection is a resolved Target: the job with an id, or else the jobs with a unique value.
 type selection struct {
 	id, value outbox.ID
+	self      outbox.ID // the job whose handler is the caller
 	queue     string
 	replaced  bool // by a twin, for which a runner cancels any job that the caller has missed
 	released  bool // only the jobs that have released the value
@@ -198,12 +199,12 @@ func (c caller) holdLive(ctx context.Context, s selection) ([]*record, error) {
 	if s.id == uuid.Nil && s.value == uuid.Nil {
 		return nil, nil
 	}
+	s.self = optionsOf(ctx, nil).parent
 	held, err := c.hold(ctx, s)
-	self := optionsOf(ctx, nil).parent
 	return slices.DeleteFunc(held, func(r *record) bool {
 		// A job whose death handler is running can be cancelled until that handler commits.
 		running := r.State == StateRunning && !r.Cancel
-		return !r.live() && !running || r.ID == self
+		return !r.live() && !running || r.ID == s.self
 	}), err
 }
 
@@ -290,7 +291,9 @@ func lookUp(ctx context.Context, e jobstore.Editor, s selection) (seqs []int64, 
 	}
 	twins, err := tracked(ctx, e, s.value)
 	for _, r := range twins {
-		seqs = append(seqs, r.Seq)
+		if r.ID != s.self { // a lock would stop the renewal of the handler's lease
+			seqs = append(seqs, r.Seq)
+		}
 	}
 	return seqs, err
 }

@@ -12,7 +12,7 @@ import (
 // were generated before that table existed.
 type tracker interface {
 	// Track records jobs with their unique values. If postponed is set, it also records the time,
-	// unless a job already has one. It must run in a transaction or on a reserved connection.
+	// unless a job already has one. It does not wait for locked jobs.
 	Track(ctx context.Context, seqs []int64, postponed bool) error
 	// Untrack deletes the records of jobs.
 	Untrack(ctx context.Context, seqs []int64) error

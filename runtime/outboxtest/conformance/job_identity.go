@@ -196,6 +196,51 @@ var jobIdentityOverlap = jobTests{
 		w.commit(func(tx any) { w.cancelIn(tx, jobs.ByUnique(a), 1) })
 		w.wantOrder(nil, a.Kind)
 	},
+	"DuplicateOfAJobThatRanTooEarlyBringsTheNextTwinForward": func(w *jobWorld) {
+		a := jobArgs{Kind: "pending"}
+		w.enqueue(a)
+		w.whileEnqueueing(a, func() {
+			w.wantOrder([]int64{0}, a.Kind)
+			w.enqueue(a, jobs.After(time.Hour))
+			w.wantOrder(nil, a.Kind)
+		})
+		w.wantOrder([]int64{0}, a.Kind)
+	},
+	"DuplicateOfAReplacedJobLeavesTheReplacementDelayed": func(w *jobWorld) {
+		a := jobArgs{Kind: "pending"}
+		w.enqueue(a)
+		w.enqueue(a)
+		w.commit(func(tx any) {
+			_, err := jobs.ReplaceTx(w.ctx, w.store, tx, jobs.ByUnique(a), a, jobs.After(time.Hour))
+			w.must(err)
+		})
+		w.wantOrder(nil, a.Kind)
+	},
+	"HandlerThatCancelsItsTwinsKeepsItsLeaseRenewable": func(w *jobWorld) {
+		seq := w.find(w.enqueue(jobArgs{Kind: "pending"})).Seq
+		wantUnlocked := func(s jobstore.Statements) error {
+			own, err := s.Editor().Hold(w.ctx, seq, false)
+			w.want("the handler's job is locked", own == nil, false)
+			return err
+		}
+		w.drain(longJobs(func(ctx context.Context, _ *jobs.Attempt, a jobArgs) error {
+			return w.Transact(w.ctx, func(tx any) error {
+				if _, err := jobs.CancelTx(ctx, w.store, tx, jobs.ByUnique(a)); err != nil {
+					return err
+				}
+				return w.store.JobStore().Transact(w.ctx, eventually.Patience, wantUnlocked)
+			})
+		}, "pending"), jobs.Stats{Done: 1})
+	},
+	"TrackingWaitsForNoLockedJob": func(w *jobWorld) {
+		ref := w.enqueue(jobArgs{})
+		seq := w.find(ref).Seq
+		w.rollBack(func(tx any) {
+			w.cancelIn(tx, jobs.ByID(ref.ID), 1)
+			w.want("Track", w.store.JobStore().Editor().Track(w.ctx, []int64{seq}, true), nil)
+		})
+		w.wantPostponed(seq)
+	},
 	"ReplacementCancelsAConcurrentTwinThatHasFailed": func(w *jobWorld) {
 		w.commit(func(two any) {
 			w.commit(func(one any) {
