@@ -13,8 +13,12 @@ import (
 )
 
 func (q jobQueries) Track(ctx context.Context, seqs []int64, postponed bool) error {
-	return failed("jobs: track", q.db.TrackJobs(ctx,
-		outboxdb.TrackJobsParams{Seqs: toList(seqs), Postponed: toBool(postponed)}))
+	track := func(db *queries, ctx context.Context, p outboxdb.TrackJobsParams) (any, error) {
+		return nil, db.TrackJobs(ctx, p)
+	}
+	_, err := changeJobs(ctx, q, track,
+		outboxdb.TrackJobsParams{Seqs: toList(seqs), Postponed: toBool(postponed)})
+	return failed("jobs: track", err)
 }
 
 func (q jobQueries) Untrack(ctx context.Context, seqs []int64) error {
