@@ -25,7 +25,7 @@ FUZZTIME ?= 10s
 # Many tests wait for a server, so four run at a time even on fewer cores.
 PARALLEL ?= 4
 
-# FULL adds the job model and the tests of optional features to make test. Naming the modules does so too.
+# FULL adds the tests of optional features to make test. Naming the modules does so too.
 FULL ?= $(if $(findstring command line,$(origin MODULES)),1)
 
 TEST = FULL='$(FULL)' RACE='$(RACE)' RACED='$(RACED)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh
@@ -78,9 +78,9 @@ test-faults: testdeps ## inject random faults while processing many events (RUN=
 
 # Without SEED, the seeds start at the current time, so each run tries new plans.
 .PHONY: simulate
-simulate: ## check the guarantees under random plans, in simulated time (SEED=1 SEEDS=2000 FEATURES=set,-crash)
+simulate: ## check the guarantees under random plans, in simulated time (PLANS=jobs SEED=1 SEEDS=2000 FEATURES=set,-crash)
 	@cd internal/integration && GOGC=400 go test -vet=off -tags synctests -count=1 -timeout 0 ./simulator \
-		-seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
+		-run 'TestSimulation/$(PLANS)' -seed $(or $(SEED),$$(date +%s)000) -seeds $(or $(SEEDS),100) -features '$(FEATURES)' $(SIMFLAGS)
 
 .PHONY: versions
 versions: TESTFLAGS = -count=1

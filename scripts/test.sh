@@ -15,7 +15,7 @@ optional+='|examples/.*|outboxtest/(mysql|postgres)test|publish/sqs)$'
 # The simulator needs a build tag with which the Kafka client's locks let simulated time pass.
 simulator='/integration/simulator$'
 # FULL also adds these tests, which try many random plans or keep a server busy for seconds.
-thorough='TestModel$|TestLedgerLateCommits|TestLedgerWithoutLocks|TestOrderedReplicasKeepOrderUnderFaults'
+thorough='TestLedgerLateCommits|TestLedgerWithoutLocks|TestOrderedReplicasKeepOrderUnderFaults'
 thorough+='|TestDatabaseCrashLeavesEachEffectOnce|TestEightWritersOfUniqueJobsAllCommit|TestAStandbyThatLagsIsPromoted'
 thorough+='|TestStatementsReadFewPagesWhateverTheStatistics|TestABacklogIsReadInBoundedPieces'
 # These packages run only in the servers tier. They start heavy servers, or build whole programs.

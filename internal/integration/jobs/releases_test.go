@@ -6,29 +6,18 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
-// previous returns the store as the previous release generated it. It sends only that release's
-// statements: duplicates lock their twin, and its runners know nothing of standbys.
+// previous returns the store as release 29beab3b generated it.
 func previous(s jobs.Store) jobs.Store { return previousStore{s} }
 
-type (
-	previousStore      struct{ jobs.Store }
-	previousDB         struct{ jobstore.DB }
-	previousStatements struct{ jobstore.Statements }
-)
+type previousStore struct{ jobs.Store }
 
-func (s previousStore) JobStore() jobstore.DB      { return previousDB{s.Store.JobStore()} }
-func (previousDB) Editor() jobstore.Editor         { return nil }
-func (previousStatements) Editor() jobstore.Editor { return nil }
-
-func (d previousDB) In(ctx context.Context, tx any) (jobstore.Statements, error) {
-	s, err := d.DB.In(ctx, tx)
-	return previousStatements{s}, err
-}
+func (s previousStore) JobStore() jobstore.DB { return jobtest.Previous(s.Store.JobStore()) }
 
 func TestReplayFindsTheTwinOfAPreviousReleasesJob(t *testing.T) {
 	eachEngine(t, func(t *testing.T, engine string) {
@@ -48,12 +37,12 @@ func TestPreviousReleaseKeepsKeyOrderAroundAStandby(t *testing.T) {
 	eachEngine(t, func(t *testing.T, engine string) {
 		w, q := newWorld(t, engine), jobs.Queue{Name: "q"}
 		for n, kind := range []string{"grant", "revoke", "grant", "revoke"} {
-			a := modelJob{Kind: kind, By: "user", N: int64(n)}
+			a := uniqueJob{Kind: kind, By: "user", N: int64(n)}
 			w.enqueue(a)
 			q.Routes = append(q.Routes, jobs.Route{
 				Type: a.OutboxJob().Type,
 				RunTx: func(ctx context.Context, tx any, _ jobs.Info, a jobs.Args) (any, error) {
-					return nil, write(ctx, tx, a.(modelJob).N)
+					return nil, write(ctx, tx, a.(uniqueJob).N)
 				},
 			})
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 )
 
-var reminder = modelJob{Kind: "pending", By: "order"}
+var reminder = uniqueJob{Kind: "pending", By: "order"}
 
 // snoozeReminders runs the due reminders, which snooze, and checks their number.
 func (w *world) snoozeReminders(want int) {
@@ -50,7 +50,7 @@ func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
 			if engine == "sqlite" { // which has a single writer
 				return execIn(t.Context(), tx, string(text))
 			}
-			_, err := jobs.Enqueue(t.Context(), w.store, tx, modelJob{Kind: "unfinished"})
+			_, err := jobs.Enqueue(t.Context(), w.store, tx, uniqueJob{Kind: "unfinished"})
 			for _, statement := range statements {
 				w.exec(statement)
 			}

@@ -37,9 +37,9 @@ func TestEightWritersOfUniqueJobsAllCommit(t *testing.T) {
 		q := jobs.Queue{Name: "q"}
 		for _, kind := range kinds {
 			q.Routes = append(q.Routes, jobs.Route{
-				Type: modelJob{Kind: kind}.OutboxJob().Type,
+				Type: uniqueJob{Kind: kind}.OutboxJob().Type,
 				Run: func(ctx context.Context, _ *jobs.Attempt, a jobs.Args) error {
-					n := a.(modelJob).N
+					n := a.(uniqueJob).N
 					defer running[n].Add(-1)
 					w.want("beside a twin", running[n].Add(1) > 1 && kind != "pending", false)
 					w.want("twice in a window", runs[n].Add(1) > 1 && kind == "period", false)
@@ -59,10 +59,10 @@ func TestEightWritersOfUniqueJobsAllCommit(t *testing.T) {
 			writers.Go(func() {
 				for range 20 {
 					w.want("transaction", app.withSnapshot(engine, func(tx any) error {
-						var all []modelJob
+						var all []uniqueJob
 						for _, n := range random.Perm(values)[:3] {
 							asked[n].Add(1)
-							a := modelJob{Kind: kinds[n%3], By: fmt.Sprint(n), N: int64(n)}
+							a := uniqueJob{Kind: kinds[n%3], By: fmt.Sprint(n), N: int64(n)}
 							all = append(all, a)
 						}
 						_, err := jobs.EnqueueMany(t.Context(), app.store, tx, all)
@@ -116,10 +116,10 @@ func TestDuplicateIDDelaysNoOtherJob(t *testing.T) {
 
 func TestOldSnapshotWithAFullPoolDropsNoJob(t *testing.T) {
 	t.Parallel()
-	w, revoke := newWorld(t, "postgresql"), modelJob{Kind: "revoke", By: "user"}
+	w, revoke := newWorld(t, "postgresql"), uniqueJob{Kind: "revoke", By: "user"}
 	w.enqueue(revoke) // TestConformance covers MySQL, whose transactions have a snapshot anyway
 	w.must(w.withSnapshot("postgresql", func(tx any) error {
-		w.enqueue(modelJob{Kind: "grant", By: "user"})
+		w.enqueue(uniqueJob{Kind: "grant", By: "user"})
 		defer w.fill()()
 		_, err := jobs.Enqueue(t.Context(), w.store, tx, revoke)
 		return err

@@ -15,12 +15,14 @@ import (
 // alert is a shipped alert's threshold for one gauge.
 type alert struct {
 	name, gauge string
+	label       string // a value that one of the labels must have, if set
 	above       float64
 	lasting     time.Duration
 	since       time.Time // when the gauge crossed the threshold, or zero
 }
 
-var threshold = regexp.MustCompile(`^\s*max by \([^)]*\) \((\w+)\) > (\d+)\s*$`)
+var threshold = regexp.MustCompile(
+	`^\s*max by \([^)]*\) \((\w+)(?:\{\w+="(\w+)"\})?\) > (\d+)\s*$`)
 
 // readAlerts returns the thresholds of the shipped alerts. It leaves out the rules that compare
 // rates, which healthy traffic can keep silent.
@@ -40,9 +42,10 @@ func readAlerts(t *testing.T) (all []alert) {
 		expr, _, _ := strings.Cut(rule.Expr, "unless") // these exempt what is paused
 		for clause := range strings.SplitSeq(expr, "\nor ") {
 			if match := threshold.FindStringSubmatch(clause); match != nil {
-				above, _ := strconv.ParseFloat(match[2], 64)
+				above, _ := strconv.ParseFloat(match[3], 64)
 				all = append(all, alert{
-					name: rule.Alert, gauge: match[1], above: above, lasting: rule.For,
+					name: rule.Alert, gauge: match[1], label: match[2], above: above,
+					lasting: rule.For,
 				})
 			}
 		}
@@ -52,16 +55,19 @@ func readAlerts(t *testing.T) (all []alert) {
 
 // firing evaluates the alerts, and returns the name of one that fires. The caller holds w.mu.
 func (w *world) firing() (name string) {
-	highest := map[string]float64{}
+	highest := map[[2]string]float64{} // by gauge and label
 	for _, r := range w.replicas {
 		for _, value := range r.gauges.Range {
 			m := value.(metrics.Measurement)
-			highest[m.Name] = max(highest[m.Name], m.Value)
+			for _, label := range append([]string{""}, m.LabelValues[:]...) {
+				series := [2]string{m.Name, label}
+				highest[series] = max(highest[series], m.Value)
+			}
 		}
 	}
 	for i := range w.alerts {
 		switch a := &w.alerts[i]; {
-		case highest[a.gauge] <= a.above:
+		case highest[[2]string{a.gauge, a.label}] <= a.above:
 			a.since = time.Time{}
 		case a.since.IsZero():
 			a.since = time.Now()

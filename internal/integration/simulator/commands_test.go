@@ -26,14 +26,20 @@ type ban struct {
 type output struct {
 	Events                   int
 	Subject, Reason, Command string
+
+	// A line of status can count the jobs of one type.
+	Job                                               string
+	Ready, Delayed, Blocked, Running, Dead, Cancelled int
 }
 
 var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 
 // operate runs a command in a process of its own.
 func (w *world) operate(command string) (lines []output, err error) {
-	config := w.config(nil)
-	defer func() { _ = config.Transport.Close() }()
+	config := w.workload.config(nil)
+	if config.Transport != nil {
+		defer func() { _ = config.Transport.Close() }()
+	}
 	if w.Stores > 1 && !w.simulated { // a busy machine can exceed the default
 		command += " --store-timeout " + eventually.Patience.String()
 	}

@@ -2,7 +2,9 @@
 //
 // A seed chooses a service and a plan of traffic, faults, deploys and operator commands. The plan
 // runs on whole replicas, and then an operator repairs everything and follows the advice of the
-// status command. The checks know the guarantees, and nothing of any particular fault:
+// status command. The checks know the guarantees, and nothing of any particular fault.
+//
+// # Plans with events
 //
 //   - once: no event has two effects, and a rolled-back event has none.
 //   - order: an event passes an earlier one of its key only if one of the two was parked,
@@ -15,9 +17,30 @@
 //   - quiet: a healthy service reports nothing.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.
 //
+// # Plans with jobs
+//
+// These plans, in the files job_*_test.go, have jobs, a schedule and endpoints. Their checks
+// visible and quiet are as above, and the others follow docs/jobs.md and docs/endpoints.md:
+//
+//   - once: the writes of a job, checkpoint or request commit once, and never after a failure.
+//   - kept: a job keeps its id, headers and cursor, and is deleted when its retention ends.
+//   - unique: a job is a duplicate if, and only if, a twin will do its work.
+//   - order: the jobs of a key run one at a time and in order, and higher priorities go first.
+//   - limit: a queue stays within its workers, limit and rate.
+//   - progress: a due job starts promptly, unless its key, a twin or its queue holds it back.
+//   - attempts: each outcome costs the documented attempts, and no job dies without a cause.
+//   - deadline: a handler gets its timeout, and no delay ends early.
+//   - hook: a death handler commits once for each death, and is told a true outcome.
+//   - schedule: each tick runs once, unless a pause or the policy for missed ticks drops it.
+//   - answer: a response follows from the request that holds the key, and from that request's job.
+//   - command: a command or a change in a transaction affects exactly the jobs that it selects.
+//   - resolved: after the repairs, all work is done, unless its job was cancelled or discarded.
+//
+// # Time
+//
 // On SQLite, plans run in simulated time; package simulate describes the traps. On PostgreSQL and
 // MySQL they run in real time, where a busy machine can delay or repeat any delivery. Those runs
-// check only what holds at any speed: once, order, resolved, the handler's timeout, and that a
-// discarded message is not applied. The order of goroutines and the retry delays are random, so a
+// check only what holds at any speed, such as once, order, resolved, the handler's timeout, and
+// that nothing discarded is applied. The order of goroutines and the retry delays are random, so a
 // seed that failed may pass when it is repeated. docs/testing.md lists the commands.
 package simulator

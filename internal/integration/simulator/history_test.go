@@ -122,11 +122,21 @@ func (w *world) read(err error) bool {
 
 // readEffects notes the effects that have been committed. The caller holds w.mu.
 func (w *world) readEffects(d *database) {
+	w.eachEffect(d, func(n int64) {
+		if i := w.invocations[n]; !i.committed {
+			i.committed = true
+			w.checkEffect(i)
+		}
+	})
+}
+
+// eachEffect calls f with the number of each new effect, and on a server with the old ones too.
+func (w *world) eachEffect(d *database, f func(n int64)) {
 	query, args := "SELECT seq, invocation FROM effect", []any(nil)
 	if w.simulated { // a server commits rows in any order, so there all of them are read again
 		query, args = query+" WHERE seq > ?", []any{d.effects}
 	}
-	rows, err := d.db.Query(query, args...)
+	rows, err := d.db.Query(query+" ORDER BY seq", args...)
 	if !w.read(err) {
 		return
 	}
@@ -136,10 +146,7 @@ func (w *world) readEffects(d *database) {
 		if !w.read(rows.Scan(&d.effects, &n)) {
 			return
 		}
-		if i := w.invocations[n]; !i.committed {
-			i.committed = true
-			w.checkEffect(i)
-		}
+		f(n)
 	}
 	w.read(rows.Err())
 }

@@ -3,6 +3,7 @@ package simulator
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -50,7 +51,9 @@ func (s settings) load() int {
 type step struct {
 	Do       string
 	Key      string
-	N        int // a number of events, or the index of a replica, store or listed message
+	Kind     string // of a job or an endpoint
+	With     string // a variation of a step with jobs
+	N        int    // a number of events, or the index of a replica, store or listed message
 	Versions versions
 	Mixed    bool // every second event has other versions
 	Fault    string
@@ -60,11 +63,15 @@ type step struct {
 
 type plan struct {
 	settings
+	jobs  *jobSettings // nil in a plan with events
 	steps []step
 }
 
 func (p plan) String() string {
 	lines := []string{fmt.Sprintf("%+v", p.settings)}
+	if p.jobs != nil {
+		lines[0] = fmt.Sprintf("Replicas:%d %+v", p.Replicas, *p.jobs)
+	}
 	for _, s := range p.steps {
 		fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", s), "{}"))
 		lines = append(lines, strings.Join(slices.DeleteFunc(fields, func(f string) bool {
@@ -125,15 +132,19 @@ func (c chooser) among(names ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !c.has[name] })
 }
 
-// choose returns the plan of a seed. The entries of forced override the seed's choice of features.
-func choose(seed uint64, names []string, forced map[string]bool) plan {
+// newChooser chooses a seed's features. The entries of forced override that choice.
+func newChooser(seed uint64, features map[string]int, forced map[string]bool) chooser {
 	c := chooser{rand.New(rand.NewPCG(seed, 0)), map[string]bool{}}
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(features)) {
 		c.has[name] = c.IntN(100) < features[name]
 		if has, ok := forced[name]; ok {
 			c.has[name] = has
 		}
 	}
+	return c
+}
+
+func (c chooser) eventPlan() plan {
 	p := plan{settings: c.settings()}
 	for range 3 + c.IntN(4) {
 		p.steps = append(p.steps, c.episode(p.settings)...)

@@ -80,7 +80,7 @@ func (w *world) start(place int, release versions) {
 	r.alive, r.crash = context.WithCancel(w.ctx)
 	var ctx context.Context
 	ctx, r.stop = context.WithCancel(r.alive)
-	config := w.config(r)
+	config := w.workload.config(r)
 	config.Metrics = r
 	w.locked(func() {
 		w.replicas[place], w.running = r, append(w.running, r)

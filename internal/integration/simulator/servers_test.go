@@ -31,14 +31,14 @@ import (
 const effectTable = "CREATE TABLE effect (seq SERIAL, invocation INTEGER)"
 
 func TestServersPostgreSQL(t *testing.T) {
-	inRealTime(t, 3, engine{
+	inRealTime(t, eventPlans, 3, engine{
 		create:   createPostgreSQL(fixtures.Schema("postgresql/prefixed")),
 		newStore: openPgx,
 	})
 }
 
 func TestServersDatabaseSQL(t *testing.T) {
-	inRealTime(t, 24, engine{
+	inRealTime(t, eventPlans, 24, engine{
 		// The fixture reconciles the table charges.
 		create: createPostgreSQL(fixtures.Schema("postgresql/databasesql") +
 			"; CREATE TABLE charges (id uuid, created_at timestamptz)"),
@@ -50,12 +50,8 @@ func TestServersDatabaseSQL(t *testing.T) {
 }
 
 func TestServersMySQL(t *testing.T) {
-	inRealTime(t, 6, engine{
-		create: func(t *testing.T) address {
-			database := mysqlenv.Migrated(t, fixtures.Schema("mysql/prefixed")+effectTable)
-			d := database.Open(t).Driver()
-			return address{connect: func() (driver.Conn, error) { return d.Open(database.DSN) }}
-		},
+	inRealTime(t, eventPlans, 6, engine{
+		create: createMySQL("mysql/prefixed"),
 		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 			s := mysql.NewStore(p.db)
 			return mysqlStore{s, p, hooksOf[*sql.Tx](w, s)}
@@ -65,7 +61,7 @@ func TestServersMySQL(t *testing.T) {
 
 // inRealTime runs one in divisor of the seeds, and does not shorten the plans that fail. The plans
 // mostly wait, so the server's connections limit how many run at once, and -parallel does not.
-func inRealTime(t *testing.T, divisor uint64, e engine) {
+func inRealTime(t *testing.T, plans family, divisor uint64, e engine) {
 	t.Parallel()
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -74,13 +70,13 @@ func inRealTime(t *testing.T, divisor uint64, e engine) {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, e, seed) })
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { runOnServer(t, plans, e, seed) })
 		})
 	}
 }
 
-func runOnServer(t *testing.T, e engine, seed uint64) {
-	p := planOf(t, seed)
+func runOnServer(t *testing.T, plans family, e engine, seed uint64) {
+	p := plans.planOf(t, seed)
 	p.Stores = min(p.Stores, 2) // a server's connections are limited
 	defer func() {
 		if t.Failed() {
@@ -89,6 +85,14 @@ func runOnServer(t *testing.T, e engine, seed uint64) {
 	}()
 	if f := run(t, e, p); f != nil {
 		t.Errorf("seed %d fails the check %q: %s", seed, f.check, f.reason)
+	}
+}
+
+func createMySQL(fixture string) func(*testing.T) address {
+	return func(t *testing.T) address {
+		database := mysqlenv.Migrated(t, fixtures.Schema(fixture)+effectTable)
+		d := database.Open(t).Driver()
+		return address{connect: func() (driver.Conn, error) { return d.Open(database.DSN) }}
 	}
 }
 
@@ -107,6 +111,15 @@ func createPostgreSQL(schema string) func(*testing.T) address {
 
 // openPgx is the opener of a store on pgx.
 func openPgx(w *world, name string, shared *stores.Database) (store, error) {
+	pool, err := w.pgxPool(name, shared)
+	if err != nil {
+		return nil, err
+	}
+	s := postgres.NewStore(pool)
+	return pgxStore{s, pool, hooksOf[pgx.Tx](w, s)}, nil
+}
+
+func (w *world) pgxPool(name string, shared *stores.Database) (*pgxpool.Pool, error) {
 	found, _ := links.Load(name)
 	l := found.(*link)
 	var pool *pgxpool.Pool
@@ -128,8 +141,7 @@ func openPgx(w *world, name string, shared *stores.Database) (store, error) {
 		return nil, err
 	}
 	w.t.Cleanup(pool.Close)
-	s := postgres.NewStore(pool)
-	return pgxStore{s, pool, hooksOf[pgx.Tx](w, s)}, nil
+	return pool, nil
 }
 
 // addFaults gives a pool's connections the link's faults. It recognises the reply to a commit by

@@ -23,37 +23,55 @@ var (
 		"features that every plan has, or lacks if they start with a minus, such as set,-crash")
 )
 
-// planOf returns the plan of a seed, with the features that the flags ask for.
-func planOf(t *testing.T, seed uint64) plan {
-	names, has := slices.Sorted(maps.Keys(features)), map[string]bool{}
+// family is a kind of plan.
+type family struct {
+	name     string
+	features map[string]int
+	choose   func(chooser) plan
+}
+
+var (
+	eventPlans = family{"events", features, chooser.eventPlan}
+	jobPlans   = family{"jobs", jobFeatures, chooser.jobPlan}
+)
+
+// planOf returns the plan of a seed, with those features of the family that the flags ask for.
+func (f family) planOf(t *testing.T, seed uint64) plan {
+	has := map[string]bool{}
 	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
 		name, lacks := strings.CutPrefix(word, "-")
-		if features[name] == 0 {
-			t.Fatalf("unknown feature %q; choose from %v", name, names)
+		if features[name]+jobFeatures[name] == 0 {
+			t.Fatalf("unknown feature %q; plans with %s have %v",
+				name, f.name, slices.Sorted(maps.Keys(f.features)))
 		}
 		has[name] = !lacks
 	}
-	return choose(seed, names, has)
+	return f.choose(newChooser(seed, f.features, has))
 }
 
 func TestSimulation(t *testing.T) {
 	if info, _ := debug.ReadBuildInfo(); !strings.Contains(info.String(), "synctests") {
 		t.Skip("without -tags synctests, the Kafka client's locks can stop the simulated clock")
 	}
+	t.Run(eventPlans.name, func(t *testing.T) { inSimulatedTime(t, eventPlans, onSQLite) })
+	t.Run(jobPlans.name, func(t *testing.T) { inSimulatedTime(t, jobPlans, jobsOnSQLite) })
+}
+
+func inSimulatedTime(t *testing.T, plans family, e engine) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			try := func(p plan) (f *failure) {
 				defer time.AfterFunc(eventually.Patience, func() { reportHang(seed) }).Stop()
-				synctest.Test(t, func(t *testing.T) { f = run(t, onSQLite, p) })
+				synctest.Test(t, func(t *testing.T) { f = run(t, e, p) })
 				return f
 			}
-			p := planOf(t, seed)
+			p := plans.planOf(t, seed)
 			if f := try(p); f != nil {
 				p, f = shorten(p, f, try)
 				t.Errorf("seed %d fails the check %q: %s\n\t%v\nTo repeat it: "+
-					"make simulate SEED=%[1]d SEEDS=1 FEATURES=%[5]s",
-					seed, f.check, f.reason, p, *forced)
+					"make simulate PLANS=%[6]s SEED=%[1]d SEEDS=1 FEATURES=%[5]s",
+					seed, f.check, f.reason, p, *forced, plans.name)
 			}
 		})
 	}
@@ -73,7 +91,8 @@ func shorten(p plan, f *failure, try func(plan) *failure) (plan, *failure) {
 	for size := len(p.steps) / 2; size > 0; size /= 2 {
 		for end := len(p.steps); end > 0 && runs > 0; end -= size {
 			runs--
-			shorter := plan{p.settings, slices.Delete(slices.Clone(p.steps), max(0, end-size), end)}
+			shorter := p
+			shorter.steps = slices.Delete(slices.Clone(p.steps), max(0, end-size), end)
 			if again := try(shorter); again != nil && again.check == f.check {
 				p, f = shorter, again
 			}

@@ -124,7 +124,8 @@ type engine struct {
 	simulated bool
 	// create returns the address of a new database with the tables.
 	create   func(*testing.T) address
-	newStore opener
+	newStore opener                                            // for plans with events
+	newApp   func(w *jobWorld, link string, c *catalogue) *app // for plans with jobs
 }
 
 // opener returns a store that connects through the named link. In a service with several stores,
@@ -160,15 +161,19 @@ func asEvents[E any](things []thing) (events []E) {
 	return events
 }
 
-var onSQLite = engine{
-	simulated: true,
-	create: func(t *testing.T) address {
+func createSQLite(fixture string) func(*testing.T) address {
+	return func(t *testing.T) address {
 		f := newFile(t)
-		_, err := f.writer.run(statement{text: fixtures.Schema("sqlite/prefixed") +
+		_, err := f.writer.run(statement{text: fixtures.Schema(fixture) +
 			"; CREATE TABLE effect (seq INTEGER PRIMARY KEY, invocation INTEGER)"})
 		must(t, err)
 		return address{connect: func() (driver.Conn, error) { return &fileConn{file: f}, nil }}
-	},
+	}
+}
+
+var onSQLite = engine{
+	simulated: true,
+	create:    createSQLite("sqlite/prefixed"),
 	newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 		// A generated store runs one transaction at a time, so each needs a store of its own.
 		return sqliteStore{sqlite.NewStore(p.db), p,

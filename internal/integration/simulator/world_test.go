@@ -11,17 +11,29 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
 // failure is the first check that a run broke.
 type failure struct{ check, reason string }
 
+// workload is what differs between the families of plans. A world is the workload of events.
+type workload interface {
+	setUp()
+	// config returns the configuration of a replica, or of the operator's commands if that is nil.
+	config(*replica) service.Config
+	do(step)
+	checkQuiet()
+	settle()
+}
+
 // world is one run of a plan.
 type world struct {
 	t *testing.T
 	engine
 	settings
+	workload   workload
 	log        *slog.Logger
 	ctx        context.Context // ends with the run, or with its first failure
 	end        context.CancelFunc
@@ -102,16 +114,20 @@ func run(t *testing.T, e engine, p plan) *failure {
 	defer w.background.Wait()
 	defer w.producing.Wait()
 	defer w.end()
-	w.setUp()
+	w.workload = w
+	if p.jobs != nil {
+		w.workload = newJobWorld(w, *p.jobs)
+	}
+	w.workload.setUp()
 	for _, s := range p.steps {
 		if w.ctx.Err() == nil {
 			w.log.Debug("step", "step", s)
-			w.do(s)
+			w.workload.do(s)
 			w.pass(s.Then)
 		}
 	}
-	w.checkQuiet()
-	w.settle()
+	w.workload.checkQuiet()
+	w.workload.settle()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.failure
@@ -173,14 +189,7 @@ func (w *world) do(s step) {
 	case "repair":
 		w.repair(s.Key)
 	case "database", "commits", "broker", "acks":
-		w.upset(s.For)
-		if s.Do == "database" || s.Do == "commits" {
-			w.locked(func() { w.databaseCalm = w.calm })
-		}
-		map[string]*period{
-			"database": &w.databases[s.N%w.Stores].outage, "commits": &w.lostCommits,
-			"broker": &w.brokerOutage, "acks": &w.lostReplies,
-		}[s.Do].start(w.scaled(s.For))
+		w.interrupt(s)
 		w.postHealthy()
 	case "crash":
 		w.crash(w.replica(place))
@@ -198,6 +207,18 @@ func (w *world) do(s step) {
 	default:
 		w.command(s)
 	}
+}
+
+// interrupt starts an outage, or a period in which replies are lost.
+func (w *world) interrupt(s step) {
+	w.upset(s.For)
+	if s.Do == "database" || s.Do == "commits" {
+		w.locked(func() { w.databaseCalm = w.calm })
+	}
+	map[string]*period{
+		"database": &w.databases[s.N%w.Stores].outage, "commits": &w.lostCommits,
+		"broker": &w.brokerOutage, "acks": &w.lostReplies,
+	}[s.Do].start(w.scaled(s.For))
 }
 
 // upset notes trouble of the given length, which may delay any event and repeat its delivery.

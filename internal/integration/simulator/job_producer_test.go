@@ -1,0 +1,235 @@
+package simulator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+)
+
+var errAborted = errors.New("the application rolls back")
+
+// transact runs a business transaction, which commits unless the step says otherwise.
+func (w *jobWorld) transact(s step, f func(ctx context.Context, tx any) error) {
+	err := w.operator.atomically(w.ctx, func(ctx context.Context, tx any) error {
+		if err := f(ctx, tx); err != nil || s.With != "abort" {
+			return err
+		}
+		return errAborted
+	})
+	w.locked(func() {
+		// A transaction that changes jobs takes locks, as does an enqueue of release 29beab3b, so
+		// a server may end it to resolve a deadlock.
+		victim := (s.Do != "enqueue" || w.Previous) &&
+			strings.Contains(strings.ToLower(fmt.Sprint(err)), "deadlock")
+		if !errors.Is(err, errAborted) && !victim {
+			w.read(err)
+		}
+		w.readWrites()
+	})
+}
+
+// newJob records that an enqueue begins, and returns the options for it.
+func (w *jobWorld) newJob(s step, parent *job) (*job, []jobs.Option) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.readWrites()
+	j, when := w.describe(s)
+	j.N, j.began, j.parent = int64(len(w.jobs)), w.now(), parent
+	w.jobs = append(w.jobs, j)
+	for _, twin := range w.jobsWhere(j.isTwin) { // either may be brought forward for the other
+		twin.earliest = earlier(twin.earliest, j.due)
+		if !w.simulated || twin.done == 0 && !twin.dead() && !twin.duplicate && twin.started == 0 {
+			j.earliest = earlier(j.earliest, twin.earliest)
+		}
+	}
+	options := []jobs.Option{when, jobs.WithHeader("by", j.By)}
+	switch s.With {
+	case "high", "low":
+		options = append(options, jobs.WithPriority(s.With))
+	case "retain":
+		options = append(options, jobs.Retain(retention))
+	}
+	return j, options
+}
+
+// describe returns the job that a step asks for, and the option for its due time.
+func (w *jobWorld) describe(s step) (*job, jobs.Option) {
+	j := &job{task: task{Kind: s.Kind, By: s.Key}, with: s.With, fault: s.Fault}
+	at := time.Now().Add(w.scaled(s.For))
+	j.due = latest(at, time.Now())
+	if s.For > 0 {
+		j.earliest = at
+	}
+	if s.Kind == "period" {
+		j.window = at.Truncate(window)
+		return j, jobs.At(at)
+	}
+	return j, jobs.After(w.scaled(s.For))
+}
+
+func earlier(a, b time.Time) time.Time {
+	return slices.MinFunc([]time.Time{a, b}, time.Time.Compare)
+}
+
+// enqueued records the result of an enqueue in the transaction that made it.
+func (w *jobWorld) enqueued(ctx context.Context, tx any, j *job, ref jobs.Ref) error {
+	var waitingTwin *job
+	w.locked(func() {
+		if worker := w.noteEnqueue(j, ref); worker.waiting() && worker.started == 0 {
+			waitingTwin = worker
+		}
+	})
+	return w.insert(ctx, tx, func() {
+		j.committed = w.now()
+		if waitingTwin != nil && j.unique() != "period" && !waitingTwin.unsure {
+			waitingTwin.due = earlier(waitingTwin.due, j.due)
+		}
+	})
+}
+
+func (w *jobWorld) enqueue(ctx context.Context, a *app, tx any, s step, parent *job) error {
+	j, options := w.newJob(s, parent)
+	ref, err := jobs.Enqueue(ctx, a.store, tx, j.task, options...)
+	if err != nil {
+		return err
+	}
+	return w.enqueued(ctx, tx, j, ref)
+}
+
+// produce runs a step that enqueues jobs.
+func (w *jobWorld) produce(s step) {
+	a, unique := w.operator, kinds[s.Kind].Unique != ""
+	if s.With == "previous" && s.Kind != "period" { // that release has other windows
+		a = w.previous
+	}
+	w.transact(s, func(ctx context.Context, tx any) error {
+		if !unique && s.N > 1 {
+			return w.enqueueMany(ctx, a, tx, s)
+		} else if !unique && s.With == "id" {
+			return w.enqueueTwice(ctx, tx, s)
+		}
+		err := w.enqueue(ctx, a, tx, s, nil)
+		// On a server, a twin can commit and runners can work while this transaction is open.
+		if !w.simulated && (s.With == "overlap" || s.N > 1) && a == w.operator {
+			w.produce(step{Do: s.Do, Kind: s.Kind, Key: s.Key})
+			w.pass(tick)
+		}
+		return err
+	})
+}
+
+// enqueueMany enqueues N jobs, of which the first two have the fault.
+func (w *jobWorld) enqueueMany(ctx context.Context, a *app, tx any, s step) error {
+	all, tasks := make([]*job, s.N), make([]task, s.N)
+	var options []jobs.Option
+	for i := range all {
+		if i == 2 {
+			s.Fault = ""
+		}
+		all[i], options = w.newJob(s, nil)
+		w.locked(func() { all[i].began, tasks[i] = all[0].began, all[i].task })
+	}
+	refs, err := jobs.EnqueueMany(ctx, a.store, tx, tasks, options...)
+	for i, ref := range refs {
+		err = errors.Join(err, w.enqueued(ctx, tx, all[i], ref))
+	}
+	return err
+}
+
+// enqueueTwice enqueues two jobs with one id.
+func (w *jobWorld) enqueueTwice(ctx context.Context, tx any, s step) error {
+	id := uuid.New()
+	for _, want := range []jobs.Ref{{ID: id}, {ID: id, Duplicate: true}} {
+		j, options := w.newJob(s, nil)
+		options = append(options, jobs.WithID(id))
+		ref, err := jobs.Enqueue(ctx, w.operator.store, tx, j.task, options...)
+		if err == nil && ref != want {
+			w.locked(func() { w.fail("unique", "%v was enqueued as %v, want %v", j, ref, want) })
+		}
+		if err = cmp.Or(err, w.enqueued(ctx, tx, j, ref)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// target returns the target of a change, with the live jobs that it selects. It also notes what the
+// change is about to allow.
+func (w *jobWorld) target(s step) (_ jobs.Target, selected []*job, want jobs.Matched) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.observeJobs()
+	like, when := w.describe(s)
+	target, scope := jobs.ByUnique(like.task, when), w.jobsWhere(like.isTwin)
+	if like.unique() == "" || s.With == "id" && s.Do != "replace" && w.simulated {
+		target = jobs.ByID(uuid.Max)
+		scope = w.jobsWhere(
+			func(j *job) bool { return j.Kind == s.Kind && j.By == s.Key && j.live() })
+		if len(scope) > 0 {
+			scope = scope[s.N%len(scope):][:1]
+			target = jobs.ByID(scope[0].id)
+		}
+	}
+	for _, j := range scope {
+		if s.Do == "reschedule" {
+			j.earliest = earlier(j.earliest, like.due)
+		} else if s.With != "abort" && (j.live() || !w.simulated) {
+			j.cancellable = true
+			w.waive(j)
+		}
+		if j.waiting() {
+			selected, want.Waiting = append(selected, j), want.Waiting+1
+		} else if j.live() {
+			want.Running++
+			if s.Do != "reschedule" {
+				selected = append(selected, j)
+			}
+		}
+	}
+	return target, selected, want
+}
+
+// changeInTx cancels, replaces or reschedules jobs.
+func (w *jobWorld) changeInTx(ctx context.Context, tx any, s step) (err error) {
+	if w.Previous && kinds[s.Kind].Unique != "" { // that release's jobs can lose their identity
+		return nil
+	}
+	target, selected, want := w.target(s)
+	like, when := w.describe(s)
+	store, got := w.operator.store, want
+	switch s.Do {
+	case "cancel":
+		got, err = jobs.CancelTx(ctx, store, tx, target)
+	case "reschedule":
+		got, err = jobs.RescheduleTx(ctx, store, tx, target, when)
+	case "replace":
+		s.With = "replace"
+		j, options := w.newJob(s, nil)
+		var ref jobs.Ref
+		if ref, err = jobs.ReplaceTx(ctx, store, tx, target, j.task, options...); err == nil {
+			err = w.enqueued(ctx, tx, j, ref)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return w.insert(ctx, tx, func() {
+		if w.simulated && got != want {
+			w.fail("command", "%s matched %+v, want %+v: %v", s.Do, got, want, selected)
+		}
+		for _, j := range selected {
+			if s.Do != "reschedule" {
+				j.cancelled, j.stopBy, j.withdrawn = w.now(), time.Now().Add(lease/2), true
+			} else if w.simulated {
+				j.earliest, j.due = like.due, like.due
+			}
+		}
+	})
+}

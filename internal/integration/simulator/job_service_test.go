@@ -1,0 +1,200 @@
+package simulator
+
+import (
+	"context"
+	"database/sql"
+	"net/http"
+	"slices"
+	"time"
+
+	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
+	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/service"
+)
+
+const (
+	lease      = 30 * time.Second
+	jobTimeout = 50 * time.Second
+	// txTimeout is for handlers in a transaction, which hold up their process on SQLite.
+	txTimeout  = 2 * time.Second
+	maxBackoff = 2 * time.Minute
+	ratePeriod = 10 * time.Second
+	retention  = 40 * time.Second // of the jobs that ask for one
+	window     = 2 * time.Minute  // of the kind period, and between the schedule's ticks
+)
+
+var queues = []string{"loose", "ordered"}
+
+var kinds = map[string]jobs.Type{
+	"plain":      {Queue: "loose"},
+	"pending":    {Queue: "loose", Unique: "pending"},
+	"unfinished": {Queue: "loose", Unique: "unfinished"},
+	"period":     {Queue: "loose", Unique: "period", UniquePeriod: window},
+	"finish":     {Queue: "loose", Unique: "unfinished", Answers: []string{"declined"}},
+	"keyed":      {Queue: "ordered", Keyed: true},
+	"grant":      {Queue: "ordered", Keyed: true, Unique: "pending"},
+	"revoke":     {Queue: "ordered", Keyed: true, Unique: "unfinished"},
+}
+
+// task is the arguments and the result of a job. By is the key and the unique field, if the kind
+// has them.
+type task struct {
+	Kind string `json:"kind"`
+	By   string `json:"by"`
+	N    int64  `json:"n"`
+}
+
+func (a task) OutboxJob() jobs.Spec {
+	t := kinds[a.Kind]
+	t.Name, t.Version, t.Args = a.Kind, 1, task{}
+	t.PublicArgs = []string{"kind", "by", "n"}
+	t.PublicResult = t.PublicArgs
+	return jobs.Spec{Type: &t, Key: a.key(), Unique: []string{a.By}}
+}
+
+func (a task) queue() string  { return kinds[a.Kind].Queue }
+func (a task) unique() string { return kinds[a.Kind].Unique }
+
+func (a task) key() string {
+	if kinds[a.Kind].Keyed {
+		return a.By
+	}
+	return ""
+}
+
+// catalogue replaces a fixture's declarations with those of the plan. A store embeds it beside a
+// struct with the generated store, whose methods lie deeper and so are overridden.
+type catalogue struct {
+	types    []*jobs.Type
+	handlers binding.Set
+	db       jobstore.DB
+}
+
+func (c *catalogue) JobTypes() []*jobs.Type        { return slices.Clone(c.types) }
+func (c *catalogue) DeclaredHandlers() binding.Set { return c.handlers }
+func (c *catalogue) JobStore() jobstore.DB         { return c.db }
+
+type jobStore interface {
+	service.Store
+	jobs.Store
+}
+
+// txStore adds the methods that depend on the driver.
+type txStore[Tx any] interface {
+	jobStore
+	idempotency.Store[Tx]
+	Atomically(context.Context, func(context.Context, Tx) error) error
+}
+
+// app is the application in one process, with the driver's transaction type hidden.
+type app struct {
+	*catalogue
+	replica    *replica // nil for the operator and the producer
+	store      jobStore
+	atomically func(context.Context, func(ctx context.Context, tx any) error) error
+	endpoints  map[string]http.Handler
+}
+
+func appOf[Tx any](w *jobWorld, s txStore[Tx]) *app {
+	a := &app{store: s}
+	a.atomically = func(ctx context.Context, f func(context.Context, any) error) error {
+		return s.Atomically(ctx, func(ctx context.Context, tx Tx) error { return f(ctx, tx) })
+	}
+	a.endpoints = endpointsOf(w, a, s)
+	return a
+}
+
+var jobsOnSQLite = engine{
+	simulated: true,
+	create:    createSQLite("sqlite/payments"),
+	newApp: func(w *jobWorld, link string, c *catalogue) *app {
+		s := sqlite.NewStore(w.pool(link))
+		c.db = s.JobStore()
+		return appOf[*sql.Tx](w, struct {
+			pollingStore
+			*catalogue
+		}{pollingStore{s}, c})
+	},
+}
+
+// pollingStore does not watch the file for commits, which would take a query every 2 ms.
+type pollingStore struct{ *sqlite.Store }
+
+func (pollingStore) Listen(context.Context, storage.ListenParams) (storage.ListenResult, error) {
+	return storage.ListenResult{}, storage.ErrUnsupported
+}
+
+// openApp does the work of generated code for a replica, or for the operator if r is nil.
+func (w *jobWorld) openApp(r *replica, previous bool) *app {
+	c := &catalogue{handlers: binding.Set{Service: sqlite.Service}}
+	a := w.newApp(w, w.link(w.databases[0], r), c)
+	a.catalogue, a.replica = c, r
+	if previous {
+		c.db = jobtest.Previous(c.db)
+	}
+	for _, name := range queues {
+		q := w.queue(a, name)
+		for _, route := range q.Routes {
+			c.types = append(c.types, route.Type)
+		}
+		c.handlers.AddQueue(name, name, true, q)
+	}
+	return a
+}
+
+func (w *jobWorld) queue(a *app, name string) jobs.Queue {
+	q := jobs.Queue{Name: name, Workers: w.Workers, Limit: w.Limit, DeadRetention: w.DeadRetention}
+	if w.Rate > 0 {
+		q.Rate = jobs.Rate{Jobs: w.Rate, Per: w.scaled(ratePeriod)}
+	}
+	for kind, t := range kinds {
+		if t.Queue == name {
+			q.Routes = append(q.Routes, w.route(a, kind))
+		}
+	}
+	if w.Missed != "" && name == queues[0] {
+		q.Routes = append(q.Routes, w.scheduleRoute(a))
+	}
+	return q
+}
+
+func (w *jobWorld) route(a *app, kind string) jobs.Route {
+	r := jobs.Route{Type: task{Kind: kind}.OutboxJob().Type}
+	if w.Hooks {
+		r.Type.OnDead = true
+		r.OnDead = func(ctx context.Context, tx any, _ jobs.Info, t jobs.Args, d jobs.Death) error {
+			return w.onDead(ctx, a, tx, t.(task), d)
+		}
+	}
+	if !slices.Contains(w.InTx, kind) {
+		r.Run = func(ctx context.Context, job *jobs.Attempt, args jobs.Args) error {
+			return w.attempt(ctx, a, job.Info, args,
+				func(c *call) error { return w.runOutsideTx(c, job) })
+		}
+		return r
+	}
+	r.Type.Timeout = txTimeout
+	r.RunTx = func(ctx context.Context, tx any, job jobs.Info, args jobs.Args) (any, error) {
+		return args, w.attempt(ctx, a, job, args, func(c *call) error { return w.runInTx(c, tx) })
+	}
+	return r
+}
+
+func (w *jobWorld) config(r *replica) service.Config {
+	a := w.operator
+	if r != nil {
+		a = w.openApp(r, w.Previous && r.place == 1)
+		w.locked(func() { w.apps[r.place] = a })
+	}
+	return service.Config{Logger: w.log, Store: a.store, Handlers: a.handlers, Jobs: jobs.Config{
+		Lease: w.scaled(lease), Timeout: w.scaled(jobTimeout), DrainTimeout: w.scaled(2 * tick),
+		MaxAttempts:   w.Attempts,
+		MinRetryDelay: w.scaled(w.Backoff), MaxRetryDelay: w.scaled(maxBackoff),
+		PollInterval: w.scaled(tick), // polls take most of a simulation's CPU time
+	}}
+}
