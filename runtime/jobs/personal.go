@@ -3,12 +3,14 @@ package jobs
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/deathhook"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 )
 
 func init() {
 	scrub.Constant(expiredText, dyingText[:len(dyingText)-len(": ")], errTxEnded.Error(),
 		errTxTooLong.Error(), errNoResult.Error(), errGoexit.Error(), ErrCancelled.Error(),
+		deathhook.FailedText,
 		ErrLeaseLost.Error(), ErrShutdown.Error())
 }
 

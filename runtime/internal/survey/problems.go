@@ -204,6 +204,10 @@ func (q Queue) problems() (all []Problem) {
 		add(q.awaitingRetry.describe("retrying jobs"), "jobs run-now --queue", "&state=retrying")
 		all[len(all)-1].Error = q.awaitingRetry.Error
 	}
+	if q.failingHooks.Count > 0 {
+		add(q.failingHooks.describe("cancelled jobs whose death handler is failing")+
+			"; the log has the errors", "jobs list --state cancelled --queue", "&state=cancelled")
+	}
 	if id := q.postponedJob; id != (outbox.ID{}) {
 		all = append(all, Problem{
 			Reason:  "a job has been snoozing or retrying for " + operation.Age(q.Postponed),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/deathhook"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
@@ -21,12 +22,13 @@ type Queue struct {
 	jobs.Backlog // of all its types
 	Seen         Presence
 	Paused       bool
-	Retrying     Rows // the ready and running jobs that have failed before
+	Retrying     Rows // the ready and running jobs that have failed before, and failingHooks
 	// Postponed is the longest time since an unfinished job first snoozed or failed.
 	Postponed time.Duration
 
 	postponedJob  outbox.ID // that job, if the time exceeds longPostponed
-	awaitingRetry Rows      // those of them that are not running
+	awaitingRetry Rows      // the retrying jobs that are ready
+	failingHooks  Rows      // the cancelled jobs whose death handler has failed
 }
 
 // Schedule is the state of a scheduled job.
@@ -69,6 +71,9 @@ func (r *Reader) readJobs(
 			return err
 		}
 		if err := q.readRetrying(ctx, &r.Census, store, s.Now, limit); err != nil {
+			return err
+		}
+		if err := q.readFailingHooks(ctx, store.JobStore()); err != nil {
 			return err
 		}
 		s.Queues = append(s.Queues, q)
@@ -143,6 +148,20 @@ func (q *Queue) readRetrying(
 		}
 	}
 	return nil
+}
+
+func (q *Queue) readFailingHooks(ctx context.Context, db jobstore.DB) error {
+	if db.Editor() == nil || q.Cancelled == 0 {
+		return nil
+	}
+	failing, err := deathhook.Failing(ctx, db.Editor(), q.Queue)
+	if len(failing) > 0 {
+		age := failing[0].Now.Sub(failing[0].AvailableAt)
+		q.failingHooks = Rows{Count: len(failing), Oldest: age}
+		q.Retrying.Count += len(failing)
+		q.Retrying.Oldest = max(q.Retrying.Oldest, age)
+	}
+	return err
 }
 
 // longPostponed is how long a job may snooze or retry before that is reported. The alert
