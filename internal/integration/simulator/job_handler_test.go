@@ -235,7 +235,7 @@ func (w *jobWorld) onDead(ctx context.Context, a *app, tx any, t task, death job
 	j.hookCalls++
 	fails, answers := j.with == "hook" && j.hookCalls%2 == 1, w.Answers && j.Kind == "finish"
 	if fails || j.unsure {
-		j.due = time.Now().Add(time.Minute)
+		j.due = latest(j.due, time.Now().Add(time.Minute))
 	}
 	w.mu.Unlock()
 	err := w.write(ctx, a, tx, func() {
