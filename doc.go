@@ -20,6 +20,7 @@
 //	idempotency      has endpoints' middleware, clients and errors
 //	payload          has the field types and JSON encoding of payloads
 //	reconcile        finds rows that were written without their event
+//	erase            removes one person's data
 //	health           has probes for programs that do not use service
 //
 // Transports and telemetry:

@@ -128,6 +128,7 @@ func (w *jobWorld) runOutsideTx(c *call, attempt *jobs.Attempt) error {
 	case "frozen": // it ignores its context, and tries to complete after losing the lease
 		ctx, work = context.WithoutCancel(ctx), jobTimeout+lease+2*tick
 		w.locked(func() { j.unsure = true })
+		defer w.locked(func() { j.unsure = true }) // the job may have been replayed meanwhile
 	}
 	if j.with == "checkpoints" {
 		if err := w.checkpoint(c, attempt); err != nil {

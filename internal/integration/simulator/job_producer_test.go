@@ -45,6 +45,9 @@ func (w *jobWorld) newJob(s step, parent *job) (*job, []jobs.Option) {
 	w.jobs = append(w.jobs, j)
 	for _, twin := range w.jobsWhere(j.isTwin) { // either may be brought forward for the other
 		twin.earliest = earlier(twin.earliest, j.due)
+		// A replacement that no runner has admitted yet also replaces a later twin.
+		j.cancellable = j.cancellable ||
+			twin.with == "replace" && twin.contested && twin.started == 0
 		if !w.simulated || twin.done == 0 && !twin.dead() && !twin.duplicate && twin.started == 0 {
 			j.earliest = earlier(j.earliest, twin.earliest)
 		}

@@ -89,6 +89,8 @@ func (w *world) start(place int, release versions) {
 		}
 	})
 	w.background.Go(func() {
+		// The replicas share a process id, so only their start times tell their reports apart.
+		w.pass(time.Duration(place) * time.Microsecond)
 		err := service.Run(ctx, config)
 		w.mu.Lock()
 		defer w.mu.Unlock()

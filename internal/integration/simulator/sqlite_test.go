@@ -45,10 +45,13 @@ func newFile(t *testing.T) *file {
 		must(t, err)
 		s.mu, s.prepared = mu, map[string]driver.Stmt{}
 		t.Cleanup(func() {
+			mu.Lock() // a store's timers can outlast its service
+			defer mu.Unlock()
 			for _, statement := range s.prepared {
 				_ = statement.Close()
 			}
 			_ = s.conn.Close()
+			s.conn = nil
 		})
 	}
 	return f
@@ -85,6 +88,9 @@ func (r *result) Next(row []driver.Value) error {
 func (s *session) run(st statement) (r result, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.conn == nil {
+		return r, errLost
+	}
 	prepared := s.prepared[st.text]
 	if prepared == nil {
 		// SQLite prepares a statement again for each call if a limit is a plain parameter.
