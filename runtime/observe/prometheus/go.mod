@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261226225509-a9e9df730e42
+	github.com/outboxgen/outboxgen v0.0.0-20261227060346-da838ddeb3c7
 	github.com/prometheus/client_golang v1.25.0
 )
 

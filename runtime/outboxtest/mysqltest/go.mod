@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226225509-a9e9df730e42
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261227060346-da838ddeb3c7
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261226225509-a9e9df730e42
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261227060346-da838ddeb3c7
 )
 
 require (

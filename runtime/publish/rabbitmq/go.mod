@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261226225509-a9e9df730e42
+require github.com/outboxgen/outboxgen v0.0.0-20261227060346-da838ddeb3c7
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
