@@ -33,6 +33,8 @@ type core struct {
 	// there are others now, or shards to take.
 	relays       atomic.Int64
 	shareChanged chan struct{}
+	// takeFailed is set while the relay may own shards that its ledger lacks.
+	takeFailed atomic.Bool
 }
 
 // charge counts an attempt of each item before it is made, so that it is counted even if it ends

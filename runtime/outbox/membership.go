@@ -107,6 +107,13 @@ func (m membership) renew(ctx, readCtx context.Context) error {
 		if readCtx.Err() != nil || counts.Relays < 1 {
 			return nil
 		}
+		// A take that lost its reply leaves shards that no relay reads and no other can take. Only
+		// a take without a limit is sure to find them. The surplus is given back below.
+		if m.takeFailed.Load() {
+			if err := m.take(ctx, counts.Shards); err != nil {
+				return err
+			}
+		}
 		fair := (counts.Shards + counts.Relays - 1) / counts.Relays
 		have := len(m.ledger.Kept())
 		if have < fair {
@@ -118,7 +125,8 @@ func (m membership) renew(ctx, readCtx context.Context) error {
 	})
 }
 
-func (m membership) take(ctx context.Context, n int) error {
+func (m membership) take(ctx context.Context, n int) (err error) {
+	defer func() { m.takeFailed.Store(err != nil) }()
 	taken, err := m.store.Take(ctx,
 		storage.TakeParams{Relay: m.id, Max: n, Held: m.ledger.Owned()})
 	owned := taken.Owned

@@ -1,12 +1,16 @@
 package outbox_test
 
 import (
+	"context"
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -43,4 +47,45 @@ func runUntilItHas(
 func untilItHas(t *testing.T, relay *outbox.Relay, shards int) {
 	t.Helper()
 	eventually.Equal(t, "the relay's shards", func() int { return relay.Stats().Shards }, shards)
+}
+
+// losesTake loses the reply to one Take, during which another relay joins.
+type losesTake struct {
+	*outboxtest.MemStore
+	joins chan storage.ID
+}
+
+func (s losesTake) Take(ctx context.Context, p storage.TakeParams) (storage.TakeResult, error) {
+	taken, err := s.MemStore.Take(ctx, p)
+	select {
+	case relay := <-s.joins:
+		_, err := s.Join(ctx, storage.JoinParams{Relay: relay, Lease: time.Hour})
+		return storage.TakeResult{}, errors.Join(err, errors.New("the reply was lost"))
+	default:
+		return taken, err
+	}
+}
+
+func TestShardsWhoseTakeLostItsReplyAreGivenBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := losesTake{outboxtest.NewMemStore(4), make(chan storage.ID, 1)}
+		leaving, joining := storage.ID{1}, storage.ID{2}
+		_, err := store.Join(t.Context(), storage.JoinParams{Relay: leaving, Lease: time.Hour})
+		relay, invalid := outbox.NewRelay(store, &outboxtest.RecordingPublisher{}, outbox.Config{})
+		if err != nil || invalid != nil {
+			t.Fatal(err, invalid)
+		}
+		defer servicetest.Go(t, relay.Run)()
+		synctest.Wait()
+		store.joins <- joining
+		if _, err := store.Leave(t.Context(), storage.LeaveParams{Relay: leaving}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute) // simulated
+		free, err := store.MemStore.Take(t.Context(), storage.TakeParams{Relay: joining, Max: 4})
+		if kept := relay.Stats().Shards; err != nil || kept != 2 || len(free.Owned) != 2 {
+			t.Errorf("%d shards are read and %d are free (%v), want 2 and 2",
+				kept, len(free.Owned), err)
+		}
+	})
 }
