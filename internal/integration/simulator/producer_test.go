@@ -60,7 +60,7 @@ func (w *world) add(e, original *event) {
 	for _, earlier := range w.events {
 		if w.outstanding(earlier) && earlier.lane == e.lane {
 			e.ahead++
-		} else if w.outstanding(earlier) {
+		} else if w.outstanding(earlier) || earlier.lane.unsure { // which may come again
 			e.beside++
 		}
 	}

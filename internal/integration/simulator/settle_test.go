@@ -22,6 +22,9 @@ func (w *world) settle() {
 		w.locked(func() {
 			w.observeAll()
 			for _, e := range w.events {
+				for _, r := range w.replicas { // an applied event may have been republished
+					unknown = unknown || e.lane.unsure && e.versions&r.release == 0
+				}
 				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
 					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
 					unknown = unknown ||
