@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261227060346-da838ddeb3c7
+	github.com/outboxgen/outboxgen v0.0.0-20261227062818-40fd1f5e0408
 )
 
 require (
