@@ -193,6 +193,9 @@ func (w *world) checkReplays(l *lane) {
 				requested |= versions(row.Version)
 			}
 		}
+		for _, r := range w.replicas { // missed does not follow deploys once a handler has committed
+			requested &= r.release
+		}
 		ready := e == first && requested&^e.missed != 0 && w.paused.IsZero() && !l.unsure &&
 			!slices.ContainsFunc(l.events, func(e *event) bool { return e.running > 0 })
 		if !ready || e.replayDue.IsZero() {

@@ -24,6 +24,10 @@ func (w *world) settle() {
 			for _, e := range w.events {
 				for _, r := range w.replicas { // an applied event may have been republished
 					unknown = unknown || e.lane.unsure && e.versions&r.release == 0
+					for _, row := range e.rows { // or parked, if its handler committed
+						unknown = unknown || e.applied() && row.Replaying && row.Replays > 0 &&
+							versions(row.Version)&r.release == 0
+					}
 				}
 				if !w.ended(e) || len(e.rows) > 0 || e.inOutbox {
 					left = append(left, fmt.Sprint(e, " listed as ", e.rows))
