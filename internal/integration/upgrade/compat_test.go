@@ -103,8 +103,8 @@ func TestTheServerTakesTheReleasesQueriesOnTodaysTables(t *testing.T) {
 }
 
 // TestWhatTodaysCodeNeedsOfTheNextTables lists the queries that fail on the tables of the previous
-// release, which is why the tables are migrated first. Enqueue needs none of them, except in
-// Transact.
+// release, which is why the tables are migrated first. Enqueueing one event needs none of them,
+// except in Transact.
 func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -132,9 +132,9 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	if got := w.refused(today); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	for _, n := range []int64{1, 100} { // by INSERT, and by COPY
-		w.inTx(func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, n, 0, n) })
-	}
+	w.inTx(func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, 1, 0, 1) })
+	w.migrate(latest)
+	w.inTx(func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, 100, 0, 100) })
 	if n := w.count(`SELECT count(*) FROM outbox`); n != 101 {
 		t.Errorf("got %d events, want 101", n)
 	}
