@@ -23,11 +23,13 @@ function switchTheme() {
 
 // show replaces the page's content, keeping the focus and the tables' scroll positions.
 function show(page) {
-  const focused = one("#content a:focus")?.getAttribute("href");
+  const focused = one("#content a:focus");
   const offsets = all(".scroll").map((table) => table.scrollLeft);
   one("#content").replaceChildren(...page.querySelector("#content").childNodes);
   all(".scroll").forEach((table, i) => { table.scrollLeft = offsets[i] ?? 0; });
-  const link = all("#content a").find((a) => a.getAttribute("href") === focused);
+  // A problem can link to the same page as a table's row.
+  const link = all("#content a").find((a) =>
+    ["href", "data-row"].every((name) => a.getAttribute(name) === focused?.getAttribute(name)));
   (link ?? one("#content [autofocus]"))?.focus({ preventScroll: true });
   document.title = page.title;
   document.body.dataset.poll = page.body.dataset.poll;
