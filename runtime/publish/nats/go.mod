@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261227062818-40fd1f5e0408
+	github.com/outboxgen/outboxgen v0.0.0-20261227065553-f8dc62042fba
 )
 
 require (
