@@ -193,7 +193,7 @@ func (w *world) checkReplays(l *lane) {
 				requested |= versions(row.Version)
 			}
 		}
-		for _, r := range w.replicas { // missed does not follow deploys once a handler has committed
+		for _, r := range w.replicas { // missed ignores deploys once a handler has committed
 			requested &= r.release
 		}
 		ready := e == first && requested&^e.missed != 0 && w.paused.IsZero() && !l.unsure &&
