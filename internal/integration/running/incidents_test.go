@@ -76,7 +76,8 @@ var incidents = map[string]func(*testing.T, *service){
 		s.migrate()
 		p := s.startReady()
 		p.charge(1, stuckHandler)
-		p.expectAlerts("ConsumerBehind")
+		// The second alert appears once the process has measured the running handler.
+		p.expectAlerts("ConsumerBehind( SlowHandler)?")
 	},
 	"ConsumerWithoutBroker": func(t *testing.T, s *service) {
 		s.migrate()
