@@ -14,7 +14,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/health"
-	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
+	"github.com/outboxgen/outboxgen/runtime/internal/offline"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -197,7 +197,7 @@ type call struct {
 	// With several stores, a command first runs without one to check its flags, and then once for
 	// each store.
 	parseOnly bool
-	member    *fleet.Store
+	member    *offline.Store
 }
 
 func newCall(config Config, p Process, command command) *call {

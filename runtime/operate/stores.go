@@ -11,9 +11,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
+	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
+	"github.com/outboxgen/outboxgen/runtime/internal/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
-	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -84,10 +84,10 @@ type notFound string
 
 func (e notFound) Error() string { return string(e) }
 
-// tour is a command that is being run on several stores. Its call has no store.
-type tour struct {
+// multiStoreCommand is a command that is being run on several stores. Its call has no store.
+type multiStoreCommand struct {
 	*call
-	fleet          *fleet.Fleet
+	stores         *offline.Stores
 	listed, chosen []stores.Location
 	retired        []string
 	timeout        time.Duration // for each store, or 0
@@ -106,7 +106,7 @@ func runOnStores(ctx context.Context, c *call) error {
 	if err := c.command.run(ctx, c); !errors.Is(err, errParsed) {
 		return err
 	}
-	t := &tour{call: c, timeout: f.timeout}
+	t := &multiStoreCommand{call: c, timeout: f.timeout}
 	if err := t.choose(ctx, f, reach); err != nil {
 		return fmt.Errorf("%s: %w", c.command.name, err)
 	}
@@ -114,7 +114,7 @@ func runOnStores(ctx context.Context, c *call) error {
 		t.timeout = cmp.Or(t.timeout, quickTimeout)
 	}
 	t.processes = sync.OnceValue(
-		func() []survey.Process { return t.fleet.Processes(ctx, t.listed) })
+		func() []survey.Process { return t.stores.Processes(ctx, t.listed) })
 	ctx = survey.WithProcesses(ctx, t.processes)
 	ctx = survey.WithPauses(ctx, sync.OnceValue(func() survey.Pauses { return t.pauses(ctx) }))
 	switch name := c.command.name; {
@@ -155,17 +155,19 @@ func (c *call) storeFlag() string {
 }
 
 // flagFor returns the flag that chooses the named stores.
-func (t *tour) flagFor(names []string) string {
+func (t *multiStoreCommand) flagFor(names []string) string {
 	if t.areAll(names) {
 		return "--all-stores"
 	}
 	return "--store " + strings.Join(names, ",")
 }
 
-func (t *tour) areAll(names []string) bool { return len(names) > 1 && len(names) == len(t.listed) }
+func (t *multiStoreCommand) areAll(names []string) bool {
+	return len(names) > 1 && len(names) == len(t.listed)
+}
 
 // choose reads the list of stores, and selects from it.
-func (t *tour) choose(ctx context.Context, f *storeFlags, r reach) (err error) {
+func (t *multiStoreCommand) choose(ctx context.Context, f *storeFlags, r reach) (err error) {
 	slices.Sort(f.names)
 	f.names = slices.Compact(f.names)
 	// Two tenants may use one id for different people.
@@ -182,11 +184,11 @@ func (t *tour) choose(ctx context.Context, f *storeFlags, r reach) (err error) {
 		(r == reachChosen || deletes || t.flagValue("reveal") == "true" && t.command.name != "ui"):
 		return errors.New("choose the stores with --store NAME or --all-stores")
 	}
-	if t.fleet, err = fleet.New(*t.Service.Stores); err != nil {
+	if t.stores, err = offline.New(*t.Service.Stores); err != nil {
 		return err
 	}
-	t.fleet.OpenTimeout = cmp.Or(f.timeout, fleet.OpenTimeout)
-	if t.listed, t.retired, err = t.fleet.ListAll(ctx); err != nil {
+	t.stores.OpenTimeout = cmp.Or(f.timeout, offline.OpenTimeout)
+	if t.listed, t.retired, err = t.stores.ListAll(ctx); err != nil {
 		return err
 	}
 	for _, name := range f.names {
@@ -207,14 +209,16 @@ func (t *tour) choose(ctx context.Context, f *storeFlags, r reach) (err error) {
 
 // each calls run for each chosen store, with a call that has yet to parse its flags. It prints
 // their output, and returns their errors in the order of t.chosen.
-func (t *tour) each(ctx context.Context, run func(context.Context, *call) error) []error {
+func (t *multiStoreCommand) each(
+	ctx context.Context, run func(context.Context, *call) error,
+) []error {
 	errs, out := make([]error, len(t.chosen)), newPrinter(t.call, t.chosen)
 	defer out.wait()
-	each := t.fleet.Each
+	each := t.stores.Each
 	if t.command.name == "migrate" {
-		each = t.fleet.EachToMigrate
+		each = t.stores.EachToMigrate
 	}
-	each(ctx, t.chosen, func(i int, st *fleet.Store, err error) {
+	each(ctx, t.chosen, func(i int, st *offline.Store, err error) {
 		p := t.Process
 		p.Stdout, p.Stderr = out.streams(i)
 		if errs[i] = err; err == nil {
@@ -227,7 +231,7 @@ func (t *tour) each(ctx context.Context, run func(context.Context, *call) error)
 }
 
 // within applies --store-timeout.
-func (t *tour) within(ctx context.Context, f func(context.Context) error) error {
+func (t *multiStoreCommand) within(ctx context.Context, f func(context.Context) error) error {
 	if t.timeout == 0 {
 		return f(ctx)
 	}
@@ -241,7 +245,7 @@ func (t *tour) within(ctx context.Context, f func(context.Context) error) error 
 }
 
 // callOn returns the command as a service with only that store would run it.
-func (t *tour) callOn(st *fleet.Store, p Process) *call {
+func (t *multiStoreCommand) callOn(st *offline.Store, p Process) *call {
 	config := t.Config
 	config.Store, config.Repairs = st.Store, st.Repairs
 	config.Service.CheckMigrations = st.CheckMigrations
@@ -252,7 +256,7 @@ func (t *tour) callOn(st *fleet.Store, p Process) *call {
 	return c
 }
 
-func migrateStore(ctx context.Context, st *fleet.Store, notes io.Writer) (err error) {
+func migrateStore(ctx context.Context, st *offline.Store, notes io.Writer) (err error) {
 	if err := st.CreateSchema(ctx); err != nil {
 		return fmt.Errorf("create the schema: %w", err)
 	}
@@ -293,7 +297,7 @@ type failureJSON struct {
 }
 
 // conclude reports the stores' errors, and returns the command's.
-func (t *tour) conclude(errs []error) (result error) {
+func (t *multiStoreCommand) conclude(errs []error) (result error) {
 	fmt.Fprint(t.Stderr, t.warning)
 	var failed groups[string]
 	var missing notFound
@@ -308,7 +312,7 @@ func (t *tour) conclude(errs []error) (result error) {
 			failures++
 			name := t.chosen[i].Name
 			if failed.add(err.Error(), name); t.json {
-				text := storeset.Direct(err.Error(), "--store "+name)
+				text := multistore.Direct(err.Error(), "--store "+name)
 				_ = t.printJSON(failureJSON{name, text}) // it fails anyway
 			}
 		}
@@ -316,7 +320,7 @@ func (t *tour) conclude(errs []error) (result error) {
 	for _, text := range failed.keys {
 		names := failed.stores[text]
 		fmt.Fprintf(t.Stderr, "%s: %s\n", nameStores(names),
-			storeset.Direct(text, t.flagFor(names)))
+			multistore.Direct(text, t.flagFor(names)))
 	}
 	switch {
 	case failures > 0 && len(errs) == 1:

@@ -7,17 +7,17 @@ import (
 	"io"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/fleet"
+	"github.com/outboxgen/outboxgen/runtime/internal/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // pauses reads the pauses of all stores, including those that the command does not cover.
-func (t *tour) pauses(ctx context.Context) survey.Pauses {
+func (t *multiStoreCommand) pauses(ctx context.Context) survey.Pauses {
 	if len(t.Service.Handlers.Consumers) == 0 {
 		return survey.Pauses{}
 	}
-	found := t.fleet.Pauses(ctx, t.listed)
+	found := t.stores.Pauses(ctx, t.listed)
 	// In a report on all stores, each shows its own pauses.
 	if found.Unread > 0 && (len(t.chosen) < len(t.listed) || t.command.name == "migrate") {
 		t.warning = fmt.Sprintf("The pauses of %d of %d stores could not be read; see "+
@@ -27,7 +27,7 @@ func (t *tour) pauses(ctx context.Context) survey.Pauses {
 }
 
 // resume resumes consumers in every store, and warns if one may still pause them.
-func (t *tour) resume(ctx context.Context) error {
+func (t *multiStoreCommand) resume(ctx context.Context) error {
 	errs := t.each(ctx, t.command.run)
 	var missed []string
 	for i, err := range errs {
@@ -44,7 +44,7 @@ func (t *tour) resume(ctx context.Context) error {
 }
 
 // inheritPauses records the service's pauses in a new store, so that they outlast the old stores.
-func inheritPauses(ctx context.Context, st *fleet.Store, notes io.Writer) error {
+func inheritPauses(ctx context.Context, st *offline.Store, notes io.Writer) error {
 	reader, pauses := survey.NewReader(st.Store, nil), survey.PausesOf(ctx)
 	for _, name := range reader.ConsumerNames() {
 		if pauser := reader.Pauser(name); pauser != nil && pauses.Consumers[name] {

@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
-	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
+	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -89,7 +89,7 @@ func (s *Service) subscribe(
 	if c.Handler != nil { // programs that are wired by hand keep the subscriber's softer default
 		config.MaxHeldBytes = cmp.Or(config.MaxHeldBytes, broker.DefaultMaxHeldBytes)
 	}
-	if router, ok := c.Handler.(*storeset.Router); ok {
+	if router, ok := c.Handler.(*multistore.Router); ok {
 		config.Concurrency = cmp.Or(config.Concurrency, router.Concurrency())
 	}
 	config.Logger = logs.Limit(cmp.Or(config.Logger, slog.Default()))

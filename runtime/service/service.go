@@ -25,7 +25,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
-	"github.com/outboxgen/outboxgen/runtime/internal/storeset"
+	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -36,8 +36,8 @@ import (
 type Service struct {
 	config   Config
 	topology transport.Topology
-	stores   *storeset.Set // nil unless Config.Stores is set
-	roles    []role        // for config.Roles
+	stores   *multistore.Set // nil unless Config.Stores is set
+	roles    []role          // for config.Roles
 	ran      atomic.Bool
 	mounted  atomic.Bool   // the caller serves the endpoints
 	serving  chan struct{} // closed once routes is set
@@ -177,7 +177,7 @@ func (s *Service) warnOfVariables() {
 		known = slices.Concat(known, s.config.Transport.Variables())
 	}
 	if s.stores != nil {
-		known = slices.Concat(known, storeset.Variables)
+		known = slices.Concat(known, multistore.Variables)
 	}
 	if s.config.Codec != nil {
 		known = slices.Concat(known, s.config.Codec.Variables())

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -17,6 +18,10 @@ import (
 )
 
 const here = "internal/skew/releases/"
+
+// renamedLink breaks no program: the type is internal, and has no exported fields or methods.
+const renamedLink = "Database.Link: changed from " + api.Module + "/runtime/internal/site.Link" +
+	" to " + api.Module + "/runtime/internal/connbudget.Link"
 
 func TestFrozenFilesAreUnchanged(t *testing.T) { skew.Unchanged(t, ".") }
 
@@ -42,7 +47,9 @@ func TestAPIIsCompatible(t *testing.T) {
 		released := api.NewTree(skew.Root, recorded, frozen)
 		today := api.NewTree(skew.Root, regenerated, os.DirFS(skew.Root))
 		for _, dir := range dirs {
-			if breaks, err := api.Breaks(released, today, dir); len(breaks) > 0 || err != nil {
+			breaks, err := api.Breaks(released, today, dir)
+			breaks = slices.DeleteFunc(breaks, func(b string) bool { return b == renamedLink })
+			if len(breaks) > 0 || err != nil {
 				t.Errorf("%s: %s: %q %v", name, dir, breaks, err)
 			}
 		}

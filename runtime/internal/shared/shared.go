@@ -23,7 +23,7 @@ type Resources struct {
 	Listener           func(context.Context, storage.ListenParams) error
 	Transactions, Jobs *Workers
 	Publisher          *Share
-	// InboxBusy counts running calls of an inbox's Upkeep, whose replays a scout cannot see.
+	// InboxBusy counts running calls of an inbox's Upkeep, whose replays a poller cannot see.
 	InboxBusy atomic.Int32
 	// JobActivity counts the runner's claims and running jobs.
 	JobActivity Activity

@@ -1,0 +1,80 @@
+package multistore
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/roster"
+)
+
+// Member describes the consumer to the webhook and local transports.
+func (r *Router) Member() roster.Member {
+	m := r.model.Member()
+	m.Store = rosterStores{r}
+	return m
+}
+
+// currentKey is the key of the store in a context from Store.Use.
+type currentKey struct{}
+
+// rosterStores implements roster.Stores with one consumer's inboxes.
+type rosterStores struct{ router *Router }
+
+func (s rosterStores) Current(ctx context.Context) roster.Store {
+	if st, ok := ctx.Value(currentKey{}).(*Store); ok && st.set == s.router.set {
+		return rosterStore{s.router, st}
+	}
+	return nil
+}
+
+func (s rosterStores) Home() (roster.Store, error) {
+	st, err := s.router.set.Home()
+	return rosterStore{s.router, st}, err
+}
+
+func (s rosterStores) Available() (all []roster.Store) {
+	early := time.Since(s.router.set.started) < startPatience
+	for _, st := range s.router.set.all() {
+		st.mu.Lock()
+		if st.state == Ready || st.state == Starting && (st.answers || early) {
+			all = append(all, rosterStore{s.router, st})
+		}
+		st.mu.Unlock()
+	}
+	return all
+}
+
+func (s rosterStores) Visit(ctx context.Context, f func(context.Context, roster.Store) error) {
+	s.router.set.Perform(ctx, Role{
+		Kind: Inbox, Urgent: true,
+		Visit: func(ctx context.Context, st *Store) (time.Time, error) {
+			return time.Time{}, f(ctx, rosterStore{s.router, st})
+		},
+	})
+}
+
+func (s rosterStores) Revisit() {
+	for _, st := range s.router.set.all() {
+		st.mu.Lock()
+		st.polled = true
+		st.mu.Unlock()
+		signal(st.maintenance)
+	}
+}
+
+// rosterStore implements roster.Store.
+type rosterStore struct {
+	router *Router
+	store  *Store
+}
+
+func (s rosterStore) Use(ctx context.Context, f func(context.Context, roster.Member) error) error {
+	ctx, done, err := s.store.use(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	return f(ctx, s.router.inboxOf(s.store).Member())
+}
+
+func (s rosterStore) Cached(key any, build func() any) any { return Cached(s.store, key, build) }
