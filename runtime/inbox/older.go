@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -38,7 +38,7 @@ func withAnyTopic(formats []Format) []Format {
 // forHandler returns m as its handler sees it. Older handlers get the id that the producer sent,
 // although the inbox deduplicates by an id that other events cannot share.
 func (i *Inbox[Tx]) forHandler(m *outbox.Message) *outbox.Message {
-	if !i.isOlder || !hasFormerID(m) || !incoming.SharesFormerID(m) {
+	if !i.isOlder || !received.HasFormerID(m) || !received.SharesFormerID(m) {
 		return m
 	}
 	sent := *m

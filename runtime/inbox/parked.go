@@ -35,7 +35,7 @@ func (i *Inbox[Tx]) staysParked(ctx context.Context, m *outbox.Message) bool {
 	})
 	offered := DeadMessage{Message: *m}
 	return slices.ContainsFunc(r.Messages, func(row DeadMessage) bool {
-		return !row.Blocking && row.RecordID() == m.RecordID() && !offered.corrects(&row)
+		return !row.Blocking && row.RecordID() == m.RecordID() && !corrects(&offered, &row)
 	})
 }
 

@@ -71,15 +71,15 @@ func (i *Inbox[Tx]) checkRows(ctx context.Context, tx Tx, rows ...*DeadMessage) 
 		states[r.Messages[n].Number] = &r.Messages[n]
 	}
 	if slices.ContainsFunc(rows, func(row *DeadMessage) bool {
-		return row != nil && row.differsFrom(states[row.Number])
+		return row != nil && differs(row, states[row.Number])
 	}) {
 		return errRowChanged
 	}
 	return nil
 }
 
-// differsFrom reports whether now, the current state of d's row, rules out an attempt at d.
-func (d *DeadMessage) differsFrom(now *DeadMessage) bool {
+// differs reports whether now, the current state of d's row, rules out an attempt at d.
+func differs(d, now *DeadMessage) bool {
 	return now == nil || now.Blocking != d.Blocking || !d.Blocking && now.Replays != d.Replays
 }
 

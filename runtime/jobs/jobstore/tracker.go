@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -17,7 +16,7 @@ type tracker interface {
 	// Untrack deletes the records of jobs.
 	Untrack(ctx context.Context, seqs []int64) error
 	// Tracked returns the unfinished jobs that were recorded with a unique value.
-	Tracked(ctx context.Context, value outbox.ID) ([]*Record, error)
+	Tracked(ctx context.Context, value storage.ID) ([]*Record, error)
 	// Untracked returns the unfinished unique jobs that are not holders, standbys or recorded. It
 	// reads all of the queue's unfinished jobs.
 	Untracked(ctx context.Context, queue string) ([]int64, error)
@@ -35,7 +34,7 @@ func (Base) Track(context.Context, []int64, bool) error { return storage.ErrUnsu
 func (Base) Untrack(context.Context, []int64) error { return nil }
 
 // Tracked finds no jobs.
-func (Base) Tracked(context.Context, outbox.ID) ([]*Record, error) { return nil, nil }
+func (Base) Tracked(context.Context, storage.ID) ([]*Record, error) { return nil, nil }
 
 // Untracked finds no jobs.
 func (Base) Untracked(context.Context, string) ([]int64, error) { return nil, nil }

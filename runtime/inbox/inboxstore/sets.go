@@ -1,9 +1,8 @@
-package inbox
+package inboxstore
 
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -22,6 +21,6 @@ type ClaimSetParams struct {
 type ClaimSetResult struct {
 	// Claims has ClaimFresh or ClaimDuplicate for each event. It omits those that it did not try to
 	// claim, such as the events of a held key.
-	Claims map[outbox.ID]Claim
+	Claims map[storage.ID]Claim
 	Due    int // how many events were made due
 }

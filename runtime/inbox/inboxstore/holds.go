@@ -1,10 +1,9 @@
-package inbox
+package inboxstore
 
 import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -12,11 +11,11 @@ import (
 // waiting event without a key has a hold of its own.
 type Hold struct {
 	Consumer string
-	ID       outbox.ID // a hash of Key, or the id of an event without a key
-	Key      string    // the topic, if keys are ordered per topic, a newline and the key
-	Head     int64     // the Number of the first message
-	Failures int       // of the first message, for the backoff
-	Due      bool      // the time for a retry has come
+	ID       storage.ID // a hash of Key, or the id of an event without a key
+	Key      string     // the topic, if keys are ordered per topic, a newline and the key
+	Head     int64      // the Number of the first message
+	Failures int        // of the first message, for the backoff
+	Due      bool       // the time for a retry has come
 }
 
 // SaveHoldParams are the parameters of Store.SaveHold.
@@ -70,7 +69,7 @@ type MeasureHoldsResult struct{ Holds, Messages, Bytes int64 }
 // SetAttemptsParams are the parameters of Store.SetAttempts.
 type SetAttemptsParams struct {
 	Consumer string
-	Event    outbox.ID
+	Event    storage.ID
 	Attempts int32
 }
 
