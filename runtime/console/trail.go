@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -17,7 +17,7 @@ type trail struct {
 }
 
 type attempt struct {
-	ambient.Failure
+	env.Failure
 	Process string
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -72,8 +73,8 @@ func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		ctx := shared.With(t.Context(),
-			&shared.Resources{PollInterval: func() time.Duration { return time.Second }})
+		limits := &shared.Resources{PollInterval: func() time.Duration { return time.Second }}
+		ctx := env.With(t.Context(), env.Env{Shared: limits})
 		s := countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {
 			routes := map[string]inbox.Route[*memTx]{handles: inbox.RouteTo(record)}
@@ -99,7 +100,7 @@ func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 			t.Error("the event still waits after an unanswered poll")
 		}
 		recovered := time.Now()
-		shared.From(ctx).Recovered.Store(&recovered)
+		limits.Recovered.Store(&recovered)
 		if !waitsFor(time.Minute) || waitsFor(10*time.Second) {
 			t.Error("after an outage, the release must have one more minute to answer")
 		}

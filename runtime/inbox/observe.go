@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -24,7 +24,7 @@ func (i *Inbox[Tx]) observerIn(ctx context.Context) metrics.Observer {
 	if i.observer != nil {
 		return i.observer
 	}
-	return ambient.Observer(ctx)
+	return env.From(ctx).Observer
 }
 
 func (i *Inbox[Tx]) withObserver(ctx context.Context) context.Context {
@@ -55,7 +55,7 @@ func (i *Inbox[Tx]) measure(
 	}
 	o.Observe(metrics.Handled.With(1, i.consumer, typeName, outcomeLabel(outcome, err)))
 	if outcome == OutcomeParked || err != nil && !errors.Is(err, ErrInFlight) {
-		ambient.Failed(ctx, m.ID, "consumer "+i.consumer, outcomeLabel(outcome, err),
+		env.From(ctx).Failed(m.ID, "consumer "+i.consumer, outcomeLabel(outcome, err),
 			m.Headers[outbox.HeaderTraceparent])
 	}
 	if outcome == OutcomeApplied {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 )
 
@@ -31,7 +32,7 @@ func (i *Inbox[Tx]) isRunning(
 // poll asks for the renewal of a notice or announcement of the given age, unless an earlier poll
 // is unanswered. It reports whether an answer may still come.
 func (i *Inbox[Tx]) poll(ctx context.Context, id uuid.UUID, age time.Duration) (bool, error) {
-	common, poll := shared.From(ctx), ReadAttemptsParams{Consumer: polls, Event: id}
+	common, poll := env.From(ctx).Shared, ReadAttemptsParams{Consumer: polls, Event: id}
 	if common == nil {
 		return false, nil
 	}

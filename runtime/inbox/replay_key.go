@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -31,7 +31,7 @@ type keyReplay[Tx any] struct {
 func (i *Inbox[Tx]) replayKey(
 	ctx context.Context, first DeadMessage, c RetryConfig, yield func() bool,
 ) error {
-	if common := shared.From(ctx); common != nil {
+	if common := env.From(ctx).Shared; common != nil {
 		common.InboxBusy.Add(1)
 		defer common.InboxBusy.Add(-1)
 	}

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -186,7 +186,7 @@ func (r *Runner) announce(ctx context.Context) error {
 			record(name)
 		}
 		name := hooksPrefix + q.Name
-		if q.hasHooks() && shared.From(ctx) != nil && rows[name].Name == "" {
+		if q.hasHooks() && env.From(ctx).Shared != nil && rows[name].Name == "" {
 			record(name)
 		}
 	}

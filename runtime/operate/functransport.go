@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -98,7 +99,9 @@ func (s *funcSubscriber) Run(ctx context.Context) error {
 		}
 		s.joined.Fire()
 	}()
-	return s.Subscriber.Run(broker.OnConsumers(ctx, s.receives))
+	e := env.From(ctx)
+	e.OnConsumers = s.receives
+	return s.Subscriber.Run(env.With(ctx, e))
 }
 
 // joinsOf returns the Joined channel of a subscriber or, if it is a slice without that method,

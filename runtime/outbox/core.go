@@ -16,6 +16,7 @@ type core struct {
 	id        ID
 	store     storage.Store
 	discards  discards
+	leftovers leftovers
 	identity  storage.Identity // set by membership.join
 	publisher Publisher
 	config    Config

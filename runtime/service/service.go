@@ -22,7 +22,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
@@ -46,7 +46,7 @@ type Service struct {
 	routes        http.Handler
 	exporter      metrics.Observer // Config.Metrics and Config.Telemetry; nil for none
 	reporter      *survey.Reporter // nil if the store keeps no reports
-	attempts      ambient.Running
+	attempts      delivery.Running
 	observer      metrics.Observer // both
 	ofStores      metrics.Observer // those and the roles' own, for Config.Stores
 	relaying      atomic.Bool      // the relay has started
@@ -148,7 +148,7 @@ func (s *Service) runRoles(ctx context.Context) error {
 	defer func() { s.background.Wait(); closeStores() }()
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	ctx = ambient.WithStarting(s.config.Health.Context(ctx), s.config.Health.Starting)
+	ctx = s.config.Health.Context(ctx)
 	err := s.checkLimits(ctx)
 	if err == nil && s.stores != nil {
 		closeStores, err = s.openStores(ctx)

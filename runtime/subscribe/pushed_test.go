@@ -8,7 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -27,21 +28,21 @@ func TestPushedHandlerHasTheValuesOfTheRequestAndOfRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		failing, limits, noStore := new(ambient.Failing), new(shared.Resources), errors.New("none")
-		run := shared.With(ambient.WithFailing(t.Context(), failing), new(shared.Resources))
+		failing, limits, noStore := new(delivery.Failing), new(shared.Resources), errors.New("none")
+		run := env.With(t.Context(), env.Env{Failing: failing, Shared: new(shared.Resources)})
 		go func() { _ = p.Run(inbox.ContextWithRedelivery(run)) }()
 		synctest.Wait()
 
-		request := shared.With(t.Context(), limits)
-		request = ambient.WithStoreError(request, noStore)
+		request := env.With(t.Context(), env.Env{Shared: limits})
+		request = delivery.With(request, delivery.Info{StoreErr: noStore})
 		m := &outbox.Message{ID: uuid.New(), Type: "order.placed", Version: 1}
 		if _, err := p.Deliver(request, &Delivery{Message: m}); err != nil {
 			t.Fatal(err)
 		}
-		if ambient.FailingOf(h.got) != failing || !inbox.IsRedelivery(h.got) {
+		if env.From(h.got).Failing != failing || !inbox.IsRedelivery(h.got) {
 			t.Error("the request hid a value of Run that it does not have")
 		}
-		if shared.From(h.got) != limits || ambient.StoreError(h.got) != noStore {
+		if env.From(h.got).Shared != limits || delivery.From(h.got).StoreErr != noStore {
 			t.Error("the request's own values were lost")
 		}
 	})

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
 // Budget limits the connections of many pools. A pool asks before it connects. At the limit, an
@@ -98,7 +98,7 @@ func (m *Member) SetFailing(failing bool) {
 
 // Admit waits until the pool may open a connection.
 func (m *Member) Admit(ctx context.Context) error {
-	b, w := m.budget, &waiter{m, shared.IsUrgent(ctx), time.Now(), make(chan struct{})}
+	b, w := m.budget, &waiter{m, env.IsUrgent(ctx), time.Now(), make(chan struct{})}
 	b.mu.Lock()
 	m.waiting, b.queue = m.waiting+1, append(b.queue, w)
 	if !b.polling { // otherwise others are waiting too
@@ -124,7 +124,7 @@ func (m *Member) Admit(ctx context.Context) error {
 // MustYield reports whether the caller must open a connection rather than reuse one. It might
 // otherwise take one that was opened for a lease, and keep it for long.
 func (m *Member) MustYield(ctx context.Context) bool {
-	return m.budget.borrowed.Load() && m.lent.Load() && !shared.IsUrgent(ctx)
+	return m.budget.borrowed.Load() && m.lent.Load() && !env.IsUrgent(ctx)
 }
 
 // Crowded reports whether so many connections are busy that the rest should go to brief work.

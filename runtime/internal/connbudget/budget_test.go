@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 )
 
@@ -90,7 +91,7 @@ func TestLargePoolLeavesRoomForOthersAndForItsLeases(t *testing.T) {
 		_, all := pools(t, 8, 2)
 		for take(t.Context(), t, all[0], time.Second) == nil {
 		}
-		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
+		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(shared.Resources)}))
 		other := take(t.Context(), t, all[1], time.Second)
 		if err := errors.Join(other, take(lease, t, all[0], time.Second)); err != nil {
 			t.Error(err)
@@ -114,7 +115,7 @@ func TestSlowStoresLeaveRoomForLeasesAndWatchers(t *testing.T) {
 		watcher.SetFailing(true)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		lease := shared.Urgent(shared.With(ctx, new(shared.Resources)))
+		lease := env.Urgent(env.With(ctx, env.Env{Shared: new(shared.Resources)}))
 		err := errors.Join(watcher.Admit(ctx), take(lease, t, db, time.Second))
 		if err != nil || taken != 4 {
 			t.Errorf("after %d slow connections, want 4: %v", taken, err)
@@ -140,7 +141,7 @@ func take(ctx context.Context, t *testing.T, db *sql.DB, timeout time.Duration) 
 func TestLongQueriesOfManyStoresLeaveRoomForLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, all := pools(t, 16, 12)
-		lease := shared.Urgent(shared.With(t.Context(), new(shared.Resources)))
+		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(shared.Resources)}))
 		for range 4 {
 			for _, db := range all {
 				_ = take(t.Context(), t, db, 20*time.Millisecond) // or any idle connection

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
@@ -103,7 +104,7 @@ func (s *Slots) Receive(ctx context.Context, name string) (any, error) {
 	s.mu.Lock()
 	o := s.owner(name)
 	if o.account == nil && o.held == 0 && name != "" {
-		if common := shared.From(ctx); common != nil {
+		if common := env.From(ctx).Shared; common != nil {
 			o.account, s.forJobs = common.Transactions.Open(), common.JobConnections
 		}
 	}

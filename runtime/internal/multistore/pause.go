@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -74,29 +74,20 @@ func (r *Router) Ignores(ctx context.Context, m *outbox.Message) bool {
 	return r.inboxOf(st).Ignores(inStore, m) && roster.Admit(inStore) == nil
 }
 
-type pauseKey struct{}
-
 // Guard returns the context for the consumer's subscriber. In it, Store.Use refuses a store that
 // records the pause, such as one that has become ready since the last check.
 func (p *Pause) Guard(ctx context.Context) context.Context {
-	return context.WithValue(ctx, pauseKey{}, p)
+	e := env.From(ctx)
+	e.Pause = p
+	return env.With(ctx, e)
 }
 
-// admit applies Guard. The context that it returns has no guard, so a handler can use any store.
-func (st *Store) admit(ctx context.Context) (context.Context, error) {
-	p, _ := ctx.Value(pauseKey{}).(*Pause)
-	if p == nil {
-		return ctx, nil
+// Refusal implements env.Pause.
+func (p *Pause) Refusal(ctx context.Context) error {
+	st := storeOf(ctx)
+	if flagged, _ := st.pauseFlag(); !flagged {
+		return nil
 	}
-	if flagged, _ := st.pauseFlag(); flagged {
-		if err := p.refusal(ctx, st); err != nil {
-			return nil, err
-		}
-	}
-	return context.WithValue(ctx, pauseKey{}, nil), nil
-}
-
-func (p *Pause) refusal(ctx context.Context, st *Store) error {
 	p.mu.Lock()
 	r := p.readings[st]
 	p.mu.Unlock()
@@ -216,7 +207,9 @@ func (p *Pause) read(ctx context.Context, st *Store) (r reading) {
 	st.users.Add(1)
 	st.mu.Unlock()
 	defer st.users.Done()
-	limited, cancel := context.WithTimeout(shared.With(ctx, st.resources), pauseTimeout)
+	e := env.From(ctx)
+	e.Shared = st.resources
+	limited, cancel := context.WithTimeout(env.With(ctx, e), pauseTimeout)
 	defer cancel()
 	inbox := st.Handle.Handlers.Consumer(p.consumer).Inbox.(Consumer) // see Config.Check
 	r.paused, r.err = inbox.KeepPause(limited)

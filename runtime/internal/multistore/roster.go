@@ -14,14 +14,11 @@ func (r *Router) Member() roster.Member {
 	return m
 }
 
-// currentKey is the key of the store in a context from Store.Use.
-type currentKey struct{}
-
 // rosterStores implements roster.Stores with one consumer's inboxes.
 type rosterStores struct{ router *Router }
 
 func (s rosterStores) Current(ctx context.Context) roster.Store {
-	if st, ok := ctx.Value(currentKey{}).(*Store); ok && st.set == s.router.set {
+	if st := storeOf(ctx); st != nil && st.set == s.router.set {
 		return rosterStore{s.router, st}
 	}
 	return nil

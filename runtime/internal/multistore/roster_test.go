@@ -12,7 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -118,8 +118,7 @@ func (d *deployment) start(list string, consumers ...string) release {
 		routers = append(routers, s.Router(member{name: name}))
 	}
 	r := release{roster: roster.New(routers), router: routers[0], ready: make(chan struct{})}
-	r.roster.DelayReadiness(ambient.WithStarting(d.Context(),
-		func(string) func() { return func() { close(r.ready) } }))
+	r.roster.DelayReadiness(env.With(d.Context(), env.Env{Readiness: r}))
 	ctx, cancel := context.WithCancel(d.Context())
 	var running sync.WaitGroup
 	running.Go(func() { r.roster.Run(ctx) })
@@ -217,3 +216,6 @@ func TestNewReplicaIsReadyOnlyOnceOldOnesRefuseItsEvents(t *testing.T) {
 		}
 	})
 }
+
+// Starting implements env.Readiness.
+func (r release) Starting(string) func() { return func() { close(r.ready) } }

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
@@ -89,7 +90,7 @@ func (r *Router) deliver(
 		inStore, done, err = st.Use(ctx)
 	}
 	// A replica that lists the store may have a further consumer, and would not get the message.
-	mayIgnore := st != nil || name == "" || !roster.IsGuarded(ctx)
+	mayIgnore := st != nil || name == "" || delivery.From(ctx).Guard == nil
 	if errors.Is(err, ErrRetired) {
 		r.reportDropped(ctx, st, m)
 		return inbox.OutcomeIgnored, nil
@@ -138,7 +139,7 @@ func (r *Router) reportDropped(ctx context.Context, st *Store, m *outbox.Message
 		st.log.WarnContext(ctx, "dropping the messages of a retired store",
 			"consumer", r.Consumer())
 	}
-	ambient.CountIgnored(ctx, ambient.Ignored{
+	env.From(ctx).CountIgnored(env.Ignored{
 		Consumer: r.Consumer(), Topic: m.Topic, Type: "(dropped: its store is retired)",
 	})
 	st.Observer().Observe(metrics.Handled.With(1, r.Consumer(), "other", "ignored"))
@@ -153,8 +154,13 @@ func (r *Router) stallGuardOf(st *Store) *stallGuard {
 	})
 }
 
-// storeKey marks the context in which a consumer works on the messages that one store holds.
 type storeKey struct{ *Router }
+
+// pin returns a context in which the router sends every message to st. A stored message must be
+// retried in the store that holds it, whatever ForMessage would now choose.
+func (r *Router) pin(ctx context.Context, st *Store) context.Context {
+	return context.WithValue(ctx, storeKey{r}, st)
+}
 
 // find returns m's store and its name. The name is empty if ForMessage fails.
 func (r *Router) find(ctx context.Context, m *outbox.Message) (*Store, string, error) {
@@ -179,7 +185,7 @@ func scrubbed(ctx context.Context, err error, m *outbox.Message) error {
 
 // ChooseStore returns the name of m's store. A subscriber orders each store's messages separately.
 func (r *Router) ChooseStore(ctx context.Context, m *outbox.Message) (name string, err error) {
-	if err := ambient.StoreError(ctx); err != nil {
+	if err := delivery.From(ctx).StoreErr; err != nil {
 		return "", err
 	}
 	defer func() {
@@ -244,12 +250,12 @@ func (r *Router) Each(
 	visit func(context.Context, inbox.Maintained) error,
 ) {
 	d := Role{Kind: Inbox, Run: func(ctx context.Context, st *Store) error {
-		run(context.WithValue(ctx, storeKey{r}, st), r.inboxOf(st))
+		run(r.pin(ctx, st), r.inboxOf(st))
 		return nil
 	}}
 	if visit != nil {
 		d.Visit = func(ctx context.Context, st *Store) (time.Time, error) {
-			return time.Time{}, visit(context.WithValue(ctx, storeKey{r}, st), r.inboxOf(st))
+			return time.Time{}, visit(r.pin(ctx, st), r.inboxOf(st))
 		}
 	}
 	r.set.Perform(ctx, d)

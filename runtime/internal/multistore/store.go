@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -183,16 +183,19 @@ const startPatience = 5 * time.Second
 // The context ends if the store fails. The error wraps nothing, since another store's trouble must
 // not look like a reason to stop the service. See also Pause.Guard.
 func (st *Store) Use(ctx context.Context) (_ context.Context, done func(), err error) {
-	if ctx, done, err = st.use(ctx); err != nil {
-		return nil, nil, err
+	pause := env.From(ctx).Pause
+	ctx, done, err = st.use(ctx)
+	if err != nil || pause == nil {
+		return ctx, done, err
 	}
-	if ctx, err = st.admit(ctx); err != nil {
+	if err := pause.Refusal(ctx); err != nil {
 		done()
 		return nil, nil, err
 	}
 	return ctx, done, nil
 }
 
+// use is Use without the check for a pause.
 func (st *Store) use(ctx context.Context) (_ context.Context, done func(), _ error) {
 	select {
 	case <-st.settled:
@@ -207,10 +210,18 @@ func (st *Store) use(ctx context.Context) (_ context.Context, done func(), _ err
 		return nil, nil, fmt.Errorf("the store %s is unavailable: %v", st.Name, st.failure)
 	}
 	st.users.Add(1)
-	ctx, cancel := context.WithCancel(shared.With(ctx, st.resources))
-	ctx = context.WithValue(ambient.WithObserver(ctx, st.Observer()), currentKey{}, st)
+	e := env.From(ctx)
+	e.Store, e.Shared, e.Observer = st, st.resources, st.Observer()
+	e.Pause = nil // so that a handler can use any store
+	ctx, cancel := context.WithCancel(env.With(ctx, e))
 	stop := context.AfterFunc(st.up, cancel)
 	return ctx, func() { stop(); cancel(); st.users.Done() }, nil
+}
+
+// storeOf returns the store of a context from Use, or nil.
+func storeOf(ctx context.Context) *Store {
+	st, _ := env.From(ctx).Store.(*Store)
+	return st
 }
 
 // Logger returns a logger that names the store.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
 // maxUnready limits how long stores that do not answer can delay readiness.
@@ -15,7 +15,7 @@ const maxUnready = 30 * time.Second
 // respect this one's consumers. Run must follow it.
 func (r *Roster) DelayReadiness(ctx context.Context) {
 	if r != nil {
-		r.ready = ambient.Starting(ctx, "announcing the consumers")
+		r.ready = env.From(ctx).DelayReadiness("announcing the consumers")
 	}
 }
 

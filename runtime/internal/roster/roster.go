@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -240,23 +241,19 @@ func (r *Roster) Check(ctx context.Context, m *outbox.Message) error {
 	return nil
 }
 
-type guardKey struct{}
-
 // Guard returns a context in which Admit checks m.
 func (r *Roster) Guard(ctx context.Context, m *outbox.Message) context.Context {
 	if r == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, guardKey{},
-		func(ctx context.Context) error { return r.Check(ctx, m) })
+	info := delivery.From(ctx)
+	info.Guard = func(ctx context.Context) error { return r.Check(ctx, m) }
+	return delivery.With(ctx, info)
 }
-
-// IsGuarded reports whether ctx comes from Guard.
-func IsGuarded(ctx context.Context) bool { return ctx.Value(guardKey{}) != nil }
 
 // Admit repeats Check once a message's store has been chosen. It returns nil without a Guard.
 func Admit(ctx context.Context) error {
-	if check, ok := ctx.Value(guardKey{}).(func(context.Context) error); ok {
+	if check := delivery.From(ctx).Guard; check != nil {
 		return check(ctx)
 	}
 	return nil

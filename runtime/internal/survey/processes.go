@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -25,11 +26,11 @@ type Process struct {
 	Pruning   map[string]bool          `json:"pruning,omitempty"` // by subject
 	Missing   map[string]int           `json:"missing,omitempty"` // by type; -1 after an error
 	Broker    []string                 `json:"broker,omitempty"`  // problems of its settings
-	Failures  []ambient.Failure        `json:"failures,omitempty"`
+	Failures  []env.Failure            `json:"failures,omitempty"`
 	Ignored   []IgnoredCount           `json:"ignored,omitempty"` // since it started
 
-	Running      []ambient.SlowAttempt `json:"running,omitempty"`
-	SlowFailures []ambient.SlowAttempt `json:"slow_failures,omitempty"`
+	Running      []delivery.SlowAttempt `json:"running,omitempty"`
+	SlowFailures []delivery.SlowAttempt `json:"slow_failures,omitempty"`
 }
 
 // Rates are the events published, messages applied and jobs done per second.

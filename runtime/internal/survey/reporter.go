@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -26,8 +27,8 @@ type Reporter struct {
 
 	mu      sync.Mutex
 	process Process
-	running *ambient.Running // may be nil
-	counts  Rates            // totals since counted
+	running *delivery.Running // may be nil
+	counts  Rates             // totals since counted
 	counted time.Time
 }
 
@@ -53,7 +54,7 @@ func (r *Reporter) SetQueues(names []string) {
 }
 
 // SetAttempts makes each report list the slow attempts in running.
-func (r *Reporter) SetAttempts(running *ambient.Running) {
+func (r *Reporter) SetAttempts(running *delivery.Running) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.running = running
@@ -130,7 +131,7 @@ func (s *Subscription) setLag(lag int) {
 }
 
 // Failed adds an attempt to the history.
-func (r *Reporter) Failed(f ambient.Failure) {
+func (r *Reporter) Failed(f env.Failure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := append(r.process.Failures, f)

@@ -10,7 +10,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/ambient"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
@@ -164,18 +165,19 @@ func (p *Publisher) handle(ctx context.Context, h gated, m *outbox.Message, left
 		return err
 	}
 	defer leave()
-	var attempt *ambient.Attempt
+	var name string
 	if c, ok := h.Handler.(consumer); ok {
-		attempt = ambient.BeginAttempt(ctx, c.Consumer(), m)
+		name = c.Consumer()
 	}
+	attempt := env.BeginAttempt(ctx, name, m)
 	outcome, err := goexit.Catch(func() (inbox.Outcome, error) {
-		return h.Handle(relayed.WithShared(ctx), m)
+		return h.Handle(delivery.WithShared(ctx), m)
 	})
 	attempt.End(err)
 	if outcome == inbox.OutcomeParked {
 		log := p.log.With(logs.Origin("", m.Headers[outbox.HeaderTraceparent])...)
-		if c, ok := h.Handler.(consumer); ok {
-			log = log.With("consumer", c.Consumer())
+		if name != "" {
+			log = log.With("consumer", name)
 		}
 		log.ErrorContext(ctx, "the consumer gave up on an event, which is in the dead inbox now",
 			"event", m.TypeName(), "id", m.ID)

@@ -15,7 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/roster"
@@ -96,8 +96,8 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 // handlers, and further requests get 503. Call it once, beside the HTTP server. It returns early
 // only with an error that wraps outbox.ErrUnusable.
 func (r *Receiver) Run(ctx context.Context) error {
-	if len(r.names) == len(r.consumers) {
-		broker.ReportConsumers(ctx, r.names)
+	if report := env.From(ctx).OnConsumers; report != nil && len(r.names) == len(r.consumers) {
+		report(r.names)
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

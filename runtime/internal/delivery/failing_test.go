@@ -1,4 +1,4 @@
-package ambient
+package delivery
 
 import (
 	"testing"

@@ -1,8 +1,7 @@
-package ambient
+package delivery
 
 import (
 	"cmp"
-	"context"
 	"maps"
 	"sync"
 	"time"
@@ -133,38 +132,4 @@ func (f *Failing) AwaitsDecoder() bool {
 		}
 	}
 	return false
-}
-
-type failingKey struct{}
-
-// WithFailing returns a context in which subscribers record their failing messages in f.
-func WithFailing(ctx context.Context, f *Failing) context.Context {
-	return context.WithValue(ctx, failingKey{}, f)
-}
-
-// FailingOf returns the value set by WithFailing, or nil.
-func FailingOf(ctx context.Context) *Failing {
-	f, _ := ctx.Value(failingKey{}).(*Failing)
-	return f
-}
-
-// Tries is the history of a failing message.
-type Tries struct {
-	Attempts int
-	Since    time.Time // the start of the first attempt, if it is known
-}
-
-type triesKey struct{}
-
-// WithHistory tells a retrier about the message that it stores, so that the message's attempt
-// numbers, backoff and wait continue from there.
-func WithHistory(ctx context.Context, t Tries) context.Context {
-	return context.WithValue(ctx, triesKey{}, t)
-}
-
-// History returns the value set by WithHistory, with at least one attempt.
-func History(ctx context.Context) Tries {
-	t, _ := ctx.Value(triesKey{}).(Tries)
-	t.Attempts = max(1, t.Attempts)
-	return t
 }

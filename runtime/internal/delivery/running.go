@@ -1,4 +1,4 @@
-package ambient
+package delivery
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -59,20 +60,9 @@ type Attempt struct {
 	timeout         time.Duration
 }
 
-type runningKey struct{}
-
-// WithRunning returns a context in which BeginAttempt records attempts in r.
-func WithRunning(ctx context.Context, r *Running) context.Context {
-	return context.WithValue(ctx, runningKey{}, r)
-}
-
-// BeginAttempt records that a consumer has begun to handle m, with the deadline of ctx. The caller
-// must call End once. BeginAttempt returns nil if the process does not track its attempts.
-func BeginAttempt(ctx context.Context, consumer string, m *storage.Message) *Attempt {
-	r, _ := ctx.Value(runningKey{}).(*Running)
-	if r == nil {
-		return nil
-	}
+// Begin records that a consumer has begun to handle m, with the deadline of ctx. The caller must
+// call End once.
+func (r *Running) Begin(ctx context.Context, consumer string, m *storage.Message) env.Attempt {
 	a := &Attempt{
 		running: r, consumer: consumer, event: m.Type, version: int(m.Version), id: m.ID,
 		began: time.Now(),
@@ -92,11 +82,8 @@ func (a *Attempt) list() *attemptList {
 	return &a.running.lists[int(a.id[len(a.id)-1])%len(a.running.lists)]
 }
 
-// End records the result of the attempt. It does nothing if a is nil.
+// End records the result of the attempt.
 func (a *Attempt) End(err error) {
-	if a == nil {
-		return
-	}
 	if err != nil && time.Since(a.began) >= notableAttempt {
 		a.running.addFailed(a)
 	}

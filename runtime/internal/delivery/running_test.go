@@ -1,4 +1,4 @@
-package ambient
+package delivery
 
 import (
 	"context"
@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestEachConsumersLongestAttemptsAreListedUntilTheyEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var r Running
-		ctx := WithRunning(t.Context(), &r)
-		var attempts []*Attempt
+		ctx := t.Context()
+		var attempts []env.Attempt
 		for range 100 {
-			attempts = append(attempts, BeginAttempt(ctx, "busy", &storage.Message{ID: uuid.New()}))
+			attempts = append(attempts, r.Begin(ctx, "busy", &storage.Message{ID: uuid.New()}))
 			time.Sleep(time.Second)
 		}
-		attempts = append(attempts, BeginAttempt(ctx, "quiet", &storage.Message{ID: uuid.New()}))
+		attempts = append(attempts, r.Begin(ctx, "quiet", &storage.Message{ID: uuid.New()}))
 		time.Sleep(time.Second)
 		all := r.Slow()
 		if len(all) != maxRunning+1 || all[0].Age != 101*time.Second ||
@@ -41,12 +42,12 @@ func TestFirstSlowFailureOfAMessageIsRemembered(t *testing.T) {
 		var r Running
 		m := &storage.Message{ID: uuid.New(), Type: "order.placed", Version: 2}
 		for range 3 {
-			ctx, cancel := context.WithTimeout(WithRunning(t.Context(), &r), time.Minute)
-			a := BeginAttempt(ctx, "stock", m)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			a := r.Begin(ctx, "stock", m)
 			<-ctx.Done()
 			a.End(ctx.Err())
 			cancel()
-			BeginAttempt(ctx, "fast", m).End(errors.New("a bug"))
+			r.Begin(ctx, "fast", m).End(errors.New("a bug"))
 		}
 		want := SlowAttempt{"stock", "order.placed@2", m.ID, 3 * time.Minute, time.Minute}
 		if got := r.Failed(); len(got) != 1 || got[0] != want {
@@ -60,12 +61,12 @@ func TestFirstSlowFailureOfAMessageIsRemembered(t *testing.T) {
 }
 
 func BenchmarkAttempt(b *testing.B) {
-	ctx := WithRunning(b.Context(), new(Running))
+	ctx := env.With(b.Context(), env.Env{Attempts: new(Running)})
 	b.ReportAllocs()
 	b.RunParallel(func(pb *testing.PB) {
 		m := &storage.Message{ID: uuid.New()}
 		for pb.Next() {
-			BeginAttempt(ctx, "stock", m).End(nil)
+			env.BeginAttempt(ctx, "stock", m).End(nil)
 		}
 	})
 }
