@@ -25,7 +25,9 @@ type session struct {
 	received       atomic.Bool // since watch last looked
 }
 
-func openSession(ctx context.Context, server Server, config SubscriberConfig) (*session, error) {
+func openSession(
+	ctx context.Context, server Server, config SubscriberConfig, wasCancelled bool,
+) (*session, error) {
 	conn, err := server.dial(ctx)
 	if err != nil {
 		return nil, err
@@ -34,20 +36,40 @@ func openSession(ctx context.Context, server Server, config SubscriberConfig) (*
 	defer cancel()
 	defer context.AfterFunc(ctx, conn.abort)()
 	s := &session{conn: conn, queue: config.Queue.Name}
-	if err := s.subscribe(ctx, config); err != nil {
+	if err := s.open(ctx, config, wasCancelled); err != nil {
 		conn.close()
 		return nil, err
 	}
 	return s, nil
 }
 
-func (s *session) subscribe(ctx context.Context, config SubscriberConfig) (err error) {
-	if err := s.conn.checkQueue(ctx, config.Queue); hasCode(err, amqp.AccessRefused) {
-		config.Subscriber.Logger.Warn("outboxrabbitmq: the queue's arguments were not checked; " +
-			"grant the configure permission, or run verify with a ManagementURL")
-	} else if err != nil {
+// open checks the queue's arguments and subscribes. If the server cancelled the last subscription,
+// it may be deleting the queue. The check, which is a declaration, could create the queue again
+// without its bindings. In that case open subscribes first, which only a working queue allows.
+func (s *session) open(ctx context.Context, config SubscriberConfig, wasCancelled bool) error {
+	if wasCancelled {
+		if err := s.subscribe(); err != nil {
+			return err
+		}
+		return s.checkArguments(ctx, config)
+	}
+	if err := s.checkArguments(ctx, config); err != nil {
 		return err
 	}
+	return s.subscribe()
+}
+
+func (s *session) checkArguments(ctx context.Context, config SubscriberConfig) error {
+	err := s.conn.checkQueue(ctx, config.Queue)
+	if hasCode(err, amqp.AccessRefused) {
+		config.Subscriber.Logger.Warn("outboxrabbitmq: the queue's arguments were not checked; " +
+			"grant the configure permission, or run verify with a ManagementURL")
+		return nil
+	}
+	return err
+}
+
+func (s *session) subscribe() (err error) {
 	if s.channel, err = s.conn.Channel(); err != nil {
 		return err
 	}
@@ -189,6 +211,8 @@ func (s *session) receive(d *amqp.Delivery, deliver func(*subscribe.Delivery)) {
 	deliver(s.deliveryOf(d))
 }
 
+var errCancelled = fmt.Errorf("%w: the server cancelled it", subscribe.ErrConsumerGone)
+
 func (s *session) lost() error {
 	select {
 	case err := <-s.closed:
@@ -197,7 +221,7 @@ func (s *session) lost() error {
 		}
 	default:
 	}
-	return fmt.Errorf("%w: the server cancelled it", subscribe.ErrConsumerGone)
+	return errCancelled
 }
 
 func (s *session) deliveryOf(d *amqp.Delivery) *subscribe.Delivery {

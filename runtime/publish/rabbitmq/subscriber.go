@@ -98,8 +98,9 @@ func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
 // handlers and returns nil. It returns an error if the queue has other arguments or is missing
 // (subscribe.ErrConsumerGone), or if the inbox's tables cannot be used (outbox.ErrUnusable).
 func (s *Subscriber) Run(ctx context.Context) error {
+	wasCancelled := false
 	for failures := 0; ctx.Err() == nil; {
-		current, err := openSession(ctx, s.server, s.config)
+		current, err := openSession(ctx, s.server, s.config, wasCancelled)
 		switch {
 		case isMissing(err):
 			return fmt.Errorf("outboxrabbitmq: %w: %w", subscribe.ErrConsumerGone, err)
@@ -107,6 +108,7 @@ func (s *Subscriber) Run(ctx context.Context) error {
 			return fmt.Errorf("outboxrabbitmq: %w", err)
 		case err == nil:
 			failures, err = 0, s.consume(ctx, current)
+			wasCancelled = errors.Is(err, errCancelled)
 		}
 		if errors.Is(err, subscribe.ErrDeliveryLimit) {
 			s.core.AwaitHigherLimit(ctx, current)
