@@ -123,6 +123,9 @@ func (s *settings) warnOfFinish(ctx context.Context, layer string) {
 
 // awaitJob completes an answer with the result of its job.
 func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
+	if _, ok := c.store.(memoryKeys[Tx]); ok { // the job never runs
+		return a, ErrInFlight
+	}
 	store, ok := c.store.(jobs.Store)
 	id, err := uuid.Parse(a.job)
 	if !ok || err != nil {

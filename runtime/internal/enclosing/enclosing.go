@@ -209,3 +209,11 @@ func Cause(ctx context.Context) uuid.UUID {
 	}
 	return uuid.Nil
 }
+
+// Store returns the Handler.Store of the innermost transaction of ctx, or nil.
+func Store(ctx context.Context) any {
+	if s := innermost(ctx); s != nil {
+		return s.handler.Store
+	}
+	return nil
+}
