@@ -783,6 +783,24 @@ func (q *Queries) EditDead(ctx context.Context, arg EditDeadParams) (int64, erro
 	return result.RowsAffected()
 }
 
+const endDelay = `-- name: EndDelay :exec
+UPDATE "outbox_delayed" SET due_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) WHERE number = ?1
+`
+
+func (q *Queries) EndDelay(ctx context.Context, seq int64) error {
+	_, err := q.db.ExecContext(ctx, endDelay, seq)
+	return err
+}
+
+const endHoldingDelay = `-- name: EndHoldingDelay :exec
+UPDATE "outbox" SET available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) WHERE seq = ?1 AND died_at IS NULL
+`
+
+func (q *Queries) EndHoldingDelay(ctx context.Context, seq int64) error {
+	_, err := q.db.ExecContext(ctx, endHoldingDelay, seq)
+	return err
+}
+
 const expireRelays = `-- name: ExpireRelays :exec
 UPDATE "outbox_relay" SET expired = 1
 WHERE NOT expired AND (expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) OR expires_at - 2 * lease > CAST(unixepoch('subsec') * 1000000 AS INTEGER))

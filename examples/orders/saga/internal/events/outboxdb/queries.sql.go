@@ -761,6 +761,24 @@ func (q *Queries) EditDead(ctx context.Context, arg EditDeadParams) ([]pgtype.UU
 	return items, nil
 }
 
+const EndDelay = `-- name: EndDelay :exec
+UPDATE "outbox_delayed" SET due_at = now() WHERE number = $1
+`
+
+func (q *Queries) EndDelay(ctx context.Context, seq int64) error {
+	_, err := q.db.Exec(ctx, EndDelay, seq)
+	return err
+}
+
+const EndHoldingDelay = `-- name: EndHoldingDelay :exec
+UPDATE "outbox" SET available_at = now() WHERE seq = $1 AND died_at IS NULL
+`
+
+func (q *Queries) EndHoldingDelay(ctx context.Context, seq int64) error {
+	_, err := q.db.Exec(ctx, EndHoldingDelay, seq)
+	return err
+}
+
 const EnqueueDue = `-- name: EnqueueDue :many
 WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715) # COALESCE((SELECT n.tableoid::bigint FROM "outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)) AS mine), due AS (
     DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
