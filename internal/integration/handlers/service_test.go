@@ -46,7 +46,7 @@ type chainJob struct{}
 
 var chainJobType = &jobs.Type{
 	Name: "chain.write", Version: 1, Queue: "chain", Args: chainJob{},
-	Retry: jobs.Retry{MaxAttempts: 1},
+	Retry: outbox.Retry{MaxAttempts: 1},
 }
 
 func (chainJob) OutboxJob() jobs.Spec { return jobs.Spec{Type: chainJobType} }
@@ -57,6 +57,7 @@ func chainOn[E any](
 ) *chain {
 	return &chain{T: t, db: db, store: store, post: func(o ...outbox.EnqueueOption) (id outbox.ID) {
 		must(t, store.Transact(t.Context(), func(tx *sql.Tx) (err error) {
+			o = append(o, outbox.WithID(uuid.Must(uuid.NewV7())))
 			id, err = enqueue(t.Context(), tx, e, o...)
 			return err
 		}))
@@ -130,20 +131,20 @@ func TestServiceTestInjectsFaultsAndSkipsDelays(t *testing.T) {
 	}
 }
 
-// failing records the failure that stops a test.
-type failing struct {
+// stoppedTest records the failure that stops a test.
+type stoppedTest struct {
 	testing.TB
 	text chan string
 }
 
-func (f failing) Fatalf(format string, args ...any) {
+func (f stoppedTest) Fatalf(format string, args ...any) {
 	f.text <- fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
 func TestServiceTestReportsWorkThatNeverSucceeds(t *testing.T) {
 	t.Parallel()
-	c, f := newChain(t, "sqlite"), failing{t, make(chan string, 1)}
+	c, f := newChain(t, "sqlite"), stoppedTest{t, make(chan string, 1)}
 	run := func(failure error) servicetest.Result {
 		routes := map[string]inbox.Route[*sql.Tx]{
 			"charge.created@1": func(context.Context, *sql.Tx, *outbox.Message) error {
