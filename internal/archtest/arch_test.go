@@ -102,7 +102,8 @@ var imports = []struct {
 	{"gen", []string{root + "/internal/cron", root + "/gen/", root + "/templates",
 		root + "/internal/escape", root + "/internal/exporter"}},
 	{"cmd", []string{root + "/gen", root + "/internal/escape", root + "/internal/exporter",
-		root + "/internal/importer"}},
+		root + "/internal/importer", root + "/internal/layout"}},
+	{"internal/layout", []string{root + "/gen/", "gopkg.in/yaml.v3"}},
 	{"internal/escape", nil},
 	{"internal/servicetest", []string{root + "/runtime/", root + "/internal/eventually"}},
 	{"internal/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests

@@ -98,9 +98,9 @@ func newWorld(t *testing.T, brokers []string) *world {
 		"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)")
 	check(t, err)
 	t.Cleanup(func() { _ = db.Close() })
-	_, err = db.Exec(read(t, "events/outboxdb/schema.sql"))
-	check(t, err)
-	return &world{t: t, db: db, store: events.NewStore(db), seeds: kgo.SeedBrokers(brokers...)}
+	store := events.NewStore(db)
+	check(t, store.Migrate(t.Context()))
+	return &world{t: t, db: db, store: store, seeds: kgo.SeedBrokers(brokers...)}
 }
 
 func (w *world) config(r *registry) service.Config {
