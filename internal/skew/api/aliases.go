@@ -25,7 +25,22 @@ func followAliases(before, after *Tree) {
 			if moved := aliasTarget(alias); moved != nil && !before.defines(moved.Obj()) {
 				*alias = *types.NewTypeName(alias.Pos(), current, name, moved)
 				*moved.Obj() = *alias
+				adoptMethods(moved, current)
 			}
+		}
+	}
+}
+
+// adoptMethods makes a type's unexported methods belong to p. Go looks for those only in the
+// package of the type, and they decide which types implement a sealed interface.
+func adoptMethods(t *types.Named, p *types.Package) {
+	methods := t.Methods()
+	if i, ok := t.Underlying().(*types.Interface); ok {
+		methods = i.Methods()
+	}
+	for m := range methods {
+		if !m.Exported() {
+			*m = *types.NewFunc(m.Pos(), p, m.Name(), m.Signature())
 		}
 	}
 }

@@ -14,6 +14,8 @@ const beforeMove = `
 package p
 type Config struct{ Limit int }
 func (Config) Check() {}
+func (Config) seal() {}
+type Sealed interface{ seal() }
 type Store[K, V any] interface{ Get(K, Config) V }
 type Policy int
 type State int
@@ -31,6 +33,7 @@ package p
 import "MODULE/internal/q"
 type Config = q.Config
 type Store[A, B any] = q.Store[A, B]
+type Sealed = q.Sealed
 type Policy = q.Policy
 type State = q.State
 const Park = q.Park
@@ -39,6 +42,8 @@ func Open(Store[int, string]) {}
 package q
 type Config struct{ Limit int }
 func (Config) Check() {}
+func (Config) seal() {}
+type Sealed interface{ seal() }
 type Store[K, V any] interface{ Get(K, Config) V }
 type Policy int
 type State int
@@ -66,6 +71,7 @@ func TestBreaksAreFoundBehindAliases(t *testing.T) {
 		{"p", "Limit int", "Limit, Added int", false},
 		{"p", "Limit int", "Limit int64", true},
 		{"p", "Limit int", "Limit int; list []int", true},
+		{"p", "func (Config) seal() {}", "", true},
 		{"p", "Check", "Validate", true},
 		{"p", "Config) V", "Config) V; Close()", true},
 		{"p", "Policy = 1", "Policy = 2", true},
