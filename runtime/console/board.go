@@ -82,7 +82,7 @@ func (d *directory) count(all []stores.Location) {
 		if err == nil {
 			ctx, cancel := context.WithTimeout(h.ctx, sampleTimeout)
 			defer cancel()
-			row.Summary, err = st.Summarise(ctx, h.config.Consumers, countLimit)
+			row.Summary, err = st.Summarise(ctx, d.service(), h.config.Consumers, countLimit)
 		}
 		if err != nil {
 			row = storeRow{Summary: offline.Summary{State: offline.StateOf(err)}, Failed: true}

@@ -56,16 +56,16 @@ func NewForStores(c stores.Config, types []outbox.PayloadType, config Config) (*
 	all.OpenTimeout = storeTimeout
 	d := &directory{root: h, stores: all, types: types, members: map[stores.Location]*member{}}
 	d.list.read, d.processes.read, d.pauses.read = d.readList, d.readProcesses, d.readPauses
-	h.ctx, h.directory = d.withService(h.ctx), d
+	h.directory = d
 	return h, nil
 }
 
-// withService returns a context in which a survey of one store sees the state of the whole service.
-func (d *directory) withService(ctx context.Context) context.Context {
-	return survey.WithPauses(survey.WithProcesses(ctx, d.liveProcesses), func() survey.Pauses {
+// service lets the survey of one store see the state of the whole service.
+func (d *directory) service() *survey.Service {
+	return &survey.Service{Processes: d.liveProcesses, Pauses: func() survey.Pauses {
 		found, _, _ := d.pauses.get(d.root) // the list's error is shown elsewhere
 		return found
-	})
+	}}
 }
 
 func (d *directory) readPauses() (survey.Pauses, error) {
@@ -155,7 +155,7 @@ func (d *directory) consoleOf(st *offline.Store) *Handler {
 	config.Logger = config.Logger.With("store", st.Name)
 	h, _ := New(st.Store, d.types, config) // the root has the same configuration
 	h.name, h.identity = st.Name, st.Identity
-	h.ctx = d.withService(h.ctx)
+	h.reader.Service = d.service()
 	return h
 }
 

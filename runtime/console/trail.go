@@ -6,7 +6,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -35,7 +34,7 @@ func (h *Handler) trailOf(ctx context.Context, id outbox.ID) (t trail, _ error) 
 			}
 		}
 	}
-	processes, err := survey.Processes(ctx, h.store)
+	processes, err := h.reader.Processes(ctx)
 	for _, p := range processes {
 		for _, f := range p.Failures {
 			if f.ID == id {

@@ -25,19 +25,19 @@ type summaryJSON struct {
 	OldestAge int64 `json:"oldest_age_seconds"`
 }
 
-// status prints a row for each store, the processes, and the problems.
-func (t *multiStoreCommand) status(ctx context.Context) error {
-	limit := countLimit
-	if t.flagValue("all") == "true" {
-		limit = 0
+// statusOfStores prints a row for each store, the processes, and the problems.
+func statusOfStores(ctx context.Context, t *multiStoreCommand) error {
+	if len(t.args.stores.names) == 1 || t.args.byShard {
+		return runOnEach(ctx, t)
 	}
+	limit := t.countLimit()
 	rows, errs := make([]offline.Summary, len(t.chosen)), make([]error, len(t.chosen))
-	t.processes() // now, so that these waits are not part of a store's time
-	survey.PausesOf(ctx)
+	t.allStores.Processes() // now, so that these waits are not part of a store's time
+	t.allStores.Pauses()
 	t.stores.Each(ctx, t.chosen, func(i int, st *offline.Store, err error) {
 		if err == nil {
 			err = t.within(ctx, func(ctx context.Context) (err error) {
-				rows[i], err = st.Summarise(ctx, t.consumerNames(), limit)
+				rows[i], err = st.Summarise(ctx, t.allStores, t.consumerNames(), limit)
 				return err
 			})
 		}
@@ -45,7 +45,7 @@ func (t *multiStoreCommand) status(ctx context.Context) error {
 			rows[i] = offline.Summary{State: offline.StateOf(err)}
 		}
 	})
-	service := &survey.Survey{Now: time.Now(), Processes: t.processes()}
+	service := &survey.Survey{Now: time.Now(), Processes: t.allStores.Processes()}
 	err := cmp.Or(t.printSummaries(rows, errs), t.printIgnored(service), t.printProcesses(service),
 		t.printSlowHandlers(service),
 		t.printProblems(append(t.problemsOf(rows), service.ProcessProblems()...)))
@@ -109,8 +109,21 @@ func (t *multiStoreCommand) problemsOf(rows []offline.Summary) (all []survey.Pro
 	return all
 }
 
-// verify checks the program, the broker and the schemas once, and then each database.
-func (t *multiStoreCommand) verify(ctx context.Context) error {
+func migrateStores(ctx context.Context, t *multiStoreCommand) error {
+	t.isMigrating = true
+	return runOnEach(ctx, t)
+}
+
+// serveStores serves one console, which opens the stores as they are visited.
+func serveStores(ctx context.Context, t *multiStoreCommand) error {
+	if names := t.args.stores.names; len(names) > 0 {
+		t.Console.Stores = names
+	}
+	return runUI(ctx, t.call)
+}
+
+// verifyStores checks the program, the broker and the schemas once, and then each database.
+func verifyStores(ctx context.Context, t *multiStoreCommand) error {
 	v := &verification{call: t.call}
 	if err := cmp.Or(v.program(ctx), v.broker(ctx), v.schemas(ctx)); err != nil {
 		return err
@@ -172,8 +185,8 @@ type coverageJSON struct {
 	Retired    []string `json:"retired_stores,omitempty"`
 }
 
-// erase erases in each store, and then reports whether it covered them all.
-func (t *multiStoreCommand) erase(ctx context.Context) error {
+// eraseInStores erases in each store, and then reports whether it covered them all.
+func eraseInStores(ctx context.Context, t *multiStoreCommand) error {
 	if len(t.chosen) == 0 {
 		return errors.New("erase: there is no store to search")
 	}

@@ -83,9 +83,10 @@ type Summary struct {
 	Problems []survey.Problem `json:"-"`               // without those of the processes
 }
 
-// Summarise counts up to limit rows of each kind, or all if it is 0. The context should come from
-// survey.WithProcesses.
-func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (Summary, error) {
+// Summarise counts up to limit rows of each kind, or all if it is 0.
+func (st *Store) Summarise(
+	ctx context.Context, service *survey.Service, consumers []string, limit int,
+) (Summary, error) {
 	var problems []survey.Problem
 	warn := func(reason string, err error) {
 		problems = append(problems, survey.Problem{
@@ -101,19 +102,20 @@ func (st *Store) Summarise(ctx context.Context, consumers []string, limit int) (
 		return Summary{}, err
 	}
 	reader := survey.NewReader(st.Store, consumers)
-	topics, relaying, err := readTopics(ctx, reader, st.Store, now, limit)
+	reader.Service = service
+	s := &survey.Survey{Now: now, Limit: limit}
+	err = reader.ReadOutbox(ctx, s, storage.StatePending, storage.StateDead)
 	if err != nil {
 		return Summary{}, err
 	}
-	s, err := reader.Read(ctx, now, limit)
+	err = reader.ReadHandlers(ctx, s)
 	if handlertx.IsDenied(err) {
 		warn("the status is incomplete", err)
 	} else if err != nil {
 		return Summary{}, err
 	}
-	s.Topics = topics
-	v := summaryOf(s, relaying)
-	v.Capped = reader.Census.Partial()
+	v := summaryOf(s)
+	v.Capped = reader.Partial()
 	v.Problems = append(problems, v.Problems...)
 	return v, nil
 }
@@ -133,28 +135,8 @@ func (st *Store) CheckServiceMigrations(ctx context.Context) (err error) {
 	return err
 }
 
-func readTopics(
-	ctx context.Context, reader *survey.Reader, store storage.Operator, now time.Time, limit int,
-) (_ []survey.Topic, relaying bool, _ error) {
-	var counts []survey.EventCount
-	for _, state := range []storage.State{storage.StatePending, storage.StateDead} {
-		found, err := reader.CountEvents(ctx, state, limit)
-		if err != nil {
-			return nil, false, err
-		}
-		counts = append(counts, found...)
-	}
-	shards, err := store.ListShards(ctx, storage.ListShardsParams{})
-	if err != nil {
-		return nil, false, err
-	}
-	relaying = slices.ContainsFunc(shards.Shards,
-		func(s storage.ShardStatus) bool { return s.Alive })
-	unreachable, err := store.ListUnreachable(ctx, storage.ListUnreachableParams{})
-	return survey.TopicsOf(counts, unreachable.Topics, relaying, now), relaying, err
-}
-
-func summaryOf(s *survey.Survey, active bool) Summary {
+func summaryOf(s *survey.Survey) Summary {
+	active := s.Relays.Running > 0
 	v := Summary{State: "idle", Problems: s.StoreProblems()}
 	for _, t := range s.Topics {
 		v.Pending, v.DeadLetters = v.Pending+t.Pending, v.DeadLetters+t.Dead

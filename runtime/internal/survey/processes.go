@@ -70,24 +70,8 @@ func (p Process) State() string {
 // keepReports is how long a process is listed after its last report.
 const keepReports = time.Hour
 
-type processesKey struct{}
-
-// WithProcesses returns a context for surveying one of several stores. Their processes report to
-// only one of them, so list replaces the store's own reports.
-func WithProcesses(ctx context.Context, list func() []Process) context.Context {
-	return context.WithValue(ctx, processesKey{}, list)
-}
-
-func processesOf(ctx context.Context) func() []Process {
-	list, _ := ctx.Value(processesKey{}).(func() []Process)
-	return list
-}
-
 // RelayStandsBy reports whether the store is one of several, and a process runs their relays.
-func RelayStandsBy(ctx context.Context) bool {
-	list := processesOf(ctx)
-	return list != nil && hasRelay(list())
-}
+func (s *Survey) RelayStandsBy() bool { return s.shared && hasRelay(s.Processes) }
 
 func hasRelay(all []Process) bool {
 	return slices.ContainsFunc(all, func(p Process) bool {
@@ -95,12 +79,12 @@ func hasRelay(all []Process) bool {
 	})
 }
 
-// Processes returns the service's recent reports; see WithProcesses.
-func Processes(ctx context.Context, store storage.Operator) ([]Process, error) {
-	if list := processesOf(ctx); list != nil {
-		return slices.Clone(list()), nil
+// Processes returns the service's recent reports.
+func (r *Reader) Processes(ctx context.Context) ([]Process, error) {
+	if r.Service != nil {
+		return slices.Clone(r.Service.Processes()), nil
 	}
-	return StoredProcesses(ctx, store)
+	return StoredProcesses(ctx, r.store)
 }
 
 // StoredProcesses returns the recent reports in a store, or none if it does not keep them.

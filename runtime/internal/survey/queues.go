@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -40,17 +41,37 @@ type Schedule struct {
 // Late reports whether the schedule is overdue, or no worker has ever started it.
 func (s Schedule) Late() bool { return s.Overdue || !s.Paused && s.Next.IsZero() }
 
-func (r *Reader) readJobs(
-	ctx context.Context, s *Survey, store operation.JobStore, limit int,
+// Jobs counts the jobs that are not done.
+type Jobs struct {
+	Backlog []jobs.Backlog // by queue and type
+	Paused  []string       // the names of the paused controls, such as queue:billing
+	Err     error          // why these or the schedules could not be read
+}
+
+func (r *Reader) readJobs(ctx context.Context, s *Survey, store operation.JobStore) error {
+	backlog, err := r.countJobs(ctx, s.Limit)
+	var controls []jobstore.Control
+	if err == nil {
+		s.Jobs.Backlog = backlog
+		controls, err = store.JobStore().Controls(ctx)
+	}
+	if err != nil {
+		s.Jobs.Err = err
+		return err
+	}
+	for _, c := range controls {
+		if c.Paused {
+			s.Jobs.Paused = append(s.Jobs.Paused, c.Name)
+		}
+	}
+	s.Jobs.Err = s.readSchedules(ctx, store)
+	return cmp.Or(r.readQueues(ctx, s, store, controls), s.Jobs.Err)
+}
+
+func (r *Reader) readQueues(
+	ctx context.Context, s *Survey, store operation.JobStore, controls []jobstore.Control,
 ) error {
-	queues, err := r.countQueues(ctx, store, limit)
-	if err != nil {
-		return err
-	}
-	controls, err := store.JobStore().Controls(ctx)
-	if err != nil {
-		return err
-	}
+	queues := queuesOf(store.JobTypes(), s.Jobs.Backlog)
 	for _, name := range slices.Sorted(maps.Keys(queues)) {
 		q := queues[name]
 		q.Queue, q.Seen.Known = name, true
@@ -70,7 +91,7 @@ func (r *Reader) readJobs(
 		if err := q.readPostponed(ctx, store.JobStore()); err != nil {
 			return err
 		}
-		if err := q.readRetrying(ctx, &r.Census, store, s.Now, limit); err != nil {
+		if err := q.readRetrying(ctx, &r.census, store, s.Now, s.Limit); err != nil {
 			return err
 		}
 		if err := q.readFailingHooks(ctx, store.JobStore()); err != nil {
@@ -78,6 +99,10 @@ func (r *Reader) readJobs(
 		}
 		s.Queues = append(s.Queues, q)
 	}
+	return nil
+}
+
+func (s *Survey) readSchedules(ctx context.Context, store operation.JobStore) error {
 	schedules, err := jobs.Schedules(ctx, store)
 	for _, t := range store.JobTypes() {
 		for _, status := range schedules {
@@ -89,15 +114,12 @@ func (r *Reader) readJobs(
 	return err
 }
 
-// countQueues returns the catalogue's queues, and any others that have jobs.
-func (r *Reader) countQueues(
-	ctx context.Context, store operation.JobStore, limit int,
-) (map[string]Queue, error) {
+// queuesOf returns the catalogue's queues, and any others that have jobs.
+func queuesOf(types []*jobs.Type, backlog []jobs.Backlog) map[string]Queue {
 	queues := map[string]Queue{}
-	for _, t := range store.JobTypes() {
+	for _, t := range types {
 		queues[t.Queue] = Queue{}
 	}
-	backlog, err := r.CountJobs(ctx, limit)
 	for _, b := range backlog {
 		q := queues[b.Queue]
 		q.Ready, q.Delayed, q.Blocked = q.Ready+b.Ready, q.Delayed+b.Delayed, q.Blocked+b.Blocked
@@ -105,7 +127,7 @@ func (r *Reader) countQueues(
 		q.Oldest = max(q.Oldest, b.Oldest)
 		queues[b.Queue] = q
 	}
-	return queues, err
+	return queues
 }
 
 func (q *Queue) readRetrying(

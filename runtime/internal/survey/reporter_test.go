@@ -48,7 +48,7 @@ func TestConsumerHasAProblemOnlyIfNoReplicaProgresses(t *testing.T) {
 		expect := func(want string) {
 			t.Helper()
 			c := Consumer{Name: "stock"}
-			all, _ := Processes(t.Context(), store)
+			all, _ := StoredProcesses(t.Context(), store)
 			c.addReports(all)
 			if got := fmt.Sprint(c.problems()); !strings.Contains(got, want) {
 				t.Errorf("got %s, want %q", got, want)
