@@ -103,7 +103,7 @@ func TestBulkActionReportsAShutdownToOtherReplicas(t *testing.T) {
 }
 
 func TestBulkRetryMakesOnlyFailedEventsDue(t *testing.T) {
-	eachEngine(t, "reconciled", func(w *world) {
+	eachEngine(t, "personal", func(w *world) {
 		patient := sample.Placed
 		patient.Retry = outbox.Retry{MinDelay: 1000 * time.Hour, MaxDelay: 1000 * time.Hour}
 		w.enqueue(patient, "a")

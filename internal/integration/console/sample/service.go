@@ -12,11 +12,11 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mypayments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
-	myretained "github.com/outboxgen/outboxgen/internal/fixtures/mysql/prefixed/events"
+	myretained "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	pgpayments "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	pgretained "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/reconciled/events"
+	pgretained "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	retained "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/reconciled/events"
+	retained "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -94,7 +94,7 @@ type Service struct {
 }
 
 // Open installs a fixture at an address, which for SQLite is a file name. The payments fixtures
-// have an inbox and jobs; the others have retention. For MySQL, the caller imports the driver.
+// have the shop's jobs; the others have retention. For MySQL, the caller imports the driver.
 func Open(ctx context.Context, fixture, address string) (*Service, error) {
 	if strings.HasPrefix(fixture, "postgresql/") {
 		return openPostgreSQL(ctx, fixture, address)

@@ -5,6 +5,7 @@ package outboxstore
 import (
 	"context"
 
+	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
 )
 
@@ -12,144 +13,331 @@ import (
 // store, outside any transaction. Concurrent calls take turns, also between processes, and the next
 // call completes an interrupted one. Tables that a newer release has upgraded are left as they are.
 func (s *Store) Migrate(ctx context.Context) error {
-	return migrations.Apply(ctx, s.pool)
+	db := stdlib.OpenDBFromPool(s.pool)
+	defer func() { _ = db.Close() }() // the pool stays open
+	return migrations.Apply(ctx, db)
 }
 
 var migrations = migrator.Plan{
-	Engine: "sqlite",
+	Engine: "postgresql",
 	Schema: "",
 	Prefix: "",
 	Needs:  schema,
 	Steps: []migrator.Step{
 		{Feature: "outbox", Version: 1, SQL: `
--- A row's table is its state: "outbox" holds what is pending and nothing else, so that it stays small. All times
--- are microseconds since 1970, by the clock of the machine.
+-- A row that breaks a rule could not be read, or would never be found. One function costs an INSERT less than nine
+-- constraints, and its error names the rule, but not the row: payloads do not get into the server's log. Everybody who
+-- inserts calls it.
+CREATE FUNCTION "outbox_readable"(seq bigint, shard integer, type text, version integer, topic text, key text, headers jsonb,
+                                attempts integer, created_at timestamptz) RETURNS boolean
+    LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
+AS $readable$
+DECLARE
+    broken CONSTANT text := CASE
+        WHEN seq <= 0 THEN 'outbox_seq_is_positive'
+        WHEN shard < 0 THEN 'outbox_shard_is_not_negative'
+        WHEN version <= 0 THEN 'outbox_version_is_positive'
+        WHEN pg_catalog.octet_length(type) > 100 OR type COLLATE "C" !~ '^[a-z][a-z0-9_.]*$' THEN 'outbox_type_is_a_name'
+        WHEN topic = '' THEN 'outbox_topic_is_given'
+        WHEN pg_catalog.octet_length(key) > 1024 THEN 'outbox_key_is_short'
+        WHEN attempts < 0 THEN 'outbox_attempts_are_counted'
+        WHEN created_at NOT BETWEEN '0001-01-02 00:00:00+00'::timestamptz AND '9999-12-30 00:00:00+00'::timestamptz
+            THEN 'outbox_created_at_is_a_time'
+        WHEN headers IS NULL THEN NULL
+        WHEN pg_catalog.jsonb_typeof(headers) <> 'object' OR pg_catalog.jsonb_path_exists(headers, 'strict $.* ? (@.type() != "string")')
+            THEN 'outbox_headers_are_strings'
+        END;
+BEGIN
+    IF broken IS NULL THEN
+        RETURN true;
+    END IF;
+    RAISE EXCEPTION 'the event violates the rule "%"', broken
+        USING ERRCODE = 'check_violation', CONSTRAINT = broken, TABLE = 'outbox';
+END
+$readable$;
+
+GRANT EXECUTE ON FUNCTION "outbox_readable" TO PUBLIC;
+
+-- A row's table is its state: "outbox" holds what is pending and nothing else, so that it stays small.
 CREATE TABLE "outbox" (
-    -- AUTOINCREMENT: a number is never used again, even if the table was emptied meanwhile. The relay relies on it.
-    seq          INTEGER PRIMARY KEY AUTOINCREMENT CHECK (seq > 0),
-    shard        INTEGER NOT NULL CHECK (shard >= 0),
-    id           BLOB    NOT NULL CHECK (length(id) = 16),
-    type         TEXT    NOT NULL CHECK (type GLOB '[a-z]*' AND type NOT GLOB '*[^a-z0-9_.]*' AND length(type) <= 100),
-    version      INTEGER NOT NULL CHECK (version > 0),
-    topic        TEXT    NOT NULL CHECK (topic <> ''),
-    key          TEXT    NOT NULL CHECK (length(CAST(key AS BLOB)) <= 1024), -- '' for none
-    payload      BLOB    NOT NULL,
-    content_type TEXT    NOT NULL,
-    headers      TEXT    CHECK (headers IS NULL OR json_type(headers) = 'object'),
-    causation_id BLOB,
-    attempts     INTEGER NOT NULL DEFAULT 0 CHECK (attempts >= 0),
-    interrupted  INTEGER NOT NULL DEFAULT 0, -- the last attempt was charged and has not ended: it may have ended its relay
-    available_at INTEGER,                    -- when to try again; NULL: no attempt was charged
-    last_error   TEXT,
-    created_at   INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER))
-                 CHECK (created_at BETWEEN -62135510400000000 AND 253402128000000000), -- the years 1 to 9999
-    replays      INTEGER NOT NULL DEFAULT 0  -- how often an operator has replayed the event
-) STRICT;
+    -- Columns are filled in this order. A transaction has its id before the event has its seq: the relay relies on it.
+    xid          xid8        NOT NULL DEFAULT pg_current_xact_id(),
+    seq          bigint      NOT NULL GENERATED ALWAYS AS IDENTITY (SEQUENCE NAME "outbox_seq" CACHE 1),
+    shard        integer     NOT NULL,
+    id           uuid        NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL, -- '' for none
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    attempts     integer     NOT NULL DEFAULT 0,
+    interrupted  boolean     NOT NULL DEFAULT false, -- the last attempt was charged and has not ended: it may have ended its relay
+    available_at timestamptz,                        -- when to try again; NULL: no attempt was charged
+    last_error   text,
+    created_at   timestamptz NOT NULL DEFAULT now(),
+    PRIMARY KEY (seq),
+    CONSTRAINT "outbox_is_readable" CHECK ("outbox_readable"(seq, shard, type, version, topic, key, headers, attempts, created_at))
+) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000, autovacuum_vacuum_cost_delay = 0, vacuum_truncate = off);
 
-CREATE INDEX "outbox_retry" ON "outbox" (available_at) WHERE available_at IS NOT NULL;
-CREATE INDEX "outbox_causation" ON "outbox" (causation_id) WHERE causation_id IS NOT NULL;
+CREATE INDEX "outbox_read" ON "outbox" (shard, seq);
+CREATE INDEX "outbox_retry" ON "outbox" (shard, available_at) WHERE available_at IS NOT NULL;
+CREATE INDEX "outbox_causation" ON "outbox" (causation_id, seq) WHERE causation_id IS NOT NULL;
 
--- Whose tables these are: one row.
+-- Whose tables these are: one row, which every role may read.
 CREATE TABLE "outbox_meta" (
-    singleton INTEGER PRIMARY KEY DEFAULT 1 CHECK (singleton = 1),
-    service   TEXT    NOT NULL -- the source of every event
-) STRICT;
+    singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+    service   text    NOT NULL -- the source of every event
+);
 
 INSERT INTO "outbox_meta" (service) VALUES ('acme/shop');
 
--- How far the migrations have come. Relays and consumers compare it with what their code needs.
+GRANT SELECT ON "outbox_meta" TO PUBLIC;
+
+-- How far the migrations have come. Relays and consumers compare it with what their code needs, and every role may read
+-- it.
 CREATE TABLE "outbox_schema" (
-    feature        TEXT    PRIMARY KEY,
-    version        INTEGER NOT NULL, -- of the newest migration
-    min_compatible INTEGER NOT NULL  -- the oldest version whose code these tables still serve
-) STRICT, WITHOUT ROWID;
+    feature        text    PRIMARY KEY,
+    version        integer NOT NULL, -- of the newest migration
+    min_compatible integer NOT NULL  -- the oldest version whose code these tables still serve
+);
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 1, 1);
 
--- A relay that is alive, and until when.
-CREATE TABLE "outbox_relay" (
-    relay      BLOB    PRIMARY KEY,
-    expires_at INTEGER NOT NULL,
-    lease      INTEGER NOT NULL,           -- how long it lasts
-    expired    INTEGER NOT NULL DEFAULT 0, -- its lease ended before it was renewed
-    writes     INTEGER NOT NULL DEFAULT 0  -- how often it has taken shards or settled events: fewer than before mean that a
-                                           -- backup was restored
-) STRICT, WITHOUT ROWID;
+GRANT SELECT ON "outbox_schema" TO PUBLIC;
+
+-- A relay that is alive, and until when. PostgreSQL empties an unlogged table when it recovers from a crash, when a
+-- standby is promoted and when a base backup is restored, and only then: exactly when what a relay remembers may be
+-- wrong. A relay whose row is gone begins again with nothing in memory.
+CREATE UNLOGGED TABLE "outbox_relay" (
+    relay      uuid        PRIMARY KEY,
+    expires_at timestamptz NOT NULL,
+    expired    boolean     NOT NULL DEFAULT false -- its lease ended before it was renewed
+);
 
 -- Who owns a shard. The fence grows by one whenever it changes hands.
 CREATE TABLE "outbox_shard" (
-    shard INTEGER PRIMARY KEY,
-    relay BLOB,
-    fence INTEGER NOT NULL DEFAULT 0
-) STRICT;
+    shard integer PRIMARY KEY,
+    relay uuid,
+    fence bigint  NOT NULL DEFAULT 0
+);
 
 -- A dead letter: an event that the relay gave up on, until an operator replays or discards it.
 CREATE TABLE "outbox_dead" (
-    id           BLOB    NOT NULL,
-    shard        INTEGER NOT NULL,
-    seq          INTEGER NOT NULL,
-    type         TEXT    NOT NULL,
-    version      INTEGER NOT NULL,
-    topic        TEXT    NOT NULL,
-    key          TEXT    NOT NULL,
-    payload      BLOB    NOT NULL,
-    content_type TEXT    NOT NULL,
-    headers      TEXT,
-    causation_id BLOB,
-    attempts     INTEGER NOT NULL,
-    last_error   TEXT    NOT NULL,
-    created_at   INTEGER NOT NULL,
-    died_at      INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
-    replays      INTEGER NOT NULL,
+    id           uuid        NOT NULL,
+    shard        integer     NOT NULL,
+    seq          bigint      NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL,
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    attempts     integer     NOT NULL,
+    last_error   text        NOT NULL,
+    created_at   timestamptz NOT NULL,
+    died_at      timestamptz NOT NULL DEFAULT now(),
     PRIMARY KEY (id, type, version) -- versions of one fact share an id
-) STRICT;
+);
 
 CREATE INDEX "outbox_dead_died" ON "outbox_dead" (died_at, id);
-CREATE INDEX "outbox_dead_type" ON "outbox_dead" (type, died_at, id);
+
+-- A payload as text for people: one that is no UTF-8 is escaped, and no error. It reads no table, so that everybody may
+-- call it.
+CREATE FUNCTION "outbox_text"(payload bytea) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT
+    SET search_path = pg_catalog, pg_temp
+AS $text$
+BEGIN
+    RETURN pg_catalog.convert_from(payload, 'UTF8');
+EXCEPTION WHEN data_exception THEN
+    RETURN pg_catalog.encode(payload, 'escape');
+END
+$text$;
+
+GRANT EXECUTE ON FUNCTION "outbox_text"(bytea) TO PUBLIC;
 
 -- For people: where every event stands that is not published.
-CREATE VIEW outbox_status AS
+CREATE VIEW "outbox_status" AS
 SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
-       lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
-       datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
+       id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
+       available_at AS next_at
 FROM "outbox"
 UNION ALL
-SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, last_error,
-       datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
+SELECT 'dead', id, type, version, topic, key, "outbox_text"(payload), attempts, last_error, created_at, died_at
 FROM "outbox_dead";
+
+-- Payloads of a few kilobytes are compressed in place: cheaper than moving them out. A server built without lz4 keeps
+-- its default.
+DO $lz4$
+BEGIN
+    ALTER TABLE "outbox" ALTER COLUMN payload SET STORAGE MAIN;
+    ALTER TABLE "outbox" ALTER COLUMN payload SET COMPRESSION lz4;
+EXCEPTION WHEN feature_not_supported OR invalid_parameter_value THEN
+    NULL;
+END
+$lz4$;
 `},
 		{Feature: "outbox", Version: 2, SQL: `
--- How the event is published, in words, if its catalogue says more than the relay's configuration. NULL: it does not.
-ALTER TABLE "outbox" ADD COLUMN policy TEXT;
-ALTER TABLE "outbox_dead" ADD COLUMN policy TEXT;
+-- Take all locks together or none, so that the migration cannot deadlock with running services.
+-- Queued transactions proceed between attempts. The session's lock_timeout limits the total wait.
+DO $lock$
+DECLARE
+    tables   text[] := ARRAY['"outbox"', '"outbox_dead"'];
+    setting  CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + NULLIF(setting::interval, interval '0');
+    wait_ms  integer := 100;
+    wanted   text;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM set_config('lock_timeout', wait_ms::text, true);
+            FOREACH wanted IN ARRAY tables LOOP
+                EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', wanted);
+                PERFORM set_config('lock_timeout', '20', true);
+            END LOOP;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+            -- Start with the busy table, and wait longer: autovacuum yields after deadlock_timeout.
+            tables := wanted || array_remove(tables, wanted);
+            wait_ms := wait_ms + 100;
+            PERFORM pg_sleep(0.1);
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', setting, true);
+END
+$lock$;
 
--- When the event became a dead letter that keeps its place. Its available_at is the largest number then, and its key waits
--- for it.
-ALTER TABLE "outbox" ADD COLUMN died_at INTEGER;
+-- How often an operator has replayed the event. NULL: never.
+ALTER TABLE "outbox" ADD COLUMN replays integer;
+ALTER TABLE "outbox_dead" ADD COLUMN replays integer;
 
--- An event that is published later. The relay moves it to "outbox" when it is due, so that it costs nothing until
--- then, however many there are.
-CREATE TABLE "outbox_delayed" (
-    number       INTEGER PRIMARY KEY,
-    due_at       INTEGER NOT NULL CHECK (due_at BETWEEN -62135510400000000 AND 253402128000000000), -- the years 1 to 9999
-    shard        INTEGER NOT NULL CHECK (shard >= 0),
-    id           BLOB    NOT NULL CHECK (length(id) = 16),
-    type         TEXT    NOT NULL CHECK (type GLOB '[a-z]*' AND type NOT GLOB '*[^a-z0-9_.]*' AND length(type) <= 100),
-    version      INTEGER NOT NULL CHECK (version > 0),
-    topic        TEXT    NOT NULL CHECK (topic <> ''),
-    key          TEXT    NOT NULL CHECK (length(CAST(key AS BLOB)) <= 1024),
-    payload      BLOB    NOT NULL,
-    content_type TEXT    NOT NULL,
-    headers      TEXT    CHECK (headers IS NULL OR json_type(headers) = 'object'),
-    causation_id BLOB,
-    policy       TEXT
-) STRICT;
-
-CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
+-- For operators: the dead letters of one type.
+CREATE INDEX "outbox_dead_type" ON "outbox_dead" (type, died_at, id);
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'outbox';
 `},
 		{Feature: "outbox", Version: 3, SQL: `
+-- Take all locks together or none, so that the migration cannot deadlock with running services.
+-- Queued transactions proceed between attempts. The session's lock_timeout limits the total wait.
+DO $lock$
+DECLARE
+    tables   text[] := ARRAY['"outbox"', '"outbox_dead"'];
+    setting  CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + NULLIF(setting::interval, interval '0');
+    wait_ms  integer := 100;
+    wanted   text;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM set_config('lock_timeout', wait_ms::text, true);
+            FOREACH wanted IN ARRAY tables LOOP
+                EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', wanted);
+                PERFORM set_config('lock_timeout', '20', true);
+            END LOOP;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+            -- Start with the busy table, and wait longer: autovacuum yields after deadlock_timeout.
+            tables := wanted || array_remove(tables, wanted);
+            wait_ms := wait_ms + 100;
+            PERFORM pg_sleep(0.1);
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', setting, true);
+END
+$lock$;
+
+-- How the event is published, in words, if its catalogue says more than the relay's configuration. NULL: it does not.
+ALTER TABLE "outbox" ADD COLUMN policy text;
+ALTER TABLE "outbox_dead" ADD COLUMN policy text;
+
+-- When the event became a dead letter that keeps its place. Its available_at is infinity then, and its key waits for it.
+ALTER TABLE "outbox" ADD COLUMN died_at timestamptz;
+
+-- An event that is published later. The relay moves it to "outbox" when it is due, so that it costs nothing until
+-- then, however many there are.
+CREATE TABLE "outbox_delayed" (
+    xid          xid8        NOT NULL DEFAULT pg_current_xact_id(), -- for tests, as in "outbox"
+    number       bigint      NOT NULL GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    due_at       timestamptz NOT NULL,
+    shard        integer     NOT NULL,
+    id           uuid        NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL,
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    policy       text,
+    CONSTRAINT "outbox_delayed_is_readable" CHECK ("outbox_readable"(1, shard, type, version, topic, key, headers, 0, due_at))
+);
+
+CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
+
+
+-- Whoever has rights on "outbox" gets the same on the new table.
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(c.relacl) AS a
+        WHERE c.oid = '"outbox"'::regclass AND a.grantee <> c.relowner
+          AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"outbox_delayed"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
+`},
+		{Feature: "outbox", Version: 4, SQL: `
+-- Take all locks together or none, so that the migration cannot deadlock with running services.
+-- Queued transactions proceed between attempts. The session's lock_timeout limits the total wait.
+DO $lock$
+DECLARE
+    tables   text[] := ARRAY['"outbox_relay"', '"outbox_dead"'];
+    setting  CONSTANT text := current_setting('lock_timeout');
+    deadline CONSTANT timestamptz := clock_timestamp() + NULLIF(setting::interval, interval '0');
+    wait_ms  integer := 100;
+    wanted   text;
+BEGIN
+    LOOP
+        BEGIN
+            PERFORM set_config('lock_timeout', wait_ms::text, true);
+            FOREACH wanted IN ARRAY tables LOOP
+                EXECUTE format('LOCK TABLE %s IN ACCESS EXCLUSIVE MODE', wanted);
+                PERFORM set_config('lock_timeout', '20', true);
+            END LOOP;
+            EXIT;
+        EXCEPTION WHEN lock_not_available THEN
+            IF clock_timestamp() >= deadline THEN
+                RAISE;
+            END IF;
+            -- Start with the busy table, and wait longer: autovacuum yields after deadlock_timeout.
+            tables := wanted || array_remove(tables, wanted);
+            wait_ms := wait_ms + 100;
+            PERFORM pg_sleep(0.1);
+        END;
+    END LOOP;
+    PERFORM set_config('lock_timeout', setting, true);
+END
+$lock$;
+
 -- For operators: dead letters in the order in which they died, all of them, those of one type, and those of one key.
 DROP INDEX "outbox_dead_died";
 DROP INDEX "outbox_dead_type";
@@ -159,75 +347,76 @@ CREATE INDEX "outbox_dead_key_order" ON "outbox_dead" (key, died_at, seq);
 
 -- What operators did, who, and why: a row for each command that changed events or showed personal data.
 CREATE TABLE "outbox_action" (
-    id        BLOB    PRIMARY KEY CHECK (length(id) = 16),
-    began_at  INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
-    actor     TEXT    NOT NULL,
-    reason    TEXT    NOT NULL,
-    command   TEXT    NOT NULL, -- such as dead replay
-    selection TEXT    NOT NULL, -- which events
-    events    INTEGER NOT NULL  -- how many of them were changed or shown so far
-) STRICT;
+    id        uuid        PRIMARY KEY,
+    began_at  timestamptz NOT NULL DEFAULT now(),
+    actor     text        NOT NULL,
+    reason    text        NOT NULL,
+    command   text        NOT NULL, -- such as dead replay
+    selection text        NOT NULL, -- which events
+    events    bigint      NOT NULL  -- how many of them were changed or shown so far
+);
 
 CREATE INDEX "outbox_action_began" ON "outbox_action" (began_at, id);
 
 -- Which topics the relay cannot reach, as it has last said, and when.
-ALTER TABLE "outbox_relay" ADD COLUMN unreachable TEXT NOT NULL DEFAULT '';
-ALTER TABLE "outbox_relay" ADD COLUMN reported_at INTEGER NOT NULL DEFAULT 0;
+ALTER TABLE "outbox_relay" ADD COLUMN unreachable text NOT NULL DEFAULT '';
+ALTER TABLE "outbox_relay" ADD COLUMN reported_at timestamptz NOT NULL DEFAULT now();
 
-UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'outbox';
 `},
 		{Feature: "inbox", Version: 1, SQL: `
 -- The consumer has applied the event.
 CREATE TABLE "inbox" (
-    consumer   TEXT    NOT NULL,
-    event_id   BLOB    NOT NULL CHECK (length(event_id) = 16),
-    handled_at INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
+    consumer   text        NOT NULL,
+    event_id   uuid        NOT NULL,
+    handled_at timestamptz NOT NULL DEFAULT now(),
     PRIMARY KEY (consumer, event_id)
-) STRICT, WITHOUT ROWID;
+);
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 1, 1);
 `},
 		{Feature: "inbox", Version: 2, SQL: `
 -- How often the consumer has failed on an event. An event that was applied at once has no row.
 CREATE TABLE "inbox_attempt" (
-    consumer  TEXT    NOT NULL,
-    event_id  BLOB    NOT NULL CHECK (length(event_id) = 16),
-    version   INTEGER NOT NULL,
-    attempts  INTEGER NOT NULL DEFAULT 1,
-    begun     INTEGER NOT NULL DEFAULT 0, -- 1: the last one is under way, or its process has ended during it
-    failed_at INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
+    consumer  text        NOT NULL,
+    event_id  uuid        NOT NULL,
+    version   integer     NOT NULL,
+    attempts  integer     NOT NULL DEFAULT 1,
+    begun     boolean     NOT NULL DEFAULT false, -- the last one is under way, or its process has ended during it
+    failed_at timestamptz NOT NULL DEFAULT now(),
     PRIMARY KEY (consumer, event_id, version)
-) STRICT, WITHOUT ROWID;
+);
 
 CREATE INDEX "inbox_attempt_failed" ON "inbox_attempt" (failed_at);
 
 -- A message that the consumer gave up on, as the broker delivered it.
 CREATE TABLE "inbox_dead" (
-    number       INTEGER PRIMARY KEY AUTOINCREMENT,
-    consumer     TEXT    NOT NULL,
-    event_id     BLOB    NOT NULL CHECK (length(event_id) = 16),
-    type         TEXT    NOT NULL,
-    version      INTEGER NOT NULL,
-    source       TEXT    NOT NULL,
-    topic        TEXT    NOT NULL,
-    key          TEXT    NOT NULL,
-    payload      BLOB    NOT NULL,
-    content_type TEXT    NOT NULL,
-    headers      TEXT,
-    causation_id BLOB,
-    created_at   INTEGER NOT NULL,
-    attempts     INTEGER NOT NULL,
-    last_error   TEXT    NOT NULL,
-    died_at      INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
-    blocking     INTEGER NOT NULL,           -- the broker keeps the message, and later events of its key wait
-    replaying    INTEGER NOT NULL DEFAULT 0, -- an operator wants the consumer to handle it again
-    replays      INTEGER NOT NULL DEFAULT 0,
-    replay_id    BLOB,                       -- if the message was published again to be applied again: its id in "inbox"
-    UNIQUE (consumer, event_id, version)
-) STRICT;
+    number       bigint      NOT NULL GENERATED ALWAYS AS IDENTITY,
+    consumer     text        NOT NULL,
+    event_id     uuid        NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    source       text        NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL,
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    created_at   timestamptz NOT NULL,
+    attempts     integer     NOT NULL,
+    last_error   text        NOT NULL,
+    died_at      timestamptz NOT NULL DEFAULT now(),
+    blocking     boolean     NOT NULL,               -- the broker keeps the message, and later events of its key wait
+    replaying    boolean     NOT NULL DEFAULT false, -- an operator wants the consumer to handle it again
+    replays      integer     NOT NULL DEFAULT 0,
+    replay_id    uuid,                               -- if the message was published again to be applied again: its id in "inbox"
+    PRIMARY KEY (consumer, event_id, version)
+);
 
--- For operators: the dead messages of one consumer, and those of one key, in the order in which they died; and by the ids
--- of their events.
+-- For operators: dead messages in the order in which they died, all of them, those of one consumer, and those of one key;
+-- and by the ids of their events.
+CREATE UNIQUE INDEX "inbox_dead_number" ON "inbox_dead" (number);
 CREATE INDEX "inbox_dead_consumer" ON "inbox_dead" (consumer, number);
 CREATE INDEX "inbox_dead_key" ON "inbox_dead" (key, number);
 CREATE INDEX "inbox_dead_event" ON "inbox_dead" (event_id);
@@ -240,22 +429,22 @@ UPDATE "outbox_schema" SET version = 2 WHERE feature = 'inbox';
 		{Feature: "inbox", Version: 3, SQL: `
 -- A key whose messages wait in "inbox_dead". Its later events may not be claimed.
 CREATE TABLE "inbox_hold" (
-    consumer TEXT    NOT NULL,
-    id       BLOB    NOT NULL, -- a hash of the key, or the id of an event without one
-    key      TEXT    NOT NULL,
-    head     INTEGER NOT NULL, -- the number of the first message
-    failures INTEGER NOT NULL, -- of that message, for the backoff
-    due_at   INTEGER NOT NULL,
+    consumer text        NOT NULL,
+    id       uuid        NOT NULL, -- a hash of the key, or the id of an event without one
+    key      text        NOT NULL,
+    head     bigint      NOT NULL, -- the number of the first message
+    failures integer     NOT NULL, -- of that message, for the backoff
+    due_at   timestamptz NOT NULL,
     PRIMARY KEY (consumer, id)
-) STRICT, WITHOUT ROWID;
+);
 
 CREATE INDEX "inbox_hold_due" ON "inbox_hold" (consumer, due_at);
 
 -- The time at which the consumer handled the newest event that it has forgotten.
 CREATE TABLE "inbox_horizon" (
-    consumer   TEXT    NOT NULL PRIMARY KEY,
-    handled_at INTEGER NOT NULL
-) STRICT, WITHOUT ROWID;
+    consumer   text        NOT NULL PRIMARY KEY,
+    handled_at timestamptz NOT NULL
+);
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
 `},
