@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgsql"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -79,7 +78,7 @@ func listVisible(ctx context.Context, _ *Store, db *queries, newest int64) ([]st
 // refuses under row-level security.
 func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error) {
 	for err == nil && len(rows) > 0 {
-		n := pgsql.Bulk(rows)
+		n := adapter.Bulk(rows)
 		if n == 1 {
 			statement, args := insertStatement(&rows[0])
 			_, err = inTx(tx).Exec(ctx, statement, args...)

@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/outboxgen/outboxgen/examples/orders/saga/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgsql"
 	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -124,7 +123,7 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error
 		return tx.SendBatch(ctx, batch).Close()
 	}
 	for err == nil && len(rows) > 0 {
-		n := pgsql.Bulk(rows)
+		n := adapter.Bulk(rows)
 		if n == 1 {
 			statement, args := insertStatement(&rows[0])
 			_, err = tx.Exec(ctx, statement, args...)
