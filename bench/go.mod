@@ -5,6 +5,7 @@ go 1.26.0
 tool github.com/outboxgen/outboxgen/cmd/outboxgen
 
 require (
+	connectrpc.com/connect v1.19.0
 	github.com/IBM/sarama v1.43.3
 	github.com/ThreeDotsLabs/watermill v1.5.1
 	github.com/ThreeDotsLabs/watermill-amqp/v3 v3.0.2
@@ -27,6 +28,7 @@ require (
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	golang.org/x/sync v0.24.0
+	google.golang.org/grpc v1.81.1
 	google.golang.org/protobuf v1.36.12
 	modernc.org/sqlite v1.62.0
 )
@@ -69,7 +71,6 @@ require (
 	go.opentelemetry.io/proto/otlp v1.10.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260526163538-3dc84a4a5aaa // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260526163538-3dc84a4a5aaa // indirect
-	google.golang.org/grpc v1.81.1 // indirect
 )
 
 require (
@@ -145,6 +146,9 @@ require (
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
 	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261227065553-f8dc62042fba // indirect
 	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20261227065553-f8dc62042fba
@@ -206,3 +210,9 @@ replace github.com/outboxgen/outboxgen/runtime/publish/rabbitmq => ../runtime/pu
 replace github.com/outboxgen/outboxgen/runtime/registry => ../runtime/registry
 
 replace github.com/outboxgen/outboxgen/runtime/publish/sqs => ../runtime/publish/sqs
+
+replace github.com/outboxgen/outboxgen/runtime/internal/protorpc => ../runtime/internal/protorpc
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/grpc => ../runtime/idempotency/grpc
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/connect => ../runtime/idempotency/connect

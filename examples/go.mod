@@ -15,6 +15,8 @@ require (
 	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20261227065553-f8dc62042fba
 	github.com/pressly/goose/v3 v3.26.0
+	google.golang.org/grpc v1.81.1
+	google.golang.org/protobuf v1.36.12
 )
 
 require (
@@ -27,7 +29,8 @@ require (
 	github.com/prometheus/common v0.72.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // indirect
-	google.golang.org/protobuf v1.36.12 // indirect
+	golang.org/x/net v0.61.0 // indirect
+	google.golang.org/genproto/googleapis/rpc v0.0.0-20260526163538-3dc84a4a5aaa // indirect
 )
 
 require (
@@ -77,6 +80,8 @@ require (
 	github.com/ncruces/julianday v1.0.0 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261227065553-f8dc62042fba // indirect
 	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest v0.0.0-20261227065553-f8dc62042fba
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
@@ -115,3 +120,7 @@ replace (
 replace github.com/outboxgen/outboxgen/runtime/observe/prometheus => ../runtime/observe/prometheus
 
 replace github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest => ../runtime/outboxtest/mysqltest
+
+replace github.com/outboxgen/outboxgen/runtime/internal/protorpc => ../runtime/internal/protorpc
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/grpc => ../runtime/idempotency/grpc

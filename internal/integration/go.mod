@@ -23,6 +23,7 @@ require (
 )
 
 require (
+	connectrpc.com/connect v1.19.0
 	github.com/aws/aws-sdk-go-v2 v1.51.1
 	github.com/aws/aws-sdk-go-v2/config v1.34.2
 	github.com/aws/aws-sdk-go-v2/credentials v1.22.2
@@ -41,6 +42,7 @@ require (
 	github.com/twmb/franz-go/pkg/sr v1.9.0
 	github.com/uptrace/bun/driver/pgdriver v1.3.0
 	go.opentelemetry.io/proto/otlp v1.10.0
+	google.golang.org/grpc v1.81.1
 	google.golang.org/protobuf v1.36.12
 )
 
@@ -109,7 +111,6 @@ require (
 	golang.org/x/tools/go/expect v0.1.1-deprecated // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260526163538-3dc84a4a5aaa // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260526163538-3dc84a4a5aaa // indirect
-	google.golang.org/grpc v1.81.1 // indirect
 	mellium.im/sasl v0.3.2 // indirect
 )
 
@@ -167,6 +168,11 @@ require (
 	github.com/outboxgen/outboxgen/examples v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261227065553-f8dc62042fba // indirect
 	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20261227065553-f8dc62042fba
 	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20261227065553-f8dc62042fba
@@ -234,3 +240,13 @@ replace github.com/outboxgen/outboxgen/examples/demo => ../../examples/demo
 replace github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest => ../../runtime/outboxtest/mysqltest
 
 replace github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest => ../../runtime/outboxtest/postgrestest
+
+replace github.com/outboxgen/outboxgen/runtime/internal/protorpc => ../../runtime/internal/protorpc
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/grpc => ../../runtime/idempotency/grpc
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/connect => ../../runtime/idempotency/connect
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/gin => ../../runtime/idempotency/gin
+
+replace github.com/outboxgen/outboxgen/runtime/idempotency/echo => ../../runtime/idempotency/echo

@@ -8,6 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 )
 
+// Programs of earlier releases have copies of these two adapters, which must keep working.
+
 // writeErrors makes echo write a handler's error while the transaction is still open.
 func writeErrors(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
