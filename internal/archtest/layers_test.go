@@ -13,7 +13,7 @@ var layers = []struct{ name, packages string }{
 	{"base", `payload backoff metrics tracing health outbox/storage jobs/jobstore
 		idempotency/keystore internal`},
 	{"producer", `outbox inbox/inboxstore inbox/pgsession erase/erasestore adapter binding
-		cloudevents reconcile internal/incoming internal/roster internal/presence
+		cloudevents reconcile internal/incoming internal/presence
 		internal/optional`},
 	{"engines", `inbox jobs idempotency`},
 	{"delivery", `subscribe transport publish internal/pausing internal/broker/report`},

@@ -1,12 +1,11 @@
 package inbox
 
 import (
-	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -46,26 +45,12 @@ func (i *Inbox[Tx]) forHandler(m *outbox.Message) *outbox.Message {
 	return &sent
 }
 
-// awaitsImport reports whether m, a new event of an imported service, is within its importGrace.
-// The notice ignores records the end of that time, so that it does not recur after a restart.
-func (i *Inbox[Tx]) awaitsImport(ctx context.Context, m *outbox.Message) (bool, error) {
-	notice := i.notice(ignores, m.Type)
-	switch age, err := i.age(ctx, notice); {
-	case err != nil || age < ignoreInterval:
-		return false, err
-	case age == absent && i.fleet.unchanged(notice, 0) < importGrace:
-		return true, nil
-	default:
-		return false, i.renew(ctx, ignores, m.Type)
-	}
-}
-
 // mayPass reports whether later replays of a key may start before d, whose replay was requested.
 // With older code they pass a replay that has failed, or that began more than upkeepTimeout ago.
 func (i *Inbox[Tx]) mayPass(d DeadMessage) bool {
 	if !i.isOlder || d.Blocking || d.Replaying {
 		return false
 	}
-	return !strings.Contains(d.Error, replayInterrupted) ||
-		i.fleet.unchanged(ReadAttemptsParams{Event: d.ID}, d.Replays) > upkeepTimeout
+	return !replaymark.Parse(d.Error).Begun ||
+		i.replayAges.Unchanged(d.ID, d.Replays) > upkeepTimeout
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -70,7 +71,7 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 		return false, err
 	}
 	// If a claim cannot check its row, only the mark shows that a replay has not been withdrawn.
-	k.isCareful = k.isCareful || replayStarts(head) > 0
+	k.isCareful = k.isCareful || replaymark.Parse(head.Error).Starts > 0
 	if (k.isCareful || !k.holds.checksRows.Load()) && len(rows) > 1 {
 		rows, isLast = rows[:1], false
 	}
@@ -81,7 +82,7 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 		}
 		return false, err
 	}
-	begun := interruptedText(replayStarts(head)%maxReplayStarts + 1)
+	begun := replaymark.Format(replaymark.Parse(head.Error).Starts%replaymark.MaxStarts + 1)
 	if taken, err := k.markReplay(ctx, head, false, begun); err != nil || !taken {
 		return false, err // another process has it
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence/workers"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -167,9 +168,8 @@ func (q *queue) sweep(ctx context.Context) (int, error) {
 	return len(deleted), err
 }
 
-// workerPrefix names the control row with the time at which a runner last ran a queue. Among
-// several stores, hooksPrefix marks the queues whose cancelled jobs need a runner.
-const workerPrefix, hooksPrefix = "worker:", "hooks:"
+// Among several stores, hooksPrefix marks the queues whose cancelled jobs need a runner.
+const hooksPrefix = "hooks:"
 
 // announce records that the queues are running. It skips those that another runner has just
 // recorded, so the number of writes does not grow with the number of runners.
@@ -182,10 +182,11 @@ func (r *Runner) announce(ctx context.Context) error {
 		}
 	}
 	for _, q := range r.queues {
-		if name := workerPrefix + q.Name; now.Sub(rows[name].LastTick).Abs() > checkInterval/2 {
+		name := workers.SeenPrefix + q.Name
+		if now.Sub(rows[name].LastTick).Abs() > checkInterval/2 {
 			record(name)
 		}
-		name := hooksPrefix + q.Name
+		name = hooksPrefix + q.Name
 		if q.hasHooks() && env.From(ctx).Shared != nil && rows[name].Name == "" {
 			record(name)
 		}

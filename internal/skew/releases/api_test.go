@@ -6,7 +6,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -19,9 +18,12 @@ import (
 
 const here = "internal/skew/releases/"
 
-// renamedLink breaks no program: the type is internal, and has no exported fields or methods.
-const renamedLink = "Database.Link: changed from " + api.Module + "/runtime/internal/site.Link" +
-	" to " + api.Module + "/runtime/internal/connbudget.Link"
+// renamed gives the current paths of internal packages whose types appear in a released API. No
+// program can import these packages, so their paths are not part of that API.
+var renamed = strings.NewReplacer(
+	"runtime/internal/site", "runtime/internal/connbudget",
+	"runtime/internal/roster", "runtime/internal/presence",
+)
 
 func TestFrozenFilesAreUnchanged(t *testing.T) { skew.Unchanged(t, ".") }
 
@@ -35,7 +37,8 @@ func TestAPIIsCompatible(t *testing.T) {
 				frozen[here+f.Name] = &fstest.MapFile{Data: must(fs.ReadFile(archive, f.Name))}
 			}
 		}
-		recorded := must(txtar.FS(txtar.Parse(must(fs.ReadFile(archive, "api.txtar")))))
+		text := renamed.Replace(string(must(fs.ReadFile(archive, "api.txtar"))))
+		recorded := must(txtar.FS(txtar.Parse([]byte(text))))
 		dirs := must(api.Packages(recorded, "gen", "runtime", "templates"))
 		for _, catalogue := range must(fs.Glob(archive, "*/outbox.yaml")) {
 			project, dir := must(fs.Sub(archive, path.Dir(catalogue))), here+path.Dir(catalogue)
@@ -47,9 +50,7 @@ func TestAPIIsCompatible(t *testing.T) {
 		released := api.NewTree(skew.Root, recorded, frozen)
 		today := api.NewTree(skew.Root, regenerated, os.DirFS(skew.Root))
 		for _, dir := range dirs {
-			breaks, err := api.Breaks(released, today, dir)
-			breaks = slices.DeleteFunc(breaks, func(b string) bool { return b == renamedLink })
-			if len(breaks) > 0 || err != nil {
+			if breaks, err := api.Breaks(released, today, dir); len(breaks) > 0 || err != nil {
 				t.Errorf("%s: %s: %q %v", name, dir, breaks, err)
 			}
 		}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -71,7 +71,7 @@ func (r *Router) Ignores(ctx context.Context, m *outbox.Message) bool {
 		return r.ignores(ctx, m)
 	}
 	defer done()
-	return r.inboxOf(st).Ignores(inStore, m) && roster.Admit(inStore) == nil
+	return r.inboxOf(st).Ignores(inStore, m) && presence.Admit(inStore) == nil
 }
 
 // Guard returns the context for the consumer's subscriber. In it, Store.Use refuses a store that

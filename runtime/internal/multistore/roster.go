@@ -4,32 +4,32 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 )
 
 // Member describes the consumer to the webhook and local transports.
-func (r *Router) Member() roster.Member {
+func (r *Router) Member() presence.Member {
 	m := r.model.Member()
 	m.Store = rosterStores{r}
 	return m
 }
 
-// rosterStores implements roster.Stores with one consumer's inboxes.
+// rosterStores implements presence.Stores with one consumer's inboxes.
 type rosterStores struct{ router *Router }
 
-func (s rosterStores) Current(ctx context.Context) roster.Store {
+func (s rosterStores) Current(ctx context.Context) presence.Store {
 	if st := storeOf(ctx); st != nil && st.set == s.router.set {
 		return rosterStore{s.router, st}
 	}
 	return nil
 }
 
-func (s rosterStores) Home() (roster.Store, error) {
+func (s rosterStores) Home() (presence.Store, error) {
 	st, err := s.router.set.Home()
 	return rosterStore{s.router, st}, err
 }
 
-func (s rosterStores) Available() (all []roster.Store) {
+func (s rosterStores) Available() (all []presence.Store) {
 	early := time.Since(s.router.set.started) < startPatience
 	for _, st := range s.router.set.all() {
 		st.mu.Lock()
@@ -41,7 +41,7 @@ func (s rosterStores) Available() (all []roster.Store) {
 	return all
 }
 
-func (s rosterStores) Visit(ctx context.Context, f func(context.Context, roster.Store) error) {
+func (s rosterStores) Visit(ctx context.Context, f func(context.Context, presence.Store) error) {
 	s.router.set.Perform(ctx, Role{
 		Kind: Inbox, Urgent: true,
 		Visit: func(ctx context.Context, st *Store) (time.Time, error) {
@@ -59,13 +59,15 @@ func (s rosterStores) Revisit() {
 	}
 }
 
-// rosterStore implements roster.Store.
+// rosterStore implements presence.Store.
 type rosterStore struct {
 	router *Router
 	store  *Store
 }
 
-func (s rosterStore) Use(ctx context.Context, f func(context.Context, roster.Member) error) error {
+func (s rosterStore) Use(
+	ctx context.Context, f func(context.Context, presence.Member) error,
+) error {
 	ctx, done, err := s.store.use(ctx)
 	if err != nil {
 		return err

@@ -13,7 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -63,8 +63,8 @@ func (m member) Handle(context.Context, *outbox.Message) (inbox.Outcome, error) 
 	return inbox.OutcomeIgnored, nil
 }
 
-func (m member) Member() roster.Member {
-	return roster.Member{Name: m.name, Events: []string{m.name}, Store: m.db, Poll: m.db.poll}
+func (m member) Member() presence.Member {
+	return presence.Member{Name: m.name, Events: []string{m.name}, Store: m.db, Poll: m.db.poll}
 }
 
 // deployment is the databases of a service, by name.
@@ -80,7 +80,7 @@ func (d *deployment) database(name string) *database {
 
 // release is a running replica.
 type release struct {
-	roster *roster.Roster
+	roster *presence.Roster
 	router *Router
 	ready  chan struct{}
 	stop   func()
@@ -117,7 +117,8 @@ func (d *deployment) start(list string, consumers ...string) release {
 	for _, name := range consumers {
 		routers = append(routers, s.Router(member{name: name}))
 	}
-	r := release{roster: roster.New(routers), router: routers[0], ready: make(chan struct{})}
+	roster := presence.NewRoster("", routers)
+	r := release{roster: roster, router: routers[0], ready: make(chan struct{})}
 	r.roster.DelayReadiness(env.With(d.Context(), env.Env{Readiness: r}))
 	ctx, cancel := context.WithCancel(d.Context())
 	var running sync.WaitGroup
@@ -135,7 +136,7 @@ func (d *deployment) expect(r release, store string, accepted bool) {
 	if err == nil {
 		_, err = r.router.Handle(r.roster.Guard(d.Context(), m), m)
 	}
-	if accepted && err != nil || !accepted && !errors.Is(err, roster.ErrIncomplete) {
+	if accepted && err != nil || !accepted && !errors.Is(err, presence.ErrIncomplete) {
 		d.Fatalf("an event of the store %s: got %v, want accepted = %t", store, err, accepted)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -22,7 +22,7 @@ type Consumer interface {
 	inbox.Maintained
 	Consumer() string
 	Handles(event string) bool
-	Member() roster.Member
+	Member() presence.Member
 	HandleUnreadable(context.Context, *outbox.Message, error) (inbox.Outcome, error)
 	Ignores(context.Context, *outbox.Message) bool
 	KeepPause(context.Context) (bool, error)
@@ -108,7 +108,7 @@ func (r *Router) deliver(
 		return failed(fmt.Errorf("the store %s is slow", st.Name))
 	}
 	defer leave()
-	if err := roster.Admit(inStore); errors.Is(err, roster.ErrIncomplete) {
+	if err := presence.Admit(inStore); errors.Is(err, presence.ErrIncomplete) {
 		return failed(err)
 	} else if err != nil {
 		return failed(fmt.Errorf("the store %s is unavailable: %v", st.Name, err))
@@ -216,7 +216,7 @@ func (r *Router) ignores(ctx context.Context, m *outbox.Message) bool {
 		return false
 	}
 	defer done()
-	return r.inboxOf(home).Ignores(ctx, m) && roster.Admit(ctx) == nil
+	return r.inboxOf(home).Ignores(ctx, m) && presence.Admit(ctx) == nil
 }
 
 func (r *Router) inboxOf(st *Store) Consumer {

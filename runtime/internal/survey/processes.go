@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -67,9 +68,6 @@ func (p Process) State() string {
 	return "running"
 }
 
-// keepReports is how long a process is listed after its last report.
-const keepReports = time.Hour
-
 // RelayStandsBy reports whether the store is one of several, and a process runs their relays.
 func (s *Survey) RelayStandsBy() bool { return s.shared && hasRelay(s.Processes) }
 
@@ -93,11 +91,10 @@ func StoredProcesses(ctx context.Context, store storage.Operator) (all []Process
 	if !ok {
 		return nil, nil
 	}
-	rows, err := reports.ListProcesses(ctx)
+	rows, err := presence.Reports(ctx, reports)
 	for _, row := range rows {
-		p := Process{Ago: row.Age.Abs()} // the clock may have been set back
-		// The rows of package roster have no name.
-		if p.Ago < keepReports && json.Unmarshal([]byte(row.Report), &p) == nil && p.Name != "" {
+		p := Process{Ago: row.Age}
+		if json.Unmarshal([]byte(row.Report), &p) == nil {
 			all = append(all, p)
 		}
 	}

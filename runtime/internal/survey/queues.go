@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/deathhook"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence/workers"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -75,13 +76,10 @@ func (r *Reader) readQueues(
 	for _, name := range slices.Sorted(maps.Keys(queues)) {
 		q := queues[name]
 		q.Queue, q.Seen.Known = name, true
-		for _, c := range controls {
-			switch c.Name {
-			case "queue:" + name:
-				q.Paused = c.Paused
-			case "worker:" + name:
-				q.Seen.saw(s.Now.Sub(c.LastTick))
-			}
+		state := workers.StateOf(name, controls)
+		q.Paused = state.Paused
+		if state.Seen {
+			q.Seen.saw(s.Now.Sub(state.LastSeen))
 		}
 		for _, p := range s.Processes {
 			if slices.Contains(p.Queues, name) {

@@ -3,10 +3,10 @@ package survey
 import (
 	"context"
 	"fmt"
-	"regexp"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -73,12 +73,8 @@ func earlierReplay(
 	return nil, nil
 }
 
-// replayBegun matches the text that package inbox stores as a message's error during a replay. It
-// excludes the last start, after which an interrupted replay is not resumed.
-var replayBegun = regexp.MustCompile(`the replay has begun and not ended: .* \(start [12] of 3\)$`)
-
 // inProgress reports whether d is being replayed, or will be again if its process has ended.
-func inProgress(d *inbox.DeadMessage) bool { return replayBegun.MatchString(d.Error) }
+func inProgress(d *inbox.DeadMessage) bool { return replaymark.Parse(d.Error).Resumes() }
 
 // messageError returns the error to show for d, or "" if its replay is in progress.
 func messageError(d *inbox.DeadMessage) string {

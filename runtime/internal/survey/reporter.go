@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -148,17 +149,11 @@ func (r *Reporter) SetBrokerProblems(problems []string) {
 // Save stores the report, and occasionally deletes old ones. Calls must not overlap.
 func (r *Reporter) Save(ctx context.Context, stopped bool) error {
 	err := r.store.SaveProcess(ctx, storage.Process{ID: r.id, Report: r.report(stopped)})
-	if err != nil || time.Since(r.swept) < keepReports/4 {
+	if err != nil || time.Since(r.swept) < presence.Keep/4 {
 		return err
 	}
 	r.swept = time.Now()
-	rows, err := r.store.ListProcesses(ctx)
-	for _, row := range rows {
-		if err == nil && row.Age.Abs() > keepReports {
-			err = r.store.SaveProcess(ctx, storage.Process{ID: row.ID})
-		}
-	}
-	return err
+	return presence.Sweep(ctx, r.store)
 }
 
 func (r *Reporter) report(stopped bool) string {

@@ -15,8 +15,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -36,8 +36,8 @@ type Publisher struct {
 	log         *slog.Logger
 	handlers    []gated
 	independent bool
-	roster      *roster.Roster // set by Transport, which renews it
-	unknown     sync.Map       // the types that were logged as unknown to a consumer
+	roster      *presence.Roster // set by Transport, which renews it
+	unknown     sync.Map         // the types that were logged as unknown to a consumer
 }
 
 // gated is a handler with the gate that pauses it.
@@ -70,7 +70,7 @@ func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher 
 // unreachable database does not, nor do a paused consumer and inbox.ErrBlocked, which hold the key
 // for an operator. Errors are logged and stored with the event.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
-	if err := p.roster.Check(ctx, m); errors.Is(err, roster.ErrIncomplete) {
+	if err := p.roster.Check(ctx, m); errors.Is(err, presence.ErrIncomplete) {
 		p.log.WarnContext(ctx, "leaving an event to another replica",
 			"event", m.TypeName(), "id", m.ID, "error", err)
 		return outbox.RetryAfter(outbox.Held(fmt.Errorf("outboxlocal: %w", err)), 2*time.Second)

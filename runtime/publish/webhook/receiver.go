@@ -17,8 +17,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/internal/roster"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -53,7 +53,7 @@ type Receiver struct {
 	log       *slog.Logger
 	maxBytes  int64
 	consumers []*subscribe.Pushed
-	roster    *roster.Roster
+	roster    *presence.Roster
 	names     []string                     // of the consumers whose handlers are inboxes
 	byName    map[string]*subscribe.Pushed // the same consumers
 }
@@ -75,7 +75,7 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 	r := &Receiver{
 		keys: keys, senders: maps.Clone(config.Senders), log: cmp.Or(config.Logger, slog.Default()),
 		maxBytes: int64(cmp.Or(config.MaxBytes, 2<<20)),
-		roster:   roster.NewNamed(config.Name, handlers), byName: map[string]*subscribe.Pushed{},
+		roster:   presence.NewRoster(config.Name, handlers), byName: map[string]*subscribe.Pushed{},
 	}
 	r.roster.LogTo(r.log)
 	for _, h := range handlers {
@@ -192,7 +192,7 @@ func (r *Receiver) checkRoster(
 	}
 	m := delivery().Message
 	err := r.roster.Check(ctx, m)
-	if err != nil && !errors.Is(err, roster.ErrIncomplete) {
+	if err != nil && !errors.Is(err, presence.ErrIncomplete) {
 		err = inbox.ErrConnectionLost
 	}
 	return r.roster.Guard(ctx, m), err
@@ -229,7 +229,7 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 		delay = 4 * time.Second // a deployment takes a while
 	case errors.Is(err, relayed.ErrPaused):
 		h.Set(headerWait, waitPaused)
-	case errors.Is(err, roster.ErrIncomplete):
+	case errors.Is(err, presence.ErrIncomplete):
 		h.Set(headerWait, waitOtherReplica)
 		h.Set("Connection", "close") // so that a load balancer can choose another replica
 	case errors.Is(err, relayed.ErrNoStore): // a 503 would delay the events of all stores

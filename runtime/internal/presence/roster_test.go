@@ -1,4 +1,4 @@
-package roster
+package presence
 
 import (
 	"context"
@@ -52,7 +52,7 @@ func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 		store := new(reports)
 		stock := inbox{"stock", []string{"paid", "placed"}, store}
 		mail := inbox{"mail", []string{Foreign, "placed"}, store}
-		old, next := New([]inbox{stock}), New([]inbox{stock, mail})
+		old, next := NewRoster("", []inbox{stock}), NewRoster("", []inbox{stock, mail})
 		expect := func(r *Roster, m outbox.Message, want error) {
 			t.Helper()
 			if err := r.Check(t.Context(), &m); !errors.Is(err, want) {
@@ -66,7 +66,7 @@ func TestEventWaitsOnlyWhileAnotherReplicaHasItsConsumer(t *testing.T) {
 		expect(old, outbox.Message{Attributes: map[string]string{}}, ErrIncomplete)
 		expect(old, outbox.Message{Type: "paid"}, nil)
 		expect(old, outbox.Message{Type: "placed", OnlyFor: "stock"}, nil)
-		expect(New([]inbox{{"audit", []string{"placed"}, store}}), placed, nil)
+		expect(NewRoster("", []inbox{{"audit", []string{"placed"}, store}}), placed, nil)
 
 		ctx, rollBack := context.WithCancel(t.Context())
 		go next.Run(ctx)
@@ -87,8 +87,8 @@ func TestAnnouncementOutlastsALongOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store, placed := new(reports), &outbox.Message{Type: "placed"}
 		stock, mail := inbox{"stock", nil, store}, inbox{"mail", []string{"placed"}, store}
-		old := New([]inbox{stock})
-		if err := New([]inbox{stock, mail}).Check(t.Context(), placed); err != nil {
+		old := NewRoster("", []inbox{stock})
+		if err := NewRoster("", []inbox{stock, mail}).Check(t.Context(), placed); err != nil {
 			t.Fatal(err)
 		}
 		go old.Run(t.Context())

@@ -1,11 +1,4 @@
-// Package roster protects a new consumer on transports that deliver each event to one replica for
-// all its consumers. Replicas announce their consumers in the database, and refuse an event while
-// another replica has a consumer for it that they lack.
-//
-// With several stores, a replica announces them in every store, and reads the store in which it is
-// about to work. Replicas therefore meet if their lists have any store in common. An announcement
-// found in one store counts in all, since the other replica may be about to open the rest.
-package roster
+package presence
 
 import (
 	"context"
@@ -24,11 +17,7 @@ import (
 )
 
 const (
-	lease    = time.Minute      // for which an announcement counts without a poll
-	interval = 10 * time.Second // between announcements, and the timeout of each
-	viewAge  = time.Second      // for which a replica relies on its last read
-
-	warnInterval = time.Hour // between warnings of a missing grant
+	viewAge = time.Second // for which a replica relies on its last read
 
 	// Foreign stands for the messages of other producers, whose type only a format can tell.
 	Foreign = "*"
@@ -47,6 +36,15 @@ type Member struct {
 	Poll func(ctx context.Context, id storage.ID, age time.Duration) (bool, error)
 	// ProbeNotices returns the error that the inbox would get from leaving a notice.
 	ProbeNotices func(context.Context) error
+}
+
+// memberOf describes a handler that is or embeds an inbox.
+func memberOf(handler any) (_ Member, ok bool) {
+	inbox, ok := handler.(interface{ Member() Member })
+	if !ok {
+		return Member{}, false
+	}
+	return inbox.Member(), true
 }
 
 // Stores is the Member.Store of a service with several stores.
@@ -74,35 +72,34 @@ type Store interface {
 
 // Roster is one replica's list of consumers. A nil Roster accepts every event.
 type Roster struct {
-	own    report
-	row    storage.Process
-	stores Stores
-	ready  func() // see DelayReadiness
-	log    *slog.Logger
+	own     announcement
+	row     storage.Process
+	stores  Stores
+	ready   func() // see DelayReadiness
+	log     *slog.Logger
+	warning grantWarning
 
 	mu       sync.Mutex
-	warned   time.Time               // see warnIfDenied
-	read     time.Time               // when any store was last read
-	releases map[storage.ID]sighting // the latest of each release with other consumers
+	read     time.Time              // when any store was last read
+	releases map[storage.ID]release // the latest of each release with other consumers
 }
 
-// New returns nil unless all handlers are inboxes, and the first one's store keeps reports.
-func New[H any](handlers []H) *Roster { return NewNamed("", handlers) }
-
-// NewNamed is like New for a receiver with a name. Replicas with different names disregard each
+// NewRoster returns nil unless all handlers are inboxes, and the first one's store keeps reports.
+//
+// The name is that of the receiver, and may be empty. Replicas with different names disregard each
 // other. A replica without a name is compared with all, since it may precede the naming.
-func NewNamed[H any](name string, handlers []H) *Roster {
+func NewRoster[H any](name string, handlers []H) *Roster {
 	r := &Roster{
-		own:      report{Events: map[string][]string{}, Receiver: name},
-		releases: map[storage.ID]sighting{}, ready: func() {}, log: slog.Default(),
+		own:      announcement{Events: map[string][]string{}, Receiver: name},
+		releases: map[storage.ID]release{}, ready: func() {}, log: slog.Default(),
 	}
 	for i, h := range handlers {
-		inbox, ok := any(h).(interface{ Member() Member })
+		m, ok := memberOf(h)
 		if !ok {
 			return nil
 		}
-		m := inbox.Member()
-		if r.own.Events[m.Name] = m.Events; i == 0 {
+		r.own.Events[m.Name] = m.Events
+		if i == 0 {
 			r.stores = storesOf(m)
 		}
 	}
@@ -124,19 +121,10 @@ func (r *Roster) LogTo(log *slog.Logger) {
 // warnIfDenied logs a missing grant, at most once in warnInterval. It returns err unless the store
 // can never keep announcements, in which case the replica works unprotected.
 func (r *Roster) warnIfDenied(ctx context.Context, err error) error {
-	if !handlertx.IsDenied(err) {
-		return unlessDenied(err)
+	if handlertx.IsDenied(err) {
+		r.warning.log(ctx, r.log, AnnouncementsDenied)
 	}
-	r.mu.Lock()
-	due := time.Since(r.warned) >= warnInterval
-	if due {
-		r.warned = time.Now()
-	}
-	r.mu.Unlock()
-	if due {
-		r.log.WarnContext(ctx, AnnouncementsDenied.Risk, "fix", AnnouncementsDenied.Fix)
-	}
-	return nil
+	return unlessUnavailable(err)
 }
 
 // Run renews the announcements until ctx ends. They then last for their lease, which covers a
@@ -150,14 +138,14 @@ func (r *Roster) Run(ctx context.Context) {
 	visits.Go(func() { r.awaitAnnouncements(ctx); r.ready() })
 	visits.Go(func() {
 		r.stores.Visit(ctx, func(ctx context.Context, st Store) error {
-			return r.boardOf(st).update(ctx)
+			return r.viewOf(st).update(ctx)
 		})
 	})
 	for ctx.Err() == nil {
 		began := time.Now()
 		var updates sync.WaitGroup
-		for b := range r.watched() {
-			updates.Go(func() { _ = b.update(ctx) }) // the next event reports a lasting failure
+		for v := range r.watched() {
+			updates.Go(func() { _ = v.update(ctx) }) // the next event reports a lasting failure
 		}
 		updates.Wait()
 		if r.review(began) {
@@ -167,18 +155,18 @@ func (r *Roster) Run(ctx context.Context) {
 	}
 }
 
-// watched returns the home's board, and those on which other releases were last seen.
-func (r *Roster) watched() map[*board]bool {
-	boards := map[*board]bool{}
+// watched returns the home's view, and those in which other releases were last seen.
+func (r *Roster) watched() map[*view]bool {
+	views := map[*view]bool{}
 	if home, err := r.stores.Home(); err == nil {
-		boards[r.boardOf(home)] = true
+		views[r.viewOf(home)] = true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.releases {
-		boards[s.board] = true
+		views[s.view] = true
 	}
-	return boards
+	return views
 }
 
 // review follows a round of updates. It forgets old releases, and reports whether one that holds
@@ -188,7 +176,7 @@ func (r *Roster) review(round time.Time) (lapsed bool) {
 	defer r.mu.Unlock()
 	// A release cannot renew its announcement in an outage. A single store has no polls to make up
 	// for that, so the lease starts again afterwards.
-	_, alone := r.stores.(*single)
+	_, alone := r.stores.(*singleStore)
 	outage := alone && round.Sub(r.read) > viewAge
 	for id, s := range r.releases {
 		if outage && r.read.Sub(s.renewed) < lease {
@@ -197,7 +185,8 @@ func (r *Roster) review(round time.Time) (lapsed bool) {
 		if !s.lapsed && time.Since(s.renewed) >= lease {
 			s.lapsed, lapsed = true, lapsed || len(s.further) > 0
 		}
-		if r.releases[id] = s; time.Since(s.renewed) > shared.Patience {
+		r.releases[id] = s
+		if time.Since(s.renewed) > shared.Patience {
 			delete(r.releases, id)
 		}
 	}
@@ -205,7 +194,7 @@ func (r *Roster) review(round time.Time) (lapsed bool) {
 }
 
 // note records a read of a store that began at the given time.
-func (r *Roster) note(read time.Time, found map[storage.ID]sighting) {
+func (r *Roster) note(read time.Time, found map[storage.ID]release) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if read.After(r.read) {
@@ -227,7 +216,7 @@ func (r *Roster) Check(ctx context.Context, m *outbox.Message) error {
 		return nil
 	}
 	if st := r.stores.Current(ctx); st != nil {
-		if err := r.boardOf(st).check(ctx, m); err != nil {
+		if err := r.viewOf(st).check(ctx, m); err != nil {
 			return err
 		}
 	}
@@ -259,8 +248,8 @@ func Admit(ctx context.Context) error {
 	return nil
 }
 
-func (r *Roster) boardOf(st Store) *board {
-	return st.Cached(r, func() any { return newBoard(r, st) }).(*board)
+func (r *Roster) viewOf(st Store) *view {
+	return st.Cached(r, func() any { return newView(r, st) }).(*view)
 }
 
 func storesOf(m Member) Stores {
@@ -268,29 +257,30 @@ func storesOf(m Member) Stores {
 	case Stores:
 		return store
 	case storage.ProcessStore:
-		return &single{member: m}
+		return &singleStore{member: m}
 	}
 	return nil
 }
 
-// single is the only store of a service. It has one Roster, and so one cached value.
-type single struct {
+// singleStore is the only store of a service. It has one Roster, and so one cached value.
+type singleStore struct {
 	member Member
 	once   sync.Once
 	value  any
 }
 
-func (s *single) Current(context.Context) Store                             { return s }
-func (s *single) Home() (Store, error)                                      { return s, nil }
-func (s *single) Available() []Store                                        { return []Store{s} }
-func (s *single) Visit(context.Context, func(context.Context, Store) error) {}
-func (s *single) Revisit()                                                  {}
+func (s *singleStore) Current(context.Context) Store { return s }
+func (s *singleStore) Home() (Store, error)          { return s, nil }
+func (s *singleStore) Available() []Store            { return []Store{s} }
 
-func (s *single) Use(ctx context.Context, f func(context.Context, Member) error) error {
+func (s *singleStore) Visit(context.Context, func(context.Context, Store) error) {}
+func (s *singleStore) Revisit()                                                  {}
+
+func (s *singleStore) Use(ctx context.Context, f func(context.Context, Member) error) error {
 	return f(ctx, Member{Store: s.member.Store}) // it is never idle, so it needs no polls
 }
 
-func (s *single) Cached(_ any, build func() any) any {
+func (s *singleStore) Cached(_ any, build func() any) any {
 	s.once.Do(func() { s.value = build() })
 	return s.value
 }

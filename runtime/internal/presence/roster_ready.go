@@ -1,4 +1,4 @@
-package roster
+package presence
 
 import (
 	"context"
@@ -24,7 +24,7 @@ func (r *Roster) DelayReadiness(ctx context.Context) {
 func (r *Roster) awaitAnnouncements(ctx context.Context) {
 	limited, cancel := context.WithTimeout(ctx, maxUnready)
 	defer cancel()
-	missing := func(st Store) bool { return !r.boardOf(st).joined.Load() }
+	missing := func(st Store) bool { return !r.viewOf(st).joined.Load() }
 	for slices.ContainsFunc(r.stores.Available(), missing) &&
 		sleep(limited, 10*time.Millisecond) == nil {
 	}

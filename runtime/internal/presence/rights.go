@@ -1,8 +1,9 @@
-package roster
+package presence
 
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -31,6 +32,34 @@ func missingGrant(table, risk string) MissingGrant {
 	}
 }
 
+// IsUnavailable reports whether err means that the store cannot keep a kind of record at all,
+// because the role lacks a grant or the generated code is too old. Work then continues unprotected.
+func IsUnavailable(err error) bool {
+	return handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported)
+}
+
+func unlessUnavailable(err error) error {
+	if IsUnavailable(err) {
+		return nil
+	}
+	return err
+}
+
+const warnInterval = time.Hour
+
+// grantWarning logs a missing grant at most once in warnInterval.
+type grantWarning struct{ last atomic.Pointer[time.Time] }
+
+func (w *grantWarning) log(ctx context.Context, to *slog.Logger, g MissingGrant, attrs ...any) {
+	last, now := w.last.Load(), time.Now()
+	if last != nil && now.Sub(*last) < warnInterval {
+		return
+	}
+	if w.last.CompareAndSwap(last, &now) {
+		to.WarnContext(ctx, g.Risk, append([]any{"fix", g.Fix}, attrs...)...)
+	}
+}
+
 // recheckInterval is how long Rights relies on a store that had every grant. Checking all of many
 // stores more often would keep their connections open.
 const recheckInterval = time.Hour
@@ -45,11 +74,7 @@ type Rights struct {
 // NewRights returns the check for the store of a handler, or nil unless the handler is an inbox of
 // the current generated code. The check includes outbox_relay if announcements is true.
 func NewRights(handler any, announcements bool) *Rights {
-	inbox, ok := handler.(interface{ Member() Member })
-	if !ok {
-		return nil
-	}
-	m := inbox.Member()
+	m, _ := memberOf(handler)
 	stores := storesOf(m)
 	if stores == nil {
 		return nil
@@ -65,7 +90,7 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 			missing = append(missing, g)
 		}
 		if failed == nil {
-			failed = unlessDenied(err)
+			failed = unlessUnavailable(err)
 		}
 		return err == nil || errors.Is(err, storage.ErrUnsupported)
 	}
@@ -77,7 +102,7 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 		// A store that has become unavailable is reported as such elsewhere.
 		_ = st.Use(ctx, func(ctx context.Context, m Member) error {
 			probe := m.ProbeNotices
-			if probe == nil { // see single.Use
+			if probe == nil { // see singleStore.Use
 				probe = r.member.ProbeNotices
 			}
 			ok := note(NoticesDenied, probe(ctx))
