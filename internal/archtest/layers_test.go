@@ -14,7 +14,7 @@ var layers = []struct{ name, packages string }{
 		idempotency/keystore internal`},
 	{"producer", `outbox inbox/inboxstore inbox/pgsession erase/erasestore adapter binding
 		cloudevents reconcile internal/incoming internal/presence
-		internal/optional`},
+		internal/features`},
 	{"engines", `inbox jobs idempotency`},
 	{"delivery", `subscribe transport publish internal/pausing internal/broker/report`},
 	{"services and tools", `stores service operate console erase outboxtest jobs/jobstest

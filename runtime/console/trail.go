@@ -6,6 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -21,9 +22,7 @@ type attempt struct {
 }
 
 func (h *Handler) trailOf(ctx context.Context, id outbox.ID) (t trail, _ error) {
-	if store, ok := h.store.(interface {
-		Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error)
-	}); ok {
+	if store := features.Of(h.store).Claims; store != nil {
 		for _, name := range h.reader.ConsumerNames() {
 			r, err := store.Handled(ctx, inbox.HandledParams{Consumer: name, Event: id})
 			if err != nil {

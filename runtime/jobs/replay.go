@@ -88,12 +88,12 @@ func (r *record) regainValue(
 func valueFromArgs(
 	ctx context.Context, store Store, s jobstore.Statements, id outbox.ID,
 ) (outbox.ID, error) {
-	catalogue, ok := store.(interface{ JobTypes() []*Type })
+	types := catalogueTypes(store)
 	found, err := s.Get(ctx, []outbox.ID{id}, true)
-	if !ok || len(found) == 0 {
+	if len(types) == 0 || len(found) == 0 {
 		return uuid.Nil, err
 	}
-	for _, t := range catalogue.JobTypes() {
+	for _, t := range types {
 		if j := found[0]; t.Name == j.Type && t.Version == j.Version && t.Unique != "" {
 			if args, err := t.Decode(j.Payload); err == nil {
 				return args.OutboxJob().value(j.CreatedAt), nil

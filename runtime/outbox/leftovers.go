@@ -28,8 +28,8 @@ const (
 
 // CheckOvertaking implements relayed.Event.
 func (p publication) CheckOvertaking(ctx context.Context) error {
-	store, ok := p.store.(copyStore)
-	if !ok || p.item.OrderingKey() == "" {
+	store := p.copier
+	if store == nil || p.item.OrderingKey() == "" {
 		return nil
 	}
 	consumers, err := p.consumersWithCopies(store)

@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -80,7 +81,7 @@ func New(source Source, handler inbox.Handler, config Config) (*Subscriber, erro
 		budget: newBudget(config, isSoft),
 	}
 	s.budget.cannotStore.Store(config.MaxWaiting < 0)
-	if h, ok := handler.(interface{ Consumer() string }); ok {
+	if h, ok := handler.(optional.Named); ok {
 		s.consumer = h.Consumer()
 	}
 	s.retrier = s.newRetrier()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -25,11 +26,9 @@ const replayPage, maxReplayPages, maxReplayKeys = 10, 5, 3
 func pendingReplays(
 	ctx context.Context, store inbox.Operator, consumer string,
 ) (all []PendingReplay, _ error) {
-	reader, ok := store.(interface {
-		ReadWaiting(context.Context, inbox.ReadWaitingParams) (inbox.ReadWaitingResult, error)
-	})
+	reader := features.Of(store).Waiting
 	p, seen := inbox.ReadWaitingParams{Consumer: consumer, Limit: replayPage}, map[string]bool{}
-	for page := 0; ok && page < maxReplayPages && len(all) == 0; page++ {
+	for page := 0; reader != nil && page < maxReplayPages && len(all) == 0; page++ {
 		r, err := reader.ReadWaiting(ctx, p)
 		for _, d := range r.Messages {
 			p.After = d.Number

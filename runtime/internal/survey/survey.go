@@ -9,9 +9,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -79,9 +79,9 @@ func NewReader(store storage.Operator, consumers []string) *Reader {
 	for _, name := range consumers {
 		r.consumers[name] = nil
 	}
-	if store, ok := store.(interface{ DeclaredHandlers() binding.Set }); ok {
+	if store := features.Of(store); store.Catalogue != nil {
 		r.declares = true
-		for _, c := range store.DeclaredHandlers().Consumers {
+		for _, c := range store.Consumers() {
 			r.consumers[c.Name], _ = c.Inbox.(witness)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -84,7 +85,7 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 			return nil, fmt.Errorf("outboxwebhook: %w", err)
 		}
 		r.consumers = append(r.consumers, c)
-		if named, ok := h.(interface{ Consumer() string }); ok {
+		if named, ok := h.(optional.Named); ok {
 			r.names = append(r.names, named.Consumer())
 			r.byName[named.Consumer()] = c
 		}
