@@ -18,11 +18,13 @@ import (
 
 const here = "internal/skew/releases/"
 
-// renamed gives the current paths of internal packages whose types appear in a released API. No
-// program can import these packages, so their paths are not part of that API.
+// renamed gives the current names of internal packages whose types appear in a released API. No
+// program can import these packages, so their names are not part of that API.
 var renamed = strings.NewReplacer(
-	"runtime/internal/site", "runtime/internal/connbudget",
-	"runtime/internal/roster", "runtime/internal/presence",
+	"internal/site", "internal/connbudget", "package site", "package connbudget",
+	"site.", "connbudget.",
+	"internal/roster", "internal/presence", "package roster", "package presence",
+	"roster.", "presence.",
 )
 
 func TestFrozenFilesAreUnchanged(t *testing.T) { skew.Unchanged(t, ".") }
