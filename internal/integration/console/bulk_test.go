@@ -21,7 +21,7 @@ func TestBulkActionRunsOnceAcrossReplicas(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		w.kill(sample.Placed, 4)
 		w.kill(sample.Reserved, 1)
-		counted := w.get("confirm?do=dead+replay&type=order.placed").has("4 dead letters")
+		counted := w.get("confirm?do=dead+replay&type=order.received").has("4 dead letters")
 		w.kill(sample.Placed, 2)
 		var clicks sync.WaitGroup
 		for range 6 {

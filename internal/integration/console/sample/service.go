@@ -24,11 +24,12 @@ import (
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
-// The shop's event types.
+// The shop's event types. No fixture may use their names, because a process removes a value from
+// errors if any catalogue with that event treats the value as personal.
 var (
-	Placed   = eventType("order.placed", "shop.orders", outbox.OrderingKey)
+	Placed   = eventType("order.received", "shop.orders", outbox.OrderingKey)
 	Reserved = eventType("stock.reserved", "shop.stock", outbox.OrderingKey)
-	Invoiced = eventType("invoice.issued", "billing.invoices", outbox.OrderingStrict)
+	Invoiced = eventType("invoice.raised", "billing.invoices", outbox.OrderingStrict)
 )
 
 func eventType(name, topic string, ordering outbox.Ordering) outbox.EventType {
@@ -88,7 +89,7 @@ type Service struct {
 	Store      operate.Store
 	Enqueue    func(context.Context, Order, ...outbox.EnqueueOption) (outbox.ID, error)
 	EnqueueJob func(context.Context, jobs.Args) (jobs.Ref, error)
-	// Consumer returns an inbox for order.placed.
+	// Consumer returns an inbox for order.received.
 	Consumer func(name string, handle func(Order) error) inbox.Handler
 	Close    func()
 }
