@@ -83,10 +83,15 @@ func outcomeLabel(outcome Outcome, err error) string {
 const maxDeadCount = 10_000
 
 func (i *Inbox[Tx]) countStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
+	i.census.ContinueDuring(ctx)
+	return inTime(ctx, recordTimeout, i.countAllStored, f)
+}
+
+func (i *Inbox[Tx]) countAllStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
 	return census.Count(ctx, &i.census, fmt.Sprint("messages ", f.Consumer, " ", f.State),
 		maxDeadCount,
 		func(ctx context.Context, limit int) (r CountDeadMessagesResult, rows int, err error) {
-			r, err = inTime(ctx, recordTimeout, i.store.CountDeadMessages,
+			r, err = i.store.CountDeadMessages(ctx,
 				CountDeadMessagesParams{Filter: f, Limit: limit})
 			for _, c := range r.Counts {
 				rows += c.Messages

@@ -98,6 +98,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		defer wg.Wait()
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
+		r.census.ContinueDuring(ctx)
 		start := sync.OnceFunc(func() {
 			started = true
 			wg.Go(func() { outbox.ForwardWakeups(ctx, r.store) })

@@ -76,6 +76,7 @@ const backlogInterval = 10 * time.Second
 func (u *upkeep) countBacklog(ctx context.Context, forGauges bool, counted func()) {
 	queryCtx, cancel := lingering(ctx)
 	defer cancel()
+	u.census.ContinueDuring(ctx)
 	loop := liveness.Watch(ctx, "relay metrics loop", 3*backlogInterval)
 	defer loop.Done()
 	for ctx.Err() == nil {

@@ -24,12 +24,15 @@ type monitor struct {
 	isHome func() bool
 }
 
-func (s *Service) newMonitor(store Store, o metrics.Observer) *monitor {
-	return &monitor{
+// newMonitor returns a monitor whose slow counts may continue until ctx ends.
+func (s *Service) newMonitor(ctx context.Context, store Store, o metrics.Observer) *monitor {
+	m := &monitor{
 		Service: s, store: store, reader: survey.NewReader(store, s.config.handledConsumers()),
 		gauges: gauges{observer: o, series: map[string]*gauge{}},
 		isHome: func() bool { return true },
 	}
+	m.reader.Census.ContinueDuring(ctx)
+	return m
 }
 
 func (m *monitor) measure(ctx context.Context) error {

@@ -130,11 +130,13 @@ func (s *Service) openStores(ctx context.Context) (stop func(), _ error) {
 	return stop, nil
 }
 
-func (s *Service) measurerOf(st *multistore.Store) func(context.Context) error {
+func (s *Service) measurerOf(
+	ctx context.Context, st *multistore.Store,
+) func(context.Context) error {
 	if s.exporter == nil {
 		return nil
 	}
-	m := s.newMonitor(st.Handle.Store, st.Observer())
+	m := s.newMonitor(ctx, st.Handle.Store, st.Observer())
 	m.isHome = func() bool { home, _ := s.stores.Home(); return home == st }
 	return m.measure
 }

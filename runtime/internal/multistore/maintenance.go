@@ -29,7 +29,7 @@ const (
 
 // maintain checks the store until it is ready, and then visits and measures it, until ctx ends.
 func (st *Store) maintain(ctx context.Context) {
-	m := maintenancePlan{measure: st.set.config.Measure(st)}
+	m := maintenancePlan{measure: st.set.config.Measure(ctx, st)}
 	defer m.running.Wait()
 	var checked time.Time
 	for attempt, next := 0, time.Now(); sleep(ctx, time.Until(next), st.maintenance); {

@@ -51,7 +51,7 @@ func TestSlowSchemaIsLookedAtRarelyUntilItRecovers(t *testing.T) {
 		s := New(Config{
 			Config: c, Logger: slog.New(slog.DiscardHandler),
 			Check:   func(*Handle) error { return nil },
-			Measure: func(*Store) func(context.Context) error { return nil },
+			Measure: func(context.Context, *Store) func(context.Context) error { return nil },
 		})
 		stop, err := s.Start(t.Context(), new(labels))
 		if err != nil {

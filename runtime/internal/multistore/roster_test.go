@@ -107,7 +107,7 @@ func (d *deployment) start(list string, consumers ...string) release {
 	})
 	s := New(Config{
 		Config: c, Logger: slog.New(slog.DiscardHandler), Check: func(*Handle) error { return nil },
-		Measure: func(*Store) func(context.Context) error { return nil },
+		Measure: func(context.Context, *Store) func(context.Context) error { return nil },
 	})
 	closeStores, err := s.Start(d.Context(), new(labels))
 	if err != nil {

@@ -42,7 +42,7 @@ type Config struct {
 	// Check returns an error if a store's handlers do not suit the service.
 	Check func(*Handle) error
 	// Measure returns a function that sets all gauges of a store, or nil.
-	Measure func(*Store) func(context.Context) error
+	Measure func(context.Context, *Store) func(context.Context) error
 	// Forward sends the wake-ups of idle stores to other processes.
 	Forward bool
 	// JobWorkers is the most jobs that one store can run at a time.

@@ -81,7 +81,7 @@ func start(t *testing.T, n int, d Role) (*Set, *labels) {
 	}
 	s := New(Config{
 		Config: c, Logger: slog.New(slog.DiscardHandler), Check: func(*Handle) error { return nil },
-		Measure: func(*Store) func(context.Context) error { return nil },
+		Measure: func(context.Context, *Store) func(context.Context) error { return nil },
 	})
 	seen := new(labels)
 	stop, err := s.Start(t.Context(), seen)

@@ -138,16 +138,16 @@ func (q *Queue) readRetrying(
 	if !ok || q.Ready+q.Delayed+q.Running == 0 {
 		return nil
 	}
-	scan := jobstore.Scan{Queue: q.Queue}
+	name := q.Queue // count may outlast this call
 	rows := map[jobs.State]int{jobs.StateReady: q.Ready + q.Delayed, jobs.StateRunning: q.Running}
-	count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
-		scan.Limit = limit
-		n, err := counter.CountRetrying(ctx, scan)
-		return n, rows[scan.State], err
-	}
-	for _, scan.State = range []jobs.State{jobs.StateReady, jobs.StateRunning} {
+	for _, state := range []jobs.State{jobs.StateReady, jobs.StateRunning} {
+		count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
+			scan := jobstore.Scan{Queue: name, State: state, Limit: limit}
+			n, err := counter.CountRetrying(ctx, scan)
+			return n, rows[state], err
+		}
 		var first []jobstore.Job
-		subject := "retries among the " + string(scan.State) + " jobs of queue " + q.Queue
+		subject := "retries among the " + string(state) + " jobs of queue " + q.Queue
 		n, err := census.Count(ctx, c, subject, limit, count)
 		if n.Jobs > 0 {
 			first, err = db.List(ctx, jobstore.Page{After: n.First - 1, Limit: 1})
@@ -163,7 +163,7 @@ func (q *Queue) readRetrying(
 				q.Retrying.Error = scrub.Shown(j.Error, operation.ArgsOf(t), false)
 			}
 		}
-		if scan.State == jobs.StateReady {
+		if state == jobs.StateReady {
 			q.awaitingRetry = q.Retrying
 		}
 	}
