@@ -15,9 +15,9 @@ import (
 )
 
 // Slots shares a pool's connections between owners. An owner that has a slot leaves one for each
-// owner that has none, up to a third of all slots. A freed slot goes to the waiting owner with the
-// fewest. The owner "" is the store itself, which may take any slot and has none kept for it.
-// A consumer's retries have none kept either; see retryLimit.
+// owner that has none, up to a third of all slots, or half of them among several queues. A freed
+// slot goes to the waiting owner with the fewest. The owner "" is the store itself, which may take
+// any slot and has none kept for it. A consumer's retries have none kept either; see retryLimit.
 type Slots struct {
 	size func() int
 
@@ -268,7 +268,11 @@ func (s *Slots) admits(o *owner) bool {
 	case isQueue(o.name) && queues.busy > 1: // and so could many queues
 		kept = min(1, consumers.idle+endpoints.idle)
 	}
-	return s.size()-s.used > min(kept, max(1, s.size()/3))
+	most := max(1, s.size()/3)
+	if isQueue(o.name) && queues.idle > 1 { // the next queue to start may be slow too
+		most = (s.size() + 1) / 2
+	}
+	return s.size()-s.used > min(kept, most)
 }
 
 // usage counts the owners of one kind without and with slots, and the slots that they hold.
