@@ -148,7 +148,7 @@ func (c jobCall) printWholeJob(j jobs.Status, now time.Time, reveal bool) error 
 	data := jobData{
 		Args:    c.masked(j.Args, operation.ArgsOf(known).Schema, reveal),
 		Result:  c.masked(j.Result, operation.ResultOf(known), reveal),
-		Failure: c.masked(j.Failure, scrub.Schema{}, reveal),
+		Failure: c.masked(j.Failure, operation.FailureOf(known, j.Failure), reveal),
 	}
 	if c.json {
 		return c.printJSON(jobJSONOf(j, data))
