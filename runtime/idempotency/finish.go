@@ -146,10 +146,10 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 		return a, ErrInFlight
 	case err != nil:
 		return a, unavailable(err)
-	case job.State == jobs.StateDead:
+	case job.State == jobs.StateDead && job.Failure == nil:
 		return a, fmt.Errorf("idempotency: job %s is dead; replay it to finish the request, "+
 			"unless it was compensated; a death handler can answer with a declared error", id)
-	case job.State != jobs.StateDone:
+	case job.State.Unfinished():
 		return a, ErrInFlight
 	}
 	return c.withResult(a, job)

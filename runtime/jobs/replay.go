@@ -40,7 +40,6 @@ func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err erro
 			return false, err
 		}
 		r.State, r.Outcome, r.Attempts, r.Cancel = StateReady, "", 0, false
-		r.meta.Death = storedDeath{}
 		r.Priority = cmp.Or(r.meta.Priority, max(r.Priority, priorityHigh))
 		r.AvailableAt = later(r.Now, r.meta.Due)
 		r.meta.Due, r.meta.Withdrawn, r.meta.Replace = time.Time{}, false, false

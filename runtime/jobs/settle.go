@@ -116,6 +116,9 @@ func (k *keeper) send(ctx context.Context, r *round, timeout time.Duration) erro
 			return err
 		}
 		for v, attempts := range r.groups {
+			if err := k.r.tracker.noteBackoffs(ctx, s, v, attempts); err != nil {
+				return err
+			}
 			if err := r.move(ctx, s, attempts, v.move); err != nil {
 				return err
 			}

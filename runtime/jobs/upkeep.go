@@ -99,7 +99,7 @@ func (q *queue) expire(ctx context.Context) (int, error) {
 		var seqs []int64
 		found, err = q.r.db.List(ctx, jobstore.Page{After: ref.Seq - 1, Limit: 1})
 		if len(found) > 0 {
-			seqs, err = q.r.db.Move(ctx, []jobstore.Ref{ref}, q.restart(found[0]))
+			seqs, err = q.restart(ctx, ref, found[0])
 		}
 		if moved = append(moved, seqs...); err != nil {
 			break
@@ -113,12 +113,16 @@ func (q *queue) expire(ctx context.Context) (int, error) {
 	return len(moved), err
 }
 
-// restart returns the move for a job whose lease has expired. Most crashes are no job's fault, so
+// restart makes a job ready after its lease has expired. Most crashes are no job's fault, so
 // jobs restart together, unless they were interrupted before or have no attempt to spare.
-func (q *queue) restart(j jobstore.Job) jobstore.Move {
+func (q *queue) restart(ctx context.Context, ref jobstore.Ref, j jobstore.Job) ([]int64, error) {
+	excused, err := q.isExcused(ctx, j)
+	if err != nil {
+		return nil, err
+	}
 	m := jobstore.Move{
 		From: StateRunning, To: StateReady, OnlyDue: true, Priority: prioritySuspect,
-		Error: expiredText,
+		Error: expiredText, Refund: excused,
 	}
 	route, known := q.routes[storage.TypeName(j.Type, j.Version)]
 	if strings.HasPrefix(j.Error, dyingText) {
@@ -128,7 +132,7 @@ func (q *queue) restart(j jobstore.Job) jobstore.Move {
 			m.Priority = priorityHigh
 		}
 	}
-	return m
+	return q.r.db.Move(ctx, []jobstore.Ref{ref}, m)
 }
 
 // finish handles ended jobs that no claim has: their runner stopped, or they were cancelled.
