@@ -31,7 +31,7 @@ func (s *Service) newMonitor(ctx context.Context, store Store, o metrics.Observe
 		gauges: gauges{observer: o, series: map[string]*gauge{}},
 		isHome: func() bool { return true },
 	}
-	m.reader.Census.ContinueDuring(ctx)
+	m.reader.ContinueCountsDuring(ctx)
 	return m
 }
 

@@ -55,3 +55,6 @@ func (r *Reader) countStoredEvents(
 			return found.Counts, rows, err
 		})
 }
+
+// ContinueCountsDuring lets slow counts continue in the background until ctx ends.
+func (r *Reader) ContinueCountsDuring(ctx context.Context) { r.census.ContinueDuring(ctx) }
