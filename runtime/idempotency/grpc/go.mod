@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261227065553-f8dc62042fba
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261227065553-f8dc62042fba
+	github.com/outboxgen/outboxgen v0.0.0-20261227095558-98ae471145d1
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261227095558-98ae471145d1
 	google.golang.org/grpc v1.81.1
 )
 
