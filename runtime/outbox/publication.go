@@ -20,6 +20,9 @@ func (p publication) send(ctx context.Context) error {
 	return p.publisher.Publish(relayed.With(ctx, p), p.outgoing(p.item))
 }
 
+// WasTried implements relayed.Event.
+func (p publication) WasTried() bool { return p.item.Attempts > 0 }
+
 // retryWhenResolved makes the row due once an operator has replayed or discarded the message by
 // which an in-process consumer blocks it. If that fails, the row waits for its next retry.
 func (p publication) retryWhenResolved(refusal error) {

@@ -40,6 +40,8 @@ func (d *Doubtful) Unwrap() error { return d.Err }
 type Event interface {
 	// IsCopy reports whether Copy wrote the row.
 	IsCopy() bool
+	// WasTried reports whether an earlier attempt has failed, or may have crashed a relay.
+	WasTried() bool
 	// Copy enqueues the event once for each consumer, in one transaction. Each consumer's copies
 	// have their own topic and key, so the relay orders and retries them separately.
 	Copy(ctx context.Context, consumers []string) error

@@ -94,6 +94,9 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 func (p *Publisher) handleAll(
 	ctx context.Context, m *outbox.Message, handlers []gated,
 ) (errs []error) {
+	if row := relayed.From(ctx); row != nil && row.WasTried() {
+		ctx = inbox.ContextWithRedelivery(ctx) // so that a crash counts towards max_attempts
+	}
 	ctx = relayed.With(ctx, nil) // a handler may call a publisher with another message
 	for i, h := range handlers {
 		if err := p.handle(ctx, h, m, len(handlers)-i); err != nil {
