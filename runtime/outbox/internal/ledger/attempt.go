@@ -88,7 +88,7 @@ func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 			break
 		}
 		if a := l.begin(now); a != nil {
-			l.callMore()
+			l.callMore(now)
 			return a
 		}
 		l.idleWorkers++
@@ -96,7 +96,7 @@ func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 		l.idleWorkers--
 	}
 	l.workers--
-	l.callMore()
+	l.callMore(now)
 	return nil
 }
 

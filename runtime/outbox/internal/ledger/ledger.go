@@ -293,12 +293,12 @@ func (l *Ledger) report() {
 	}
 }
 
-// wakeLater wakes the workers and the reader after d.
+// wakeLater calls a worker and wakes the reader after d.
 func (l *Ledger) wakeLater(d time.Duration) {
 	time.AfterFunc(d, func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		l.wake.Broadcast()
+		l.callMore(time.Now())
 		l.signal()
 	})
 }

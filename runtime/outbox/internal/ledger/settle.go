@@ -1,6 +1,9 @@
 package ledger
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Unsettled returns the events to settle, and removes them from the ledger's list.
 func (l *Ledger) Unsettled() []*Event {
@@ -37,7 +40,7 @@ func (l *Ledger) settled(events []*Event) {
 		}
 		if e.isolated {
 			l.isolatedOut = false
-			l.wake.Broadcast()
+			l.callMore(time.Now())
 		}
 	}
 }

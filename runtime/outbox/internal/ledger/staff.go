@@ -25,8 +25,10 @@ func (l *Ledger) call() {
 	}
 }
 
-// callMore passes on what one worker leaves.
-func (l *Ledger) callMore() {
+// callMore has another worker look if any topic may be tried. That includes stalled topics that
+// have recovered: their events are in flight, so no read would call a worker for them.
+func (l *Ledger) callMore(now time.Time) {
+	l.unstall(now)
 	if len(l.turns) > 0 {
 		l.call()
 	}
@@ -48,16 +50,14 @@ func (l *Ledger) replaceWaiting() {
 	if l.closed || l.idleWorkers > 0 {
 		return
 	}
-	ready := 0
+	now, ready := time.Now(), 0
 	for _, t := range l.turns {
 		ready += t.waiting()
 	}
-	for range min(ready, l.staff(time.Now())-l.workers) {
+	for range min(ready, l.staff(now)-l.workers) {
 		l.hireOne()
 	}
-	if ready > 0 {
-		l.call()
-	}
+	l.callMore(now)
 }
 
 // replacements is how many workers may begin for each one that waits for a silent topic. With more
