@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
@@ -29,7 +30,11 @@ type Slots struct {
 	tickets  int64
 	owners   []*owner
 	running  map[string]bool // the queues that declareQueues has added
+	polling  bool            // a call of poll is scheduled
 }
+
+// pollInterval is how often waiters look for transactions that other stores have freed.
+const pollInterval = 50 * time.Millisecond
 
 type owner struct {
 	name    string
@@ -115,6 +120,7 @@ func (s *Slots) Receive(ctx context.Context, name string) (any, error) {
 	s.tickets++
 	w := waiter{s.tickets, make(chan any, 1)}
 	o.waiting = append(o.waiting, w)
+	s.schedulePoll()
 	s.mu.Unlock()
 	select {
 	case value := <-w.granted:
@@ -165,10 +171,33 @@ func (s *Slots) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.add(s.owner(name), -1)
+	s.grant()
+}
+
+// grant gives slots to all waiters that may have one. The caller holds mu.
+func (s *Slots) grant() {
 	for o := s.next(); o != nil && s.take(o); o = s.next() {
 		o.waiting[0].granted <- nil
 		o.waiting = o.waiting[1:]
 	}
+}
+
+// schedulePoll keeps poll running while an owner with an account waits. An account gains room when
+// another store ends a transaction, which calls no Release here. The caller holds mu.
+func (s *Slots) schedulePoll() {
+	waits := func(o *owner) bool { return o.account != nil && len(o.waiting) > 0 }
+	if !s.polling && slices.ContainsFunc(s.owners, waits) {
+		s.polling = true
+		time.AfterFunc(pollInterval, s.poll)
+	}
+}
+
+func (s *Slots) poll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.polling = false
+	s.grant()
+	s.schedulePoll()
 }
 
 // withdraw reports false if w has already been given a slot.

@@ -7,6 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/internal/workshare"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
@@ -114,6 +117,35 @@ func TestFreedSlotGoesToTheOwnerWithFewest(t *testing.T) {
 		synctest.Wait()
 		if s.Release(Jobs); fill(s, "") != 1 {
 			t.Error("a cancelled waiter kept a slot")
+		}
+	})
+}
+
+func TestWaiterGetsATransactionThatAnotherStoreHasFreed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		common := &shared.Resources{Transactions: workshare.NewWorkers(4)}
+		ctx := env.With(t.Context(), env.Env{Shared: common})
+		busy, slow := slots(8, 1), slots(8, 1)
+		for _, s := range []*Slots{busy, busy, busy, slow} {
+			if err := s.Take(ctx, "a"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		served := make(chan error, 2)
+		for range cap(served) {
+			go func() { served <- slow.Take(ctx, "a") }()
+		}
+		time.Sleep(time.Minute) // on the fake clock
+		if len(served) > 0 {
+			t.Fatal("the stores exceeded their common limit")
+		}
+		for range 3 {
+			busy.Release("a")
+		}
+		time.Sleep(time.Minute)
+		if len(served) != cap(served) {
+			t.Errorf("%d of %d waiters got a slot while their store's slow transaction ran",
+				len(served), cap(served))
 		}
 	})
 }
