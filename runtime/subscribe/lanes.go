@@ -386,11 +386,12 @@ func (l *lanes) takeWaiting() (waiting []*Delivery) {
 	return waiting
 }
 
-// releaseQueue releases what waits in a lane, if the lanes hand back.
+// releaseQueue releases what waits in an idle lane, if the lanes hand back. A busy lane's queue may
+// be part of a running set, and is released when the current delivery ends.
 func (l *lanes) releaseQueue(ctx context.Context, at *lane) {
 	l.mu.Lock()
 	var waiting []*Delivery
-	if l.isReleasing {
+	if l.isReleasing && at.current == nil {
 		waiting, at.queue = at.queue, nil
 	}
 	l.mu.Unlock()

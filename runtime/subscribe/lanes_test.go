@@ -301,3 +301,20 @@ func TestNamesAreRememberedUpToALimit(t *testing.T) {
 		t.Error("a name is first beyond the limit")
 	}
 }
+
+// A delivery's goroutine calls releaseQueue after it has started its successor, which may have
+// taken the queue into a set by then.
+func TestStopLeavesTheQueueOfARunningSet(t *testing.T) {
+	d := newDispatch(t, 2, time.Minute)
+	d.deliver("a", 2)
+	d.expect(2)
+	third := d.deliver("a", 3)
+	at := d.byKey[laneKey{key: "a"}]
+	next := d.successor([]*Delivery{at.current})
+	d.stop(t.Context())
+	d.releaseQueue(t.Context(), at) // for sequence 1
+	if got := third.got(); len(got) > 0 {
+		t.Errorf("a member of a running set was answered with %v", got)
+	}
+	d.proceed(next)
+}
