@@ -15,11 +15,17 @@ import (
 // membership keeps a relay's lease, and its fair share of the shards.
 type membership struct{ *core }
 
-// join registers the relay, and takes shards.
+// join registers the relay, and takes shards. The statements outlive ctx briefly, because an
+// abandoned one could commit after leave, and keep shards from other relays for a whole lease.
 func (m membership) join(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	calls, cancel := lingering(ctx)
+	defer cancel()
 	m.lease.start()
 	asked := m.lease.now()
-	err := bounded(ctx, m.store, m.config.Lease/3, func(ctx context.Context) error {
+	err := bounded(calls, m.store, m.config.Lease/3, func(ctx context.Context) error {
 		joined, err := m.store.Join(ctx, storage.JoinParams{Relay: m.id, Lease: m.config.Lease})
 		for _, w := range joined.Warnings {
 			if _, logged := m.health.warned.LoadOrStore(w, true); !logged {
@@ -31,7 +37,7 @@ func (m membership) join(ctx context.Context) error {
 	})
 	if err == nil {
 		m.lease.renew(asked, m.config.Lease)
-		err = m.renew(ctx, ctx)
+		err = m.renew(calls, ctx)
 	}
 	if err != nil && !errors.Is(err, ErrUnusable) {
 		err = errors.Join(err, m.leave(ctx)) // the relay may have joined in spite of the error

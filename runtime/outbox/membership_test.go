@@ -89,3 +89,44 @@ func TestShardsWhoseTakeLostItsReplyAreGivenBack(t *testing.T) {
 		}
 	})
 }
+
+// joinsLate is a database that finishes a Join although its caller has stopped waiting.
+type joinsLate struct{ *outboxtest.MemStore }
+
+func (s joinsLate) Join(ctx context.Context, p storage.JoinParams) (storage.JoinResult, error) {
+	done := make(chan struct{})
+	time.AfterFunc(20*time.Millisecond, func() {
+		defer close(done)
+		_, _ = s.MemStore.Join(context.WithoutCancel(ctx), p)
+	})
+	select {
+	case <-done:
+		return storage.JoinResult{}, nil
+	case <-ctx.Done():
+		return storage.JoinResult{}, ctx.Err()
+	}
+}
+
+// A relay that stayed registered would count towards the fair share, so that no other relay would
+// take its part of the shards until its lease expired.
+func TestRelayThatIsStoppedWhileItJoinsLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, broker := outboxtest.NewMemStore(4), &outboxtest.RecordingPublisher{}
+		stopped, err := outbox.NewRelay(joinsLate{store}, broker, outbox.Config{})
+		next, invalid := outbox.NewRelay(store, broker, outbox.Config{})
+		if err != nil || invalid != nil {
+			t.Fatal(err, invalid)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		if err := stopped.Run(ctx); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second) // simulated
+		defer servicetest.Go(t, next.Run)()
+		synctest.Wait()
+		if got := next.Stats().Shards; got != 4 {
+			t.Errorf("the only running relay has %d shards, want 4", got)
+		}
+	})
+}
