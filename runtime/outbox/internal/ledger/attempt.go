@@ -81,7 +81,10 @@ func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 	now := time.Now()
 	if ended != nil {
 		l.finish(ended, outcomes, now)
+	}
+	if len(l.changes) > 0 {
 		l.report()
+		now = time.Now() // a breaker's timer may have fired while the lock was released
 	}
 	for ; !l.closed; now = time.Now() {
 		if l.workers > l.Workers && l.workers > l.staff(now) {

@@ -126,3 +126,27 @@ func TestBacklogContinuesAfterASlowSpell(t *testing.T) {
 		}
 	})
 }
+
+// The breaker's timer may fire while the only worker is still logging that the breaker has opened.
+func TestTopicIsProbedAfterASlowReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testConfig
+		c.Workers = 1
+		c.Report = func(TopicChange) { time.Sleep(2 * breakerMin) }
+		items := make([]storage.Item, breakerThreshold+breakerWaiting)
+		for n := range items {
+			items[n] = item(int64(n+1), fmt.Sprint(n), "orders")
+		}
+		l := staffed(t, c, items, func(e *Event) Outcome {
+			if e.Seq <= breakerThreshold {
+				time.Sleep(2 * silence) // so that the timers of earlier attempts have fired
+				return Outcome{Result: Unreachable, Err: errors.New("no connection")}
+			}
+			return Outcome{Result: Acknowledged}
+		})
+		time.Sleep(time.Minute)
+		if got := len(l.Unsettled()); got != len(items) {
+			t.Errorf("%d events were tried, want %d", got, len(items))
+		}
+	})
+}
