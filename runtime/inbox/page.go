@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -98,12 +99,8 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 		first.isAlone = true
 		ctx = ContextWithRedelivery(ctx)
 	}
-	if i.sets == nil || first.isAlone || len(page) == 1 {
-		first.Outcome, first.Err = t.attempt(ctx, first)
-		if first.Outcome == OutcomeApplied {
-			t.suspects--
-		}
-		return page[:1]
+	if i.sets == nil || first.isAlone {
+		page = page[:1]
 	}
 	results := HandleRun(ctx, func(yield func(func(context.Context) (Outcome, error)) bool) {
 		for _, e := range page {
@@ -114,7 +111,14 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 		}
 	})
 	for n, r := range results {
-		page[n].Result = r
+		e := page[n]
+		e.Result = r
+		if e.Err == goexit.Err {
+			e.Err, e.delay = i.failure(e.message, true, e.Err), UpkeepInterval
+		}
+	}
+	if len(page) == 1 && first.Outcome == OutcomeApplied {
+		t.suspects--
 	}
 	return page[:len(results)]
 }

@@ -26,9 +26,11 @@ type deadView struct {
 // staysParked reports whether m repeats a shared delivery that the consumer has parked. A message
 // that an operator has republished for this consumer does not. If a lookup fails, m is handled.
 func (i *Inbox[Tx]) staysParked(ctx context.Context, m *outbox.Message) bool {
-	if m.OnlyFor != "" || !delivery.From(ctx).Shared || !i.mayHaveDead(ctx) {
-		return false
-	}
+	return m.OnlyFor == "" && delivery.From(ctx).Shared && i.mayHaveDead(ctx) && i.isParked(ctx, m)
+}
+
+// isParked is apart from staysParked, because its large frame would grow every delivery's stack.
+func (i *Inbox[Tx]) isParked(ctx context.Context, m *outbox.Message) bool {
 	filter := storage.Filter{IDs: []outbox.ID{m.ID}, Version: m.Version}
 	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{
 		Filter: Filter{Filter: filter, Consumer: i.consumer}, Limit: 1, Payloads: true,

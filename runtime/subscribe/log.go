@@ -31,7 +31,7 @@ func (s *Subscriber) withOrigin(log *slog.Logger, m *outbox.Message) *slog.Logge
 }
 
 // logIgnored logs why a message was ignored, once per type and reason.
-func (s *Subscriber) logIgnored(ctx context.Context, log *slog.Logger, m *outbox.Message) {
+func (s *Subscriber) logIgnored(ctx context.Context, m *outbox.Message) {
 	var consumer inbox.Config
 	if h, ok := s.handler.(inbox.Maintained); ok {
 		consumer = h.Config()
@@ -53,6 +53,11 @@ func (s *Subscriber) logIgnored(ctx context.Context, log *slog.Logger, m *outbox
 		reason += ", or an event of a retired store"
 	}
 	if s.ignoredTypes.first(reason + m.TypeName()) {
-		log.Log(ctx, level, "skipping "+reason+" (logged once per type)", attrs...)
+		s.logOf(m).Log(ctx, level, "skipping "+reason+" (logged once per type)", attrs...)
 	}
+}
+
+// logOf returns a logger that names an event. That costs enough to be avoided when all goes well.
+func (s *Subscriber) logOf(m *outbox.Message) *slog.Logger {
+	return s.config.Logger.With("event", m.TypeName(), "id", m.ID)
 }

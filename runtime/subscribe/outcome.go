@@ -102,7 +102,6 @@ func (s *Subscriber) answer(
 	}
 	cancelled := ctx.Err() != nil
 	ctx = context.WithoutCancel(ctx)
-	log := s.config.Logger.With("event", d.Message.TypeName(), "id", d.Message.ID)
 	if s.impairment.note(outcome, err) {
 		offerImpaired(l.source, d)
 	}
@@ -110,7 +109,7 @@ func (s *Subscriber) answer(
 		stop(err)
 	}
 	if err != nil {
-		f := s.failureOf(d, err)
+		f, log := s.failureOf(d, err), s.logOf(d.Message)
 		d.isExcused = l.isExcused(d, err)
 		if d.isExcused {
 			s.failing.in(ctx).Remove(failureKey(d))
@@ -132,8 +131,10 @@ func (s *Subscriber) answer(
 		s.refuse(ctx, l, d)
 		return 0
 	}
-	s.recordOutcome(ctx, log, d, outcome)
-	logFailure(ctx, log, d.Ack(ctx))
+	s.recordOutcome(ctx, d, outcome)
+	if err := d.Ack(ctx); err != nil {
+		logFailure(ctx, s.logOf(d.Message), err)
+	}
 	return 0
 }
 
@@ -187,16 +188,14 @@ func withInfo(ctx context.Context, d *Delivery) context.Context {
 }
 
 // recordOutcome counts and logs a delivery that can be acknowledged.
-func (s *Subscriber) recordOutcome(
-	ctx context.Context, log *slog.Logger, d *Delivery, outcome inbox.Outcome,
-) {
+func (s *Subscriber) recordOutcome(ctx context.Context, d *Delivery, outcome inbox.Outcome) {
 	switch outcome {
 	case inbox.OutcomeIgnored:
 		s.counts.ignored.Add(1)
-		s.logIgnored(ctx, log, d.Message)
+		s.logIgnored(ctx, d.Message)
 	case inbox.OutcomeParked:
 		s.counts.parked.Add(1)
-		log = s.withOrigin(log, d.Message)
+		log := s.withOrigin(s.logOf(d.Message), d.Message)
 		log.ErrorContext(ctx, "the consumer gave up on an event, which is in the dead inbox now",
 			"attempt", d.Attempt)
 	case inbox.OutcomeDuplicate:

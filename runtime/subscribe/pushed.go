@@ -120,10 +120,9 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 	}
 	defer leave()
 	outcome, err := p.s.attemptApart(delivery.WithShared(admitted), d)
-	log := p.s.config.Logger.With("event", d.Message.TypeName(), "id", d.Message.ID)
 	switch {
 	case err == nil:
-		p.s.recordOutcome(ctx, log, d, outcome)
+		p.s.recordOutcome(ctx, d, outcome)
 		return 0, nil
 	case ctx.Err() != nil:
 		return 0, ErrStopped
@@ -131,7 +130,7 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		p.stop(err)
 	}
 	f := p.s.failureOf(d, err)
-	f.record(ctx, p.s.withOrigin(log, d.Message), d, err)
+	f.record(ctx, p.s.withOrigin(p.s.logOf(d.Message), d.Message), d, err)
 	return f.delay, err
 }
 

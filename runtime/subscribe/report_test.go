@@ -78,14 +78,14 @@ func TestRejectedMessagesAreCounted(t *testing.T) {
 func TestLogNamesWhyAnEventIsIgnored(t *testing.T) {
 	var out strings.Builder
 	since, log := time.Now(), slog.New(slog.NewTextHandler(&out, nil))
-	s := newStockSubscriber(t, inbox.Config{Since: since}, Config{})
+	s := newStockSubscriber(t, inbox.Config{Since: since}, Config{Logger: log})
 	for want, m := range map[string]*outbox.Message{
 		"before the consumer's starting point": {CreatedAt: since.Add(-time.Hour)},
 		"does not handle":                      {CreatedAt: since},
 		"for another consumer":                 {OnlyFor: "mailer"},
 	} {
-		s.logIgnored(t.Context(), log, m)
-		s.logIgnored(t.Context(), log, m)
+		s.logIgnored(t.Context(), m)
+		s.logIgnored(t.Context(), m)
 		if n := strings.Count(out.String(), want); n != 1 {
 			t.Errorf("got %q %d times in:\n%s", want, n, &out)
 		}

@@ -145,13 +145,12 @@ func (s *Subscriber) retryStored(
 ) (inbox.Outcome, time.Duration, error) {
 	d := &Delivery{Message: m, Topic: m.Topic, Attempt: n}
 	outcome, err := s.attemptStored(ctx, d)
-	log := s.config.Logger.With("event", m.TypeName(), "id", m.ID)
 	if err == nil {
-		s.recordOutcome(ctx, log, d, outcome)
+		s.recordOutcome(ctx, d, outcome)
 		return outcome, 0, nil
 	}
 	f := s.failureOf(d, err)
-	f.record(ctx, s.withOrigin(log, d.Message), d, err)
+	f.record(ctx, s.withOrigin(s.logOf(m), m), d, err)
 	return outcome, f.delay, err
 }
 
@@ -165,8 +164,19 @@ func (s *Subscriber) replay(
 // attemptStored is attempt for a message from the database. Like a delivery's handler, its handler
 // may finish within DrainTimeout after ctx has ended.
 func (s *Subscriber) attemptStored(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
-	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	defer cancel()
-	defer context.AfterFunc(s.retries.work, cancel)()
-	return s.attemptApart(ctx, d)
+	return s.attempt(&lasting{s.retries.work, context.WithoutCancel(ctx)}, d)
+}
+
+// lasting has the values of one context, and lasts as long as another.
+type lasting struct {
+	context.Context
+	values context.Context // cannot be cancelled
+}
+
+// Value falls back on the other context, so that package context finds what cancels it.
+func (c *lasting) Value(key any) any {
+	if v := c.values.Value(key); v != nil {
+		return v
+	}
+	return c.Context.Value(key)
 }
