@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
@@ -12,47 +13,82 @@ import (
 )
 
 // serverLimits collects the limits on connections of the stores' servers, for verify.
-type serverLimits struct{ byServer sync.Map }
-
-type serverLimit struct {
-	store   string // one of the server's stores
-	allowed int
-	err     error
+type serverLimits struct {
+	mu       sync.Mutex
+	byServer map[string][]storeLimits
 }
 
-// read asks a store's server, unless that has been asked. It may be called concurrently.
+type storeLimits struct {
+	store  string
+	limits connbudget.Limits
+	err    error
+}
+
+// read asks a store's server. It may be called concurrently.
 func (s *serverLimits) read(ctx context.Context, st *offline.Store) {
-	if st.Pools.Server == "" {
+	server := st.Pools.Server
+	if server == "" {
 		return
 	}
-	l := &serverLimit{store: st.Name}
-	if _, asked := s.byServer.LoadOrStore(st.Pools.Server, l); !asked {
-		l.allowed, l.err = st.Pools.ServerLimit(ctx)
+	limits, err := st.Pools.Limits(ctx)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byServer == nil {
+		s.byServer = map[string][]storeLimits{}
 	}
+	s.byServer[server] = append(s.byServer[server], storeLimits{st.Name, limits, err})
 }
 
 // report warns of the servers that cannot give each process its budget. It assumes at least two
 // processes, as during a rolling deploy.
 func (s *serverLimits) report(v *verification, budget int) error {
-	var warnings []string
-	processes := 0
-	for _, value := range s.byServer.Range {
-		service := survey.Survey{Processes: v.allStores.Processes()}
-		processes = max(2, len(service.Live()))
-		l := value.(*serverLimit)
-		if share := connbudget.Usable(l.allowed) / processes; l.err != nil {
-			warnings = append(warnings, fmt.Sprintf("the limit of the server of store %s was not "+
-				"checked: %v", l.store, l.err))
-		} else if share < budget {
-			warnings = append(warnings, fmt.Sprintf("each of %d processes may want %d, but "+
-				"max_connections on the server of store %s leaves %d for each, so busy stores "+
-				"may wait; raise max_connections, or lower stores.Config.Connections",
-				processes, budget, l.store, share))
-		}
-	}
-	if processes == 0 { // SQLite has no server
+	if len(s.byServer) == 0 { // SQLite has no server
 		return nil
+	}
+	service := survey.Survey{Processes: v.allStores.Processes()}
+	processes := max(2, len(service.Live()))
+	var warnings []string
+	for _, all := range s.byServer {
+		slices.SortFunc(all,
+			func(a, b storeLimits) int { return strings.Compare(a.store, b.store) })
+		first := all[0]
+		all = slices.DeleteFunc(all, func(l storeLimits) bool { return l.err != nil })
+		if len(all) == 0 {
+			warnings = append(warnings, fmt.Sprintf("the limit of the server of store %s was not "+
+				"checked: %v", first.store, first.err))
+			continue
+		}
+		setting, allowed := tightestLimit(all)
+		if share := connbudget.Usable(allowed) / processes; share < budget {
+			warnings = append(warnings, fmt.Sprintf("each of %d processes may want %d, but "+
+				"%s on the server of store %s leaves %d for each, so busy stores "+
+				"may wait; raise %[3]s, or lower stores.Config.Connections",
+				processes, budget, setting, first.store, share))
+		}
 	}
 	slices.Sort(warnings)
 	return v.warn("connections", warnings)
+}
+
+// tightestLimit returns the setting that allows a server's stores the fewest connections together,
+// and that number. The limits of different roles or databases add up.
+func tightestLimit(all []storeLimits) (setting string, allowed int) {
+	settings := []string{
+		connbudget.OfServer:   "max_connections",
+		connbudget.OfRole:     "the connection limit of the roles",
+		connbudget.OfDatabase: "the connection limit of the databases",
+	}
+	for scope, name := range settings {
+		sum, counted := 0, map[string]bool{}
+		for _, l := range all {
+			if limit := l.limits[scope]; !counted[limit.Holder] {
+				counted[limit.Holder] = true
+				sum += limit.Allowed
+			}
+		}
+		if setting == "" || sum < allowed {
+			setting, allowed = name, sum
+		}
+	}
+	return setting, allowed
 }

@@ -3,12 +3,14 @@ package stores_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -31,6 +33,54 @@ func TestVerifyComparesTheBudgetWithTheServersLimit(t *testing.T) {
 		w.verify(program).has(`^ok +connections`)
 		program.Service.Stores.Connections = 100_000
 		w.verify(program).has(`^WARNING +connections: .*max_connections`)
+	}, "schemas", "mysql")
+}
+
+func TestVerifyComparesTheBudgetWithTheLimitsOfRolesAndDatabases(t *testing.T) {
+	onEach(t, func(w *world) {
+		all := w.add("a", "b")
+		owner, program := all[0].URL, w.program()
+		program.Service.Stores.Connections = 12
+		admin := func(statement string) {
+			if w.schemas {
+				w.exec(owner, statement)
+				return
+			}
+			_, err := mysqlenv.Shared(w.T, mysqlenv.Default()).Admin.Exec(statement)
+			w.must(err)
+		}
+		// limit gives a store a role that may have 20 connections.
+		limit := func(l stores.Location) (use func(stores.Location)) {
+			role := fmt.Sprint("limited_", uuid.New().ID())
+			use = func(l stores.Location) {
+				if w.schemas {
+					l.URL += "&password=test&user=" + role
+				} else {
+					l.URL = role + ":test" + l.URL[strings.LastIndex(l.URL, "@"):]
+				}
+				w.relist(l)
+			}
+			if w.schemas {
+				admin("CREATE ROLE " + role + " LOGIN CONNECTION LIMIT 20 PASSWORD 'test' " +
+					"IN ROLE pg_read_all_data, pg_write_all_data")
+			} else {
+				admin("CREATE USER " + role + " IDENTIFIED BY 'test' " +
+					"WITH MAX_USER_CONNECTIONS 20")
+				admin("GRANT SELECT, INSERT, UPDATE, DELETE ON *.* TO " + role)
+			}
+			w.Cleanup(func() { admin("DROP USER " + role) })
+			use(l)
+			return use
+		}
+		limit(all[0])(all[1])
+		w.verify(program).has(`^WARNING +connections: .*limit of the roles .* leaves 9 for each`)
+		limit(all[1])
+		w.verify(program).has(`^ok +connections`)
+		if w.schemas {
+			admin(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I CONNECTION LIMIT 20',
+				current_database()); END $$`)
+			w.verify(program).has(`^WARNING +connections: .*limit of the databases`)
+		}
 	}, "schemas", "mysql")
 }
 
