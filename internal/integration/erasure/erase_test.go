@@ -5,13 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
+	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -250,4 +254,41 @@ func TestCommandRefusesBadArguments(t *testing.T) {
 		}
 	}
 	w.equal("audit entries", w.count("outbox_action"), 0)
+}
+
+// emitting is a store whose catalogue says that a handler can emit a person's data.
+type emitting struct{ store }
+
+type emittingErasure struct{ erasestore.Store }
+
+// DeclaredHandlers returns no consumers, so that the erasure waits for none.
+func (emitting) DeclaredHandlers() binding.Set { return binding.Set{} }
+
+func (s emitting) Erasure(tx any) (erasestore.Store, error) {
+	statements, err := s.store.(erasestore.Source).Erasure(tx)
+	return emittingErasure{statements}, err
+}
+
+func (s emittingErasure) Catalogue() erasestore.Catalogue {
+	c := s.Store.Catalogue()
+	c.Types = slices.Clone(c.Types)
+	c.Types[0].Handovers = 1
+	return c
+}
+
+func TestEventEmittedBehindTheLastCleanScanIsErased(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "sqlite")
+	emit := sync.OnceFunc(func() { w.enqueue("OrderPlacedV2", ann.json("shop")) })
+	r, err := erase.Run(w.Context(), emitting{w.store}, erase.Options{
+		Subject: ann.id.String(), Discard: true, Wait: eventually.Patience,
+		Progress: func(p erase.Progress) {
+			if p.Table == "job" && p.Pass == 2 {
+				emit()
+			}
+		},
+	})
+	w.must(err)
+	w.equal("erased rows", r.Total(), 1)
+	w.equal("Ann's rows", w.search(ann.email), map[string]int{})
 }
