@@ -31,6 +31,11 @@ func statusOfStores(ctx context.Context, t *multiStoreCommand) error {
 	}
 	limit := t.countLimit()
 	rows, errs := make([]offline.Summary, len(t.chosen)), make([]error, len(t.chosen))
+	var missing []string
+	var reading sync.WaitGroup // so that a hanging store delays the command no further
+	if len(t.args.stores.names) == 0 {
+		reading.Go(func() { missing = t.stores.Missing(ctx, t.listed, t.retired) })
+	}
 	t.allStores.Processes() // now, so that these waits are not part of a store's time
 	t.allStores.Pauses()
 	t.stores.Each(ctx, t.chosen, func(i int, st *offline.Store, err error) {
@@ -49,10 +54,14 @@ func statusOfStores(ctx context.Context, t *multiStoreCommand) error {
 		rows[i].Problems = append(service.ReportedProblems(l.Name), rows[i].Problems...)
 	}
 	problems := append(t.problemsOf(rows), service.ServiceProblems(offline.Names(t.listed))...)
-	if len(service.Live()) == 0 && len(t.args.stores.names) == 0 { // or the processes report them
-		for _, name := range t.stores.Missing(ctx, t.listed, t.retired) {
+	reading.Wait()
+	if len(service.Live()) == 0 {
+		for _, name := range missing {
 			problems = append(problems, survey.MissingStore(name))
 		}
+	} else if len(missing) > 0 { // the processes report a problem, unless their own lists have them
+		fmt.Fprintf(t.Stderr, "This command's list lacks %s, which the service has used.\n",
+			nameStores(missing))
 	}
 	err := cmp.Or(t.printSummaries(rows, errs), t.printIgnored(service), t.printProcesses(service),
 		t.printSlowHandlers(service), t.printAdvice(service), t.printProblems(problems))

@@ -8,6 +8,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -55,4 +57,20 @@ func TestUnmigratedStoreIsReportedWithItsCommand(t *testing.T) {
 		without := w.opening(func(_ stores.Location, o *stores.Opened) { o.Migrate = nil })
 		w.commandOf(without, 2, "migrate").has(`has no migrations`).lacks(`run migrate`)
 	}, "databases", "mysql", "sqlite")
+}
+
+// The replicas report no problem until they have read the shorter list, and may never read it.
+func TestStatusNamesAStoreThatOnlyItsOwnListLacks(t *testing.T) {
+	onEach(t, func(w *world) {
+		all := w.add("a", "b")
+		w.start()
+		program := w.program()
+		program.Service.Stores.List = func(context.Context) ([]stores.Location, error) {
+			return all[:1], nil
+		}
+		eventually.True(w, "a note on the store", func() bool {
+			text, _ := servicetest.Try(w, program, "status --store-timeout 3m")
+			return strings.Contains(text, "list lacks store b,")
+		})
+	}, "schemas")
 }
