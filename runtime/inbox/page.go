@@ -146,7 +146,7 @@ func firstFailure(tried []*entry) (first *entry) {
 // nextPageSize returns how many messages to read after count messages with so many bytes.
 func (i *Inbox[Tx]) nextPageSize(count, bytes int) int {
 	fitting := maxPageBytes / (1 + bytes/max(1, count))
-	return max(minPage, min(8*count, fitting, max(maxPage, i.config.Set)))
+	return max(minPage, min(16*count, fitting, max(maxPage, i.config.Set)))
 }
 
 func (i *Inbox[Tx]) pageSizeAfter(tried []*entry) int {

@@ -169,7 +169,7 @@ func (d *document) push(n int) []member {
 	start := len(d.stack)
 	if start+n > cap(d.stack) {
 		// Earlier callers keep their parts of the old array.
-		d.stack = make([]member, start, max(start+n, 2*start, 16))
+		d.stack = make([]member, start, max(start+n, 2*start, minStack))
 	}
 	d.stack = d.stack[:start+n]
 	clear(d.stack[start:])

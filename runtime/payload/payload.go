@@ -66,6 +66,11 @@ func parseLimited(data []byte) (node, error) {
 	return n, nil
 }
 
+// stacks has scratch space for documents, which is often larger than the decoded event.
+var stacks = sync.Pool{New: func() any { return new([minStack]member) }}
+
+const minStack = 16
+
 func unmarshal(data []byte, v any, parse func([]byte) (node, error)) error {
 	rv := reflect.ValueOf(v)
 	if rv.Kind() != reflect.Pointer || rv.Elem().Kind() != reflect.Struct {
@@ -75,7 +80,11 @@ func unmarshal(data []byte, v any, parse func([]byte) (node, error)) error {
 	rv.SetZero()
 	n, err := parse(data)
 	if err == nil {
+		stack := stacks.Get().(*[minStack]member)
+		n.doc.stack = stack[:0]
 		err = decodeStruct(n, rv)
+		clear(stack[:])
+		stacks.Put(stack)
 	}
 	if err != nil {
 		rv.SetZero()

@@ -41,7 +41,7 @@ func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error
 			return err
 		}
 		for _, shape := range shapes {
-			rates, err := interleave(lab.Pick(l, 3, 1), d.variant(ctx, program, shape, "broker"),
+			rates, err := interleave(lab.Pick(l, 5, 1), d.variant(ctx, program, shape, "broker"),
 				d.variant(ctx, program, shape, "waiting"),
 				d.variant(ctx, program, shape, "replays"))
 			if err != nil {
@@ -72,7 +72,7 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 			return err
 		}
 		for _, shape := range backlogShapes(l) {
-			rates, err := interleave(lab.Pick(l, 5, 1),
+			rates, err := interleave(lab.Pick(l, 9, 1),
 				d.variant(ctx, released, shape, "broker"), d.variant(ctx, today, shape, "broker"))
 			if err != nil {
 				return err

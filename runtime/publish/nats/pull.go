@@ -58,7 +58,7 @@ func (s *source) request(n int, receive func(message)) error {
 		case msg.Reply == "": // every delivery has a subject for its acknowledgement
 			return statusError(msg.Header)
 		default:
-			receive(pulled{msg})
+			receive(&pulled{msg: msg})
 		}
 	}
 	return nil
@@ -125,25 +125,32 @@ type message interface {
 }
 
 // pulled is a message that request received.
-type pulled struct{ msg *nats.Msg }
+type pulled struct {
+	msg      *nats.Msg
+	metadata *jetstream.MsgMetadata // parsed on first use, while one goroutine has the message
+}
 
-func (p pulled) Subject() string                    { return p.msg.Subject }
-func (p pulled) Headers() nats.Header               { return p.msg.Header }
-func (p pulled) Data() []byte                       { return p.msg.Data }
-func (p pulled) Ack() error                         { return p.msg.Ack() }
-func (p pulled) Nak() error                         { return p.msg.Nak() }
-func (p pulled) NakWithDelay(d time.Duration) error { return p.msg.NakWithDelay(d) }
-func (p pulled) InProgress() error                  { return p.msg.InProgress() }
-func (p pulled) Term() error                        { return p.msg.Term() }
+func (p *pulled) Subject() string                    { return p.msg.Subject }
+func (p *pulled) Headers() nats.Header               { return p.msg.Header }
+func (p *pulled) Data() []byte                       { return p.msg.Data }
+func (p *pulled) Ack() error                         { return p.msg.Ack() }
+func (p *pulled) Nak() error                         { return p.msg.Nak() }
+func (p *pulled) NakWithDelay(d time.Duration) error { return p.msg.NakWithDelay(d) }
+func (p *pulled) InProgress() error                  { return p.msg.InProgress() }
+func (p *pulled) Term() error                        { return p.msg.Term() }
 
-func (p pulled) Metadata() (*jetstream.MsgMetadata, error) {
+func (p *pulled) Metadata() (*jetstream.MsgMetadata, error) {
+	if p.metadata != nil {
+		return p.metadata, nil
+	}
 	m, err := p.msg.Metadata()
 	if err != nil {
 		return nil, err
 	}
-	return &jetstream.MsgMetadata{
+	p.metadata = &jetstream.MsgMetadata{
 		Sequence: jetstream.SequencePair(m.Sequence), NumDelivered: m.NumDelivered,
 		NumPending: m.NumPending, Timestamp: m.Timestamp, Stream: m.Stream, Consumer: m.Consumer,
 		Domain: m.Domain,
-	}, nil
+	}
+	return p.metadata, nil
 }
