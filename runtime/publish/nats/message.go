@@ -3,7 +3,6 @@ package outboxnats
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 
 	"github.com/nats-io/nats.go"
@@ -41,7 +40,12 @@ func eventOf(msg message, at *jetstream.MsgMetadata) (*outbox.Message, error) {
 // the same one always counts. NATS leaves the case of names to the reader.
 func headers(h nats.Header) iter.Seq2[string, string] {
 	return func(yield func(name, value string) bool) {
-		for _, name := range slices.Sorted(maps.Keys(h)) {
+		names := make([]string, 0, 16) // on the stack, unless there are more
+		for name := range h {
+			names = append(names, name)
+		}
+		slices.Sort(names)
+		for _, name := range names {
 			if len(h[name]) > 0 && !yield(name, h[name][0]) {
 				return
 			}
