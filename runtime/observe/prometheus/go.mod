@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261229004558-9ecd8c70bdff
+	github.com/outboxgen/outboxgen v0.0.0-20261229034209-4b59563df8bd
 	github.com/prometheus/client_golang v1.25.0
 )
 
