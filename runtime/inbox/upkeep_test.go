@@ -42,3 +42,30 @@ func TestAnOutageIsTwoLinesInTheLog(t *testing.T) {
 		}
 	})
 }
+
+// unforgetting is a store whose Forget fails once.
+type unforgetting struct {
+	*memStore
+	calls int
+}
+
+func (s *unforgetting) Forget(context.Context, inbox.ForgetParams) (inbox.ForgetResult, error) {
+	s.calls++
+	if s.calls == 1 {
+		return inbox.ForgetResult{}, errors.New("no database")
+	}
+	return inbox.ForgetResult{}, nil
+}
+
+func TestNextUpkeepRepeatsFailedPruning(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := &unforgetting{memStore: newMemStore()}
+		i := inbox.New("stock", inbox.Store[*memTx](s), map[string]inbox.Route[*memTx]{})
+		for n, want := range []int{1, 2, 2} {
+			if err := i.Upkeep(t.Context()); (err != nil) != (n == 0) || s.calls != want {
+				t.Errorf("upkeep %d: got %v after %d calls, want %d calls", n, err, s.calls, want)
+			}
+		}
+	})
+}
