@@ -183,6 +183,7 @@ func (w *world) observe(d *database) {
 			}
 			e.left, e.waited = e.left || !row.Blocking, e.waited || row.Blocking
 			w.checkCorrection(e, row)
+			w.noteReplaced(e, mine)
 		}
 	}
 	var handled []*event
@@ -198,6 +199,16 @@ func (w *world) observe(d *database) {
 	w.readEffects(d)
 	for _, e := range handled {
 		e.discarded = !e.applied()
+	}
+}
+
+// noteReplaced notes that a listed correction may have replaced a parked event before any
+// observation saw that event parked.
+func (w *world) noteReplaced(correction *event, all []*event) {
+	for _, e := range all {
+		if e.fate == correction.fate && e.n < correction.n && (e.failures > 0 || w.parked) {
+			e.left = true
+		}
 	}
 }
 
