@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229034209-4b59563df8bd
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229040143-a0e315ba56d9
 )
 
 require (
