@@ -99,8 +99,12 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 		first.isAlone = true
 		ctx = ContextWithRedelivery(ctx)
 	}
-	if i.sets == nil || first.isAlone {
-		page = page[:1]
+	if i.sets == nil || first.isAlone || len(page) == 1 {
+		first.Outcome, first.Err = t.attempt(ctx, first)
+		if first.Outcome == OutcomeApplied {
+			t.suspects--
+		}
+		return page[:1]
 	}
 	results := HandleRun(ctx, func(yield func(func(context.Context) (Outcome, error)) bool) {
 		for _, e := range page {
@@ -116,9 +120,6 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 		if e.Err == goexit.Err {
 			e.Err, e.delay = i.failure(e.message, true, e.Err), UpkeepInterval
 		}
-	}
-	if len(page) == 1 && first.Outcome == OutcomeApplied {
-		t.suspects--
 	}
 	return page[:len(results)]
 }

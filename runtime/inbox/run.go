@@ -114,7 +114,7 @@ func (r *run) admits(p *place) bool {
 // its predecessors nor be ignored, and must therefore wait for them.
 func (i *Inbox[Tx]) takePlace(ctx context.Context, m *outbox.Message) (*place, bool) {
 	p, _ := delivery.From(ctx).Place.(*place)
-	if p == nil || p.taken.Swap(true) || i.sets == nil {
+	if p == nil || i.sets == nil || p.taken.Swap(true) {
 		return nil, true
 	}
 	if !p.follows() || i.excludes(m) || !i.names[m.Type] {

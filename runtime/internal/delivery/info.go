@@ -37,6 +37,9 @@ type Info struct {
 	Place   any       // the message's place among those of its key that share a set
 }
 
+// IsApart reports whether the attempt has a goroutine of its own, whose end counts as a failure.
+func (d Info) IsApart() bool { return d.Place != nil }
+
 // Context is a context with an Info. It needs one allocation fewer than context.WithValue, and none
 // as a field of another context. It must not change once it is in use.
 type Context struct {
