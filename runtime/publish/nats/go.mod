@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261229040143-a0e315ba56d9
+	github.com/outboxgen/outboxgen v0.0.0-20261229042652-f702a8c08b48
 )
 
 require (
