@@ -29,7 +29,7 @@ func (i *Inbox[Tx]) staysParked(ctx context.Context, m *outbox.Message) bool {
 	return m.OnlyFor == "" && delivery.From(ctx).Shared && i.mayHaveDead(ctx) && i.isParked(ctx, m)
 }
 
-// isParked is apart from staysParked, because its large frame would grow every delivery's stack.
+// isParked is a separate function, because its large frame would grow every delivery's stack.
 func (i *Inbox[Tx]) isParked(ctx context.Context, m *outbox.Message) bool {
 	filter := storage.Filter{IDs: []outbox.ID{m.ID}, Version: m.Version}
 	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{

@@ -386,8 +386,8 @@ func (l *lanes) takeWaiting() (waiting []*Delivery) {
 	return waiting
 }
 
-// releaseQueue releases what waits in an idle lane, if the lanes hand back. A busy lane's queue may
-// be part of a running set, and is released when the current delivery ends.
+// releaseQueue returns an idle lane's queued deliveries to the broker, if isReleasing is set. A
+// busy lane's queue may be part of a running set, and is released when the current delivery ends.
 func (l *lanes) releaseQueue(ctx context.Context, at *lane) {
 	l.mu.Lock()
 	var waiting []*Delivery

@@ -25,7 +25,7 @@ func (l *Ledger) call() {
 	}
 }
 
-// callMore has another worker look if any topic may be tried. That includes stalled topics that
+// callMore calls another worker if any topic may be tried. That includes stalled topics that
 // have recovered: their events are in flight, so no read would call a worker for them.
 func (l *Ledger) callMore(now time.Time) {
 	l.unstall(now)
