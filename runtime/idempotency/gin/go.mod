@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261229042652-f702a8c08b48
+	github.com/outboxgen/outboxgen v0.0.0-20261229055216-aa8d63901d04
 )
 
 require (

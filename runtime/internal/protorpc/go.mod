@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261229042652-f702a8c08b48
+	github.com/outboxgen/outboxgen v0.0.0-20261229055216-aa8d63901d04
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229042652-f702a8c08b48
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229055216-aa8d63901d04
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229042652-f702a8c08b48
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229055216-aa8d63901d04
 )
 
 require (
