@@ -24,9 +24,10 @@ const (
 // deliveries, and so do all stalled stores together. The guard cancels the others, which costs no
 // attempt, and refuses new ones.
 //
-// A few further deliveries are admitted as trials. Without them, a store that has recovered, or in
-// which only one key hangs, would have to wait for the other stalled stores. Stores get their
-// trials in the order in which they first asked, so that frequent retries give no advantage.
+// A few further deliveries are admitted as trials. Without them, a store that has recovered would
+// have to wait for the other stalled stores, and healthy keys for the hanging ones that fill their
+// store's share. Stores get their trials in the order in which they first asked, so that frequent
+// retries give no advantage.
 type stallGuard struct {
 	group int // the deliveries that may share a transaction, and so are kept or cancelled together
 
@@ -111,15 +112,8 @@ func (g *stallGuard) admit(p *storeProgress, d *guarded) bool {
 			stalled += len(other.running)
 		}
 	}
-	d.isTrial = stalled >= all
-	switch {
-	case len(p.running) >= each:
-		return false
-	case !d.isTrial:
-		return true
-	default:
-		return p.isDueForTrial() && g.queueForTrial(p) < all+max(1, g.handlers/16)-stalled
-	}
+	d.isTrial = stalled >= all || len(p.running) >= each
+	return !d.isTrial || p.isDueForTrial() && g.queueForTrial(p) < all+max(1, g.handlers/16)-stalled
 }
 
 // queueForTrial returns the number of stores that have waited longer for a trial than p. A free

@@ -113,3 +113,26 @@ func TestHandlersThatAreAlwaysSlowAreNotCancelled(t *testing.T) {
 		}
 	})
 }
+
+func TestHealthyKeysPassHangingOnesThatFillTheStoresShare(t *testing.T) {
+	for _, c := range []struct{ group, hanging int }{{1, 9}, {1, 20}, {50, 50}, {50, 100}} {
+		synctest.Test(t, func(t *testing.T) {
+			g, p := newStallGuard(c.group), new(storeProgress)
+			running := hang(t, g, p, c.hanging)
+			time.Sleep(2*stallAfter + trialInterval)
+			kept := running()
+			_, leave := g.enter(t.Context(), p)
+			if leave == nil || hang(t, g, p, 5)() != 0 {
+				t.Fatalf("%+v: want exactly one trial", c)
+			}
+			leave(true)
+			if got := hang(t, g, p, 20)(); got != 20 {
+				t.Errorf("%+v: after the trial, %d of 20 deliveries started", c, got)
+			}
+			time.Sleep(2 * stallAfter)
+			if got := running(); got != kept {
+				t.Errorf("%+v: %d of the %d oldest deliveries are running", c, got, kept)
+			}
+		})
+	}
+}
