@@ -183,7 +183,7 @@ func run(ctx context.Context, c Config, p Process) error {
 		usage(p.Stderr)
 		return errors.New("no command given")
 	}
-	if first := p.Args[0]; first == "help" || first == "-h" || first == "--help" {
+	if isHelp(p.Args[0]) {
 		usage(p.Stdout)
 		return nil
 	}
@@ -193,6 +193,10 @@ func run(ctx context.Context, c Config, p Process) error {
 	}
 	for _, command := range commands {
 		words := strings.Fields(command.name)
+		if len(words) > 1 && len(p.Args) > 1 && p.Args[0] == words[0] && isHelp(p.Args[1]) {
+			usage(p.Stdout)
+			return nil
+		}
 		if len(p.Args) < len(words) || strings.Join(p.Args[:len(words)], " ") != command.name {
 			continue
 		}
@@ -202,6 +206,8 @@ func run(ctx context.Context, c Config, p Process) error {
 	return fmt.Errorf("unknown command %q; run help for a list",
 		strings.Join(p.Args[:min(2, len(p.Args))], " "))
 }
+
+func isHelp(arg string) bool { return arg == "help" || arg == "-h" || arg == "--help" }
 
 func usage(w io.Writer) {
 	fmt.Fprint(w, "Operate a service's outbox. Run a command with --help to see its flags.\n\n")

@@ -365,6 +365,7 @@ func TestMistakesAreExplained(t *testing.T) {
 		"dead":                       "help",
 		"dead lits":                  `"dead lits"`,
 		"dead list --nonsense":       "--help",
+		"daed --help":                "unknown command",
 		"dead list 12":               `"12"`,
 		"dead list --older tomorrow": "7d",
 		"dead list --type a@x":       "--type",
@@ -383,9 +384,11 @@ func TestMistakesAreExplained(t *testing.T) {
 		_, errs := w.run(operate.ExitFailed, line)
 		w.contains(errs, want)
 	}
-	out, _ := w.run(operate.ExitOK, "help")
-	w.contains(out, "dead replay [ID…]")
-	out, _ = w.run(operate.ExitOK, "dead replay --help")
+	for _, line := range []string{"help", "dead --help"} {
+		out, _ := w.run(operate.ExitOK, line)
+		w.contains(out, "dead replay [ID…]")
+	}
+	out, _ := w.run(operate.ExitOK, "dead replay --help")
 	w.contains(out, "-write", "-rate")
 }
 
