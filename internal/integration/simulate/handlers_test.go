@@ -60,6 +60,52 @@ func TestHandlerThatEndsItsGoroutineFailsLikeAnyOther(t *testing.T) {
 	})
 }
 
+func TestStoredSetSurvivesAHandlerThatEndsItsGoroutine(t *testing.T) {
+	t.Run("waiting", func(t *testing.T) { testExitInStoredSet(t, errRates) })
+	t.Run("replayed", func(t *testing.T) { testExitInStoredSet(t, outbox.Permanent(errRates)) })
+}
+
+func testExitInStoredSet(t *testing.T, failure error) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var isRepaired, hasExited atomic.Bool
+		route := func(ctx context.Context, tx *sql.Tx, m *outbox.Message) error {
+			handle := func(ctx context.Context, all []inbox.Delivered[[]byte]) (err error) {
+				if !isRepaired.Load() {
+					return failure
+				}
+				for _, d := range all {
+					err = errors.Join(err, simulate.Record(ctx, tx, string(d.Event)))
+				}
+				if len(all) > 1 && !hasExited.Swap(true) {
+					runtime.Goexit()
+				}
+				return err
+			}
+			return inbox.JoinSet(ctx, m, m.Payload, handle)
+		}
+		for n := range int64(8) {
+			enqueue(w, store, entry{key: "a", N: n}, 1)
+		}
+		w.Start(func(c *service.Config) {
+			config := c.Handlers.Consumers[0].Inbox.Config()
+			config.Set, config.MaxAttempts = 10, 100
+			routes := map[string]inbox.Route[*sql.Tx]{"charge.created@1": route}
+			c.Handlers.Consumers[0].Inbox = inbox.New("capturer", storeOf(c), routes).
+				Configure(config)
+		})
+		eventually.Equal(w, "stored messages", func() int { return deadMessages(store) }, 8)
+		isRepaired.Store(true)
+		if errors.Is(failure, outbox.ErrPermanent) {
+			w.Command(0, "inbox replay --all"+write)
+		}
+		eventually.Equal(w, "stored messages", func() int { return deadMessages(store) }, 0)
+		w.Want("a set has ended its goroutine", hasExited.Load(), true)
+		w.Want("effects", store.Int("SELECT count(*) FROM effect"), 8)
+	})
+}
+
 func TestMaintainFollowsAPauseAndSurvivesAHandlerThatEndsItsGoroutine(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {
 		store, calls := w.Single(), new(atomic.Int32)
