@@ -67,6 +67,16 @@ func (i *Inbox[Tx]) findCorrected(
 	return len(all), replaced, nil
 }
 
+// checkWritten returns errRowChanged if a message that has just been stored corrects its row.
+// Another delivery then wrote the row after findCorrected, so the message must be redelivered.
+func (i *Inbox[Tx]) checkWritten(ctx context.Context, all ...DeadMessage) error {
+	storable, replaced, err := i.findCorrected(ctx, all)
+	if err == nil && (storable < len(all) || len(replaced) > 0) {
+		return errRowChanged
+	}
+	return err
+}
+
 // removeParked deletes parked messages without recording their events as handled. Stores can do
 // that only with a message that blocks its key, so each is first marked as one.
 func (i *Inbox[Tx]) removeParked(ctx context.Context, tx Tx, rows ...*DeadMessage) error {

@@ -79,6 +79,19 @@ func (i *Inbox[Tx]) checkRows(ctx context.Context, tx Tx, rows ...*DeadMessage) 
 	return nil
 }
 
+// lockRow is checkRows for a transaction that will write the row, so that the write cannot undo an
+// operator's change. Stores that were generated without the lock only check.
+func (i *Inbox[Tx]) lockRow(ctx context.Context, tx Tx, row *DeadMessage) error {
+	if row == nil {
+		return nil
+	}
+	_, err := i.store.ChangeHeld(ctx, tx, ChangeHeldParams{Lock: row.Number})
+	if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+		return err
+	}
+	return i.checkRows(ctx, tx, row)
+}
+
 // differs reports whether now, the current state of d's row, rules out an attempt at d.
 func differs(d, now *DeadMessage) bool {
 	return now == nil || now.Blocking != d.Blocking || !d.Blocking && now.Replays != d.Replays

@@ -29,6 +29,12 @@ type copyStore interface {
 	InsertCopies(ctx context.Context, rows []Row) error
 }
 
+// checkingCopyStore copies only an event that is still in the outbox, so that a copy cannot restore
+// erased data. Stores that earlier releases generated lack this method.
+type checkingCopyStore interface {
+	CopyEvent(ctx context.Context, of storage.Position, rows []Row) error
+}
+
 // IsCopy implements relayed.Event.
 func (p publication) IsCopy() bool { return p.item.Headers[originHeader] != "" }
 
@@ -60,6 +66,10 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 		}
 	}
 	defer p.store.Doorbell().Ring()
+	if checking, ok := store.(checkingCopyStore); ok {
+		at := storage.Position{Shard: p.item.Shard, Seq: p.item.Seq, Event: p.item.ID}
+		return Unreachable(checking.CopyEvent(ctx, at, rows))
+	}
 	return Unreachable(store.InsertCopies(ctx, rows))
 }
 

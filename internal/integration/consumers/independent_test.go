@@ -160,6 +160,36 @@ func (s *suite[Tx]) testIndependentDeadLetters() {
 	m.untilRows(6, "effect")
 }
 
+type publisherFunc func(context.Context, *outbox.Message) error
+
+func (f publisherFunc) Publish(ctx context.Context, m *outbox.Message) error { return f(ctx, m) }
+
+func (s *suite[Tx]) testDeletedEventIsNotCopied() {
+	m := s.modules()
+	m.enqueue(1, "erased", "", 1)
+	m.enqueue(2, "kept", "", 1)
+	local := outboxlocal.NewPublisher(outboxlocal.PublisherConfig{Independent: true}, m.handlers...)
+	var isCopied atomic.Bool
+	erasing := publisherFunc(func(ctx context.Context, e *outbox.Message) error {
+		if e.Key != "erased" {
+			return local.Publish(ctx, e)
+		}
+		_, err := m.db.ExecContext(ctx, "DELETE FROM outbox WHERE seq = 1")
+		if err == nil {
+			err = local.Publish(ctx, e)
+		}
+		isCopied.Store(err == nil)
+		return err
+	})
+	r, err := outbox.NewRelay(m.outbox, erasing,
+		outbox.Config{Logger: slog.New(slog.DiscardHandler), PollInterval: 20 * time.Millisecond})
+	must(s.T, err)
+	servicetest.Go(m, r.Run)
+	eventually.True(m, "the attempt to copy", isCopied.Load)
+	m.untilRows(0, "outbox")
+	equal(s.T, "effects", append(m.applied("mail"), m.applied("stock")...), "[2 2]")
+}
+
 func (s *suite[Tx]) testIndependentVersions() {
 	m := s.modules()
 	m.enqueue(1, "k", "", 3, 2, 1)

@@ -57,6 +57,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"command reserves its keys":                 (*suite[Tx]).testCommandReservesKeys,
 
 		"independent consumers fail separately":  (*suite[Tx]).testIndependentFailure,
+		"a deleted event is not copied":          (*suite[Tx]).testDeletedEventIsNotCopied,
 		"independent consumers die separately":   (*suite[Tx]).testIndependentDeadLetters,
 		"switching independence keeps key order": (*suite[Tx]).testIndependenceSwitched,
 		"independent consumer finds its version": (*suite[Tx]).testIndependentVersions,

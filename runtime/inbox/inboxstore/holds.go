@@ -43,6 +43,7 @@ type ChangeHeldParams struct {
 	Failed []DeadMessage // their Attempts and Error are saved, if they are still waiting
 	Delete []int64       // by Number, unless they have been parked
 	Waited time.Duration // how long the first of Add has waited already, which its DiedAt includes
+	Lock   int64         // the Number of any stored message, which is locked; this needs no hold
 }
 
 // ChangeHeldResult is the result of Store.ChangeHeld.

@@ -33,12 +33,13 @@ func releasingKeys(apply applyFunc) applyFunc {
 		if keys == nil {
 			return apply(ctx, o, rows)
 		}
-		held, err := heldAmong(ctx, o.(inbox.Operator), rows)
+		held, err := messagesOf(ctx, o.(inbox.Operator), rows)
 		if err != nil {
 			return 0, err
 		}
+		held = slices.DeleteFunc(held, func(m inbox.DeadMessage) bool { return !m.Blocking })
 		n, err := apply(ctx, o, rows)
-		if n > 0 {
+		if n > 0 || err == nil {
 			// Once the messages have left, repeating an interrupted command would not find them.
 			err = errors.Join(err, keys.DeleteEmptyHolds(context.WithoutCancel(ctx), held))
 		}
@@ -56,10 +57,46 @@ func keeperOf(o storage.Operator) keeper {
 	return nil
 }
 
-// heldAmong returns the messages of those rows that wait or block their keys.
-func heldAmong(
+// removeApplied deletes the messages of those rows whose events have been applied, and counts them.
+// A consumer deletes such messages only at the end of a page, and a command must not report them as
+// parked or discarded. They are the first of their key, so the others need no lookup.
+func removeApplied(ctx context.Context, o inbox.Operator, rows []Row) (int, error) {
+	store, ok := o.(interface {
+		Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error)
+	})
+	if !ok {
+		return 0, nil
+	}
+	messages, err := messagesOf(ctx, o, rows)
+	if err != nil {
+		return 0, err
+	}
+	var applied []int64
+	isPending := map[messageKey]bool{}
+	for _, m := range messages {
+		key := messageKey{consumer: m.Consumer, key: m.Key}
+		if m.Key != "" && isPending[key] {
+			continue
+		}
+		r, err := store.Handled(ctx, inbox.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
+		if err != nil {
+			return 0, err
+		}
+		isPending[key] = !r.Handled
+		if r.Handled {
+			applied = append(applied, m.Number)
+		}
+	}
+	if len(applied) > 0 {
+		_, err = o.DiscardDeadMessages(ctx, inbox.DiscardDeadMessagesParams{Numbers: applied})
+	}
+	return len(applied), err
+}
+
+// messagesOf returns the messages of those rows that are still stored, in order.
+func messagesOf(
 	ctx context.Context, o inbox.Operator, rows []Row,
-) (held []inbox.DeadMessage, _ error) {
+) (all []inbox.DeadMessage, _ error) {
 	if len(rows) == 0 {
 		return nil, nil
 	}
@@ -73,12 +110,12 @@ func heldAmong(
 		page, err := o.ListDeadMessages(ctx, p)
 		for _, m := range page.Messages {
 			p.After = m.Number
-			if _, selected := slices.BinarySearch(numbers, m.Number); selected && m.Blocking {
-				held = append(held, m)
+			if _, selected := slices.BinarySearch(numbers, m.Number); selected {
+				all = append(all, m)
 			}
 		}
 		if err != nil || len(page.Messages) < p.Limit || p.After >= numbers[len(numbers)-1] {
-			return held, err
+			return all, err
 		}
 	}
 }

@@ -1717,6 +1717,39 @@ func (q *Queries) IsHandled(ctx context.Context, arg IsHandledParams) (bool, err
 	return handled, err
 }
 
+const keepCopiedEvent = `-- name: KeepCopiedEvent :many
+SELECT o.seq FROM "outbox" o WHERE o.seq = ?1 AND o.id = ?2
+`
+
+type KeepCopiedEventParams struct {
+	Seq int64
+	ID  []byte
+}
+
+// Prevents the deletion of an event until its copies have been committed.
+func (q *Queries) KeepCopiedEvent(ctx context.Context, arg KeepCopiedEventParams) ([]int64, error) {
+	rows, err := q.db.QueryContext(ctx, keepCopiedEvent, arg.Seq, arg.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const keysMove = `-- name: KeysMove :one
 SELECT CAST(EXISTS (SELECT 1 FROM "outbox" e WHERE e.shard >= CAST(?1 AS INTEGER))
             OR EXISTS (SELECT 1 FROM "outbox") AND (SELECT coalesce(max(s.shard) + 1, ?1) FROM "outbox_shard" s) < CAST(?1 AS INTEGER)
@@ -2518,6 +2551,15 @@ type LockHoldParams struct {
 // Every change to the order of a key's messages is made under this lock.
 func (q *Queries) LockHold(ctx context.Context, arg LockHoldParams) error {
 	_, err := q.db.ExecContext(ctx, lockHold, arg.Consumer, arg.ID, arg.Key)
+	return err
+}
+
+const lockStoredMessage = `-- name: LockStoredMessage :exec
+UPDATE "inbox_dead" SET attempts = attempts WHERE number = ?1
+`
+
+func (q *Queries) LockStoredMessage(ctx context.Context, number int64) error {
+	_, err := q.db.ExecContext(ctx, lockStoredMessage, number)
 	return err
 }
 

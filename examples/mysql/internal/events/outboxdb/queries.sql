@@ -516,6 +516,10 @@ DELETE a FROM (
 ) AS old STRAIGHT_JOIN `inbox_attempt` a FORCE INDEX (PRIMARY)
     ON a.consumer = old.consumer AND a.event_id = old.event_id AND a.version = old.version;
 
+-- name: KeepCopiedEvent :many
+-- Prevents the deletion of an event until its copies have been committed.
+SELECT o.seq FROM `outbox` o WHERE o.seq = sqlc.arg(seq) AND o.id = sqlc.arg(id) FOR UPDATE;
+
 -- name: AddDeadMessage :exec
 -- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 INSERT INTO `inbox_dead` (consumer, event_id, type, version, source, topic, `key`, payload, content_type, headers,
@@ -656,6 +660,9 @@ WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND versio
 
 -- name: ReadMessageStates :many
 SELECT d.number, d.blocking, d.replays FROM `inbox_dead` d WHERE d.number IN (sqlc.slice(numbers));
+
+-- name: LockStoredMessage :exec
+UPDATE `inbox_dead` SET attempts = attempts WHERE number = sqlc.arg(number);
 
 -- name: FailWaitingMessage :exec
 UPDATE `inbox_dead` SET attempts = sqlc.arg(attempts), last_error = sqlc.arg(last_error) WHERE number = sqlc.arg(number) AND (blocking AND replaying AND replays = 0);

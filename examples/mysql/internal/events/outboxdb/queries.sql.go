@@ -2188,6 +2188,39 @@ func (q *Queries) IsHandled(ctx context.Context, arg IsHandledParams) (bool, err
 	return handled, err
 }
 
+const keepCopiedEvent = `-- name: KeepCopiedEvent :many
+SELECT o.seq FROM ` + "`" + `outbox` + "`" + ` o WHERE o.seq = ? AND o.id = ? FOR UPDATE
+`
+
+type KeepCopiedEventParams struct {
+	Seq int64
+	ID  []byte
+}
+
+// Prevents the deletion of an event until its copies have been committed.
+func (q *Queries) KeepCopiedEvent(ctx context.Context, arg KeepCopiedEventParams) ([]int64, error) {
+	rows, err := q.db.QueryContext(ctx, keepCopiedEvent, arg.Seq, arg.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const keysMove = `-- name: KeysMove :one
 SELECT CAST(EXISTS (SELECT 1 FROM ` + "`" + `outbox` + "`" + ` e WHERE e.shard >= p.shards)
             OR EXISTS (SELECT 1 FROM ` + "`" + `outbox` + "`" + ` a) AND COALESCE((SELECT MAX(s.shard) + 1 FROM ` + "`" + `outbox_shard` + "`" + ` s), p.shards) < p.shards
@@ -3236,6 +3269,15 @@ type LockHoldParams struct {
 // Every change to the order of a key's messages is made under this lock.
 func (q *Queries) LockHold(ctx context.Context, arg LockHoldParams) error {
 	_, err := q.db.ExecContext(ctx, lockHold, arg.Consumer, arg.ID, arg.Key)
+	return err
+}
+
+const lockStoredMessage = `-- name: LockStoredMessage :exec
+UPDATE ` + "`" + `inbox_dead` + "`" + ` SET attempts = attempts WHERE number = ?
+`
+
+func (q *Queries) LockStoredMessage(ctx context.Context, number int64) error {
+	_, err := q.db.ExecContext(ctx, lockStoredMessage, number)
 	return err
 }
 

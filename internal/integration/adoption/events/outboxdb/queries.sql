@@ -964,6 +964,10 @@ DELETE FROM "inbox_attempt" WHERE (consumer, event_id, version) IN (
           WHERE d.consumer = o.consumer AND d.blocking))
     ORDER BY o.failed_at LIMIT 1000 FOR UPDATE SKIP LOCKED);
 
+-- name: KeepCopiedEvent :many
+-- Prevents the deletion of an event until its copies have been committed.
+SELECT o.seq FROM "outbox" o WHERE o.seq = @seq AND o.id = @id FOR KEY SHARE;
+
 -- name: AddDeadMessage :exec
 -- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 INSERT INTO "inbox_dead" AS d (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
@@ -1121,6 +1125,9 @@ WHERE (consumer = @consumer::text AND (blocking AND replaying AND replays = 0)) 
 
 -- name: ReadMessageStates :many
 SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = ANY (@numbers::bigint[]);
+
+-- name: LockStoredMessage :exec
+UPDATE "inbox_dead" SET attempts = attempts WHERE number = @number;
 
 -- name: FailWaitingMessage :exec
 UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE number = @number AND (blocking AND replaying AND replays = 0);

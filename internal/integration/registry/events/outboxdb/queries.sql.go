@@ -1948,6 +1948,36 @@ func (q *Queries) IsHandled(ctx context.Context, arg IsHandledParams) (bool, err
 	return exists, err
 }
 
+const KeepCopiedEvent = `-- name: KeepCopiedEvent :many
+SELECT o.seq FROM "outbox" o WHERE o.seq = $1 AND o.id = $2 FOR KEY SHARE
+`
+
+type KeepCopiedEventParams struct {
+	Seq int64
+	ID  pgtype.UUID
+}
+
+// Prevents the deletion of an event until its copies have been committed.
+func (q *Queries) KeepCopiedEvent(ctx context.Context, arg KeepCopiedEventParams) ([]int64, error) {
+	rows, err := q.db.Query(ctx, KeepCopiedEvent, arg.Seq, arg.ID)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []int64
+	for rows.Next() {
+		var seq int64
+		if err := rows.Scan(&seq); err != nil {
+			return nil, err
+		}
+		items = append(items, seq)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const LeaveRelay = `-- name: LeaveRelay :exec
 WITH released AS (UPDATE "outbox_shard" SET relay = NULL WHERE relay = $1::uuid)
 DELETE FROM "outbox_relay" r WHERE r.relay = $1::uuid
@@ -2694,6 +2724,15 @@ type LockHoldParams struct {
 // Every change to the order of a key's messages is made under this lock.
 func (q *Queries) LockHold(ctx context.Context, arg LockHoldParams) error {
 	_, err := q.db.Exec(ctx, LockHold, arg.Consumer, arg.ID, arg.Key)
+	return err
+}
+
+const LockStoredMessage = `-- name: LockStoredMessage :exec
+UPDATE "inbox_dead" SET attempts = attempts WHERE number = $1
+`
+
+func (q *Queries) LockStoredMessage(ctx context.Context, number int64) error {
+	_, err := q.db.Exec(ctx, LockStoredMessage, number)
 	return err
 }
 

@@ -599,6 +599,10 @@ WHERE failed_at < CAST(unixepoch('subsec') * 1000000 AS INTEGER) - 7 * 864000000
         AND coalesce(d.replay_id, d.event_id) = "inbox_attempt".event_id))
   AND failed_at <= coalesce((SELECT o.failed_at FROM "inbox_attempt" o WHERE NOT o.begun AND o.consumer NOT LIKE 'pauses:%' ORDER BY o.failed_at LIMIT 1 OFFSET 1000), CAST(unixepoch('subsec') * 1000000 AS INTEGER));
 
+-- name: KeepCopiedEvent :many
+-- Prevents the deletion of an event until its copies have been committed.
+SELECT o.seq FROM "outbox" o WHERE o.seq = @seq AND o.id = @id;
+
 -- name: AddDeadMessage :exec
 -- A further failure keeps the time of the first one, and a replay that an operator has requested meanwhile.
 INSERT INTO "inbox_dead" (consumer, event_id, type, version, source, topic, key, payload, content_type, headers,
@@ -801,6 +805,9 @@ WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND (
 
 -- name: ReadMessageStates :many
 SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
+
+-- name: LockStoredMessage :exec
+UPDATE "inbox_dead" SET attempts = attempts WHERE number = @number;
 
 -- name: FailWaitingMessage :exec
 UPDATE "inbox_dead" SET attempts = @attempts, last_error = @last_error WHERE number = @number AND (blocking AND replaying AND replays = 0);

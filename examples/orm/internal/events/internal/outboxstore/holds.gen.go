@@ -66,6 +66,11 @@ func (s *Store) ChangeHeld(
 	ctx context.Context, tx Tx, p inbox.ChangeHeldParams,
 ) (result inbox.ChangeHeldResult, err error) {
 	db := queriesOn(inTx(tx))
+	if p.Lock != 0 {
+		if err := db.LockStoredMessage(ctx, p.Lock); err != nil {
+			return result, failed("inbox: lock a stored message", err)
+		}
+	}
 	for _, d := range p.Add {
 		err := db.AddWaitingMessage(ctx, outboxdb.AddWaitingMessageParams(deadRowOf(&d)))
 		if err != nil {

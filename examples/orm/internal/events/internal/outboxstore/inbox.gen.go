@@ -5,6 +5,7 @@ package outboxstore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type inboxBase struct{ inbox.BaseStore[Tx] }
@@ -184,7 +186,30 @@ func (s *Store) SetAttempts(
 	return inbox.SetAttemptsResult{}, failed("inbox: set a count", err)
 }
 
-// InsertCopies enqueues the relay's copies of an event for independent in-process consumers.
+// CopyEvent enqueues the relay's copies of an event for independent in-process consumers. It does
+// nothing if the event has left the outbox since the relay read it, as after an erasure.
+func (s *Store) CopyEvent(ctx context.Context, of storage.Position, rows []outbox.Row) error {
+	_, err := s.InTx(ctx, inbox.InTxParams[Tx]{Run: func(tx Tx) error {
+		// The insert comes first, because SQLite may refuse a write that follows a read.
+		if err := s.insert(ctx, tx, rows); err != nil {
+			return err
+		}
+		found, err := queriesOn(inTx(tx)).KeepCopiedEvent(ctx,
+			outboxdb.KeepCopiedEventParams{Seq: of.Seq, ID: toID(of.Event)})
+		if err == nil && len(found) == 0 {
+			return errEventGone
+		}
+		return err
+	}})
+	if errors.Is(err, errEventGone) {
+		return nil
+	}
+	return failed("outbox: copy an event", err)
+}
+
+var errEventGone = errors.New("the event has left the outbox")
+
+// InsertCopies is CopyEvent without its check, for earlier releases of the runtime.
 func (s *Store) InsertCopies(ctx context.Context, rows []outbox.Row) error {
 	_, err := s.InTx(ctx, inbox.InTxParams[Tx]{
 		Run: func(tx Tx) error { return s.insert(ctx, tx, rows) },

@@ -1,0 +1,126 @@
+package consumers_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+func racingSuite(t *testing.T) (*suite[pgx.Tx], *events.Store) {
+	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = 12 })
+	store := events.NewStore(pool)
+	s := &suite[pgx.Tx]{T: t, store: store, db: db}
+	s.month = "interval '30 days'"
+	s.exec = func(ctx context.Context, tx pgx.Tx, statement string) error {
+		_, err := tx.Exec(ctx, statement)
+		return err
+	}
+	return s, store
+}
+
+// overtaken is a store that lets other work run between a read and the write that depends on it.
+type overtaken struct {
+	*events.Store
+	afterList, beforeAdd func()
+}
+
+func (o overtaken) ListDeadMessages(
+	ctx context.Context, p inbox.ListDeadMessagesParams,
+) (inbox.ListDeadMessagesResult, error) {
+	if o.afterList != nil && p.Payloads {
+		defer o.afterList()
+	}
+	return o.Store.ListDeadMessages(ctx, p)
+}
+
+func (o overtaken) AddDeadMessage(
+	ctx context.Context, tx pgx.Tx, p inbox.AddDeadMessageParams,
+) (inbox.AddDeadMessageResult, error) {
+	if o.beforeAdd != nil {
+		o.beforeAdd()
+	}
+	return o.Store.AddDeadMessage(ctx, tx, p)
+}
+
+func TestCorrectionThatIsStoredWithItsOriginalIsNotLost(t *testing.T) {
+	t.Parallel()
+	for name, config := range map[string]inbox.Config{"waiting": {}, "parked": parking} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s, store := racingSuite(t)
+			isAcknowledged := func(store inbox.Store[pgx.Tx], m *outbox.Message) bool {
+				i := consumer(store, config, s.refuse)
+				_, cause := i.Handle(t.Context(), m)
+				if cause == nil || errors.Is(cause, inbox.ErrInFlight) {
+					return cause == nil
+				}
+				n, err := inbox.NewRetrier(i, inbox.RetryConfig{}).
+					Store(t.Context(), m, cause, time.Hour)
+				must(t, err)
+				return n == 1
+			}
+			first, corrected := ofKey("", 1)[0], ofKey("", 2)[0]
+			corrected.ID, corrected.CreatedAt = first.ID, first.CreatedAt
+			slower := overtaken{Store: store, afterList: sync.OnceFunc(func() {
+				equal(t, "the original is acknowledged", isAcknowledged(store, first), true)
+			})}
+			equal(t, "the correction is acknowledged", isAcknowledged(slower, corrected), false)
+
+			s.command("park --all")
+			equal(t, "its redelivery is acknowledged", isAcknowledged(store, corrected), true)
+			s.command("replay --all")
+			s.runUntil(consumer(s.store, config, s.book), "[2]", 0)
+		})
+	}
+}
+
+func TestFailingRetryDoesNotUndoPark(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	all := ofKey("k", 1, 2)
+	s.offer(all...)
+	s.command("retry-now --all")
+	parked := make(chan struct{})
+	slower := overtaken{Store: store, beforeAdd: sync.OnceFunc(func() {
+		go func() {
+			defer close(parked)
+			s.command("park " + all[0].ID.String())
+		}()
+		eventually.True(t, "park to finish or to wait for the row", func() bool {
+			return len(column(t, s.db, `SELECT 1 FROM inbox_dead WHERE NOT blocking UNION ALL
+				SELECT 1 FROM pg_stat_activity
+				WHERE datname = current_database() AND wait_event = 'transactionid'`)) > 0
+		})
+	})}
+	must(t, consumer(slower, blocking, s.refusing("1")).Upkeep(t.Context()))
+	eventually.Receive(t, "the end of park", parked)
+	equal(t, "parked", column(t, s.db, "SELECT count(*) FROM inbox_dead WHERE NOT blocking"), "[1]")
+	s.runUntil(consumer(s.store, blocking, s.refusing("1")), "[2]", 1)
+}
+
+func TestCommandsDoNotCountMessagesThatADrainHasApplied(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"park --key k", "discard --waiting --key k"} {
+		s, _ := racingSuite(t)
+		all := ofKey("k", 1, 2, 3, 4, 5)
+		s.offer(all...)
+		for _, m := range all[:2] { // as in a page whose results have not been saved yet
+			_, err := s.db.ExecContext(t.Context(), `INSERT INTO inbox (consumer, event_id)
+				SELECT consumer, event_id FROM inbox_dead WHERE event_id = $1`, m.ID)
+			must(t, err)
+		}
+		if out := s.command(command); !strings.HasPrefix(out, "3 ") {
+			t.Errorf("%s: got %q, want 3 messages", command, out)
+		}
+	}
+}
