@@ -125,7 +125,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 		"DeleteHold", "FailWaitingMessage", "FindHolds", "HurryHolds", "ListHeldByEvent",
 		"ListHeldByKey", "ListHolds", "ListResolvedHeads", "LockHold", "MeasureHolds",
 		"ParkHeldMessages", "ReadHold", "ReadHorizon", "SetAttempts", "UpdateHold")
-	want = append(want, "BackdateWaitingMessage", "ReadMessageStates")
+	want = append(want, "BackdateWaitingMessage", "LockStoredMessage", "ReadMessageStates")
 	want = append(want, "DeleteProcess", "ExpireRelays", "ListProcesses", "SaveProcess")
 	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")
 	want = slices.Compact(slices.Sorted(slices.Values(want)))
