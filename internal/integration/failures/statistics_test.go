@@ -169,7 +169,7 @@ func (w *world) arguments() map[string]any {
 		"Holder": "witness", "MessageState": int32(0), "Number": int64(1), "HandledAt": time.Now(),
 		"ListResolvedHeads": "witness", "ReadHorizon": "witness", "HurryHolds": []int64{1},
 		"DeleteHeldMessages": []int64{1}, "ParkHeldMessages": []int64{1},
-		"EndDelay": int64(1), "EndHoldingDelay": int64(1),
+		"EndDelay": int64(1), "EndHoldingDelay": int64(1), "LockStoredMessage": int64(1),
 		"AddWaitingMessage.Attempts": int32(1), "FailWaitingMessage.Attempts": int32(1),
 		"SetAttempts.Attempts":    int32(1),
 		"FindNewestExpired.After": firstHandled, "FindNewestExpired.UpTo": lastHandled,
@@ -307,7 +307,7 @@ func (e *explainer) explain(planned, sql string, args []any) {
 		"ClaimEvents", "RedispatchCaused", "CountFailure", "AddDeadMessage",
 		"EndAttempt", "RecordEvent", "ClaimUnheld", "ListHeldByKey", "ListHeldByEvent",
 		"DeleteHeldMessages", "FailWaitingMessage", "AddWaitingMessage", "ClaimSet",
-		"RedispatchSet":
+		"RedispatchSet", "LockStoredMessage", "KeepCopiedEvent":
 		planned = "SELECT 1"
 	case "DeleteEvents", "MoveEventsToSent", "RetryEvents": // as long as there is no dead letter
 		planned = outboxdb.PlanSettle
