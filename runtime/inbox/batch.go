@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -174,7 +173,7 @@ func (i *Inbox[Tx]) isBatched(m *outbox.Message) bool {
 
 // canShare reports whether m may share a transaction. An event that needs two claims may not.
 func (i *Inbox[Tx]) canShare(m *outbox.Message) bool {
-	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !received.HasFormerID(m)
+	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !hasFormerID(m)
 }
 
 // batchRefusal returns the reason why Config.Batch or Config.Set has no effect, or nil.

@@ -68,7 +68,7 @@ func (i *Inbox[Tx]) claimWithFormerID(
 		}
 	}
 	switch current, former, migrated := seen[0], seen[1], seen[2]; {
-	case former && !migrated && received.SharesFormerID(m):
+	case former && !migrated && sharesFormerID(m):
 		return ClaimDuplicate, errFormerDuplicate
 	case current || former && !migrated:
 		return ClaimDuplicate, nil
@@ -79,3 +79,14 @@ func (i *Inbox[Tx]) claimWithFormerID(
 // errFormerDuplicate rolls back the claims of a duplicate whose former id several events may share.
 // The older release may have applied any of them, so that id must not count as migrated.
 var errFormerDuplicate = errors.New("inbox: an older release has handled the event")
+
+// hasFormerID reports whether an earlier release may have recorded m under another id.
+func hasFormerID(m *outbox.Message) bool {
+	return m.FormerID != (outbox.ID{}) && m.RecordID() == m.ID
+}
+
+// sharesFormerID reports whether other events may have the same former id as m.
+func sharesFormerID(m *outbox.Message) bool {
+	o := received.OriginalOf(m)
+	return o != nil && o.SharedID
+}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -37,7 +36,7 @@ func withAnyTopic(formats []Format) []Format {
 // forHandler returns m as its handler sees it. Older handlers get the id that the producer sent,
 // although the inbox deduplicates by an id that other events cannot share.
 func (i *Inbox[Tx]) forHandler(m *outbox.Message) *outbox.Message {
-	if !i.isOlder || !received.HasFormerID(m) || !received.SharesFormerID(m) {
+	if !i.isOlder || !hasFormerID(m) || !sharesFormerID(m) {
 		return m
 	}
 	sent := *m

@@ -44,7 +44,7 @@ func (s *Subscriber) adopt(d *Delivery) bool {
 		adopted.FormerID = outbox.ID{}
 	}
 	adopted.Key = d.Message.Key
-	adopted.Received = received.Adopted(&adopted, d.Message)
+	adopted.Received = adoptedOriginal(&adopted, d.Message)
 	d.Message, d.Err = &adopted, nil
 	return true
 }
@@ -58,4 +58,11 @@ func (s *Subscriber) callHandler(ctx context.Context, d *Delivery) (inbox.Outcom
 		return d.handler.Handle(ctx, d.Message)
 	}
 	return s.handler.Handle(ctx, d.Message)
+}
+
+// adoptedOriginal returns the value of Received for the event that Config.Adopt made from m.
+func adoptedOriginal(event, m *outbox.Message) *received.Original {
+	o := *received.OriginalOf(m)
+	o.Complete, o.Sum = true, ^received.Checksum(event)
+	return &o
 }

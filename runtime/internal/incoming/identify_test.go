@@ -173,7 +173,7 @@ func TestEarlierIDsRemainAsFormerIDs(t *testing.T) {
 		r := New(nil, []Format{f}, nil)
 		m, err := r.Identify(arrived("orders", headers{"id": id, "ce_id": id}, `{}`))
 		if err != nil || m.ID.String() == id || m.FormerID.String() != id ||
-			!received.SharesFormerID(m) {
+			!received.OriginalOf(m).SharedID {
 			t.Errorf("%v: got %v with the former id %s, %v", f.ID, m, m.FormerID, err)
 		}
 		if HasBrokerID(m) != (f.ID == nil) {

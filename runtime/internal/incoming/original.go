@@ -34,7 +34,7 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	case o.Decoded && r.Decoders[dead.Topic] == nil && o.Message.Type != "":
 		return nil, unreadable(errors.New("this process has no decoder for its topic"))
 	}
-	m, err := r.Decode(ctx, o.RestoredFrom(dead))
+	m, err := r.Decode(ctx, restoredFrom(o, dead))
 	if err != nil {
 		return nil, err
 	}
@@ -56,7 +56,7 @@ func (r *Reader) canRepeat(dead *outbox.Message, o *received.Original) bool {
 	all, known := r.Formats(dead.Topic)
 	moved := slices.ContainsFunc(r.all, func(f Format) bool {
 		return f.Event == dead.TypeName() && f.Topic != dead.Topic &&
-			(known || !f.isTyped() && !r.oneTopic && !namesNoTopic(o.RestoredFrom(dead)))
+			(known || !f.isTyped() && !r.oneTopic && !namesNoTopic(restoredFrom(o, dead)))
 	})
 	return o.Sum == received.Checksum(dead) && !moved && (len(all) > 0 || o.Message.Type != "") &&
 		(!o.Decoded || r.Decoders[dead.Topic] != nil)
@@ -93,4 +93,15 @@ func (r Reader) RereadBody(ctx context.Context, dead *outbox.Message) (*outbox.M
 		return nil, unreadable(err)
 	}
 	return &m, nil
+}
+
+// restoredFrom returns a dead message as it arrived.
+func restoredFrom(o *received.Original, dead *outbox.Message) *outbox.Message {
+	m, was := *dead, o.Message
+	m.ID, m.FormerID, m.Version = was.ID, was.FormerID, was.Version
+	m.Payload, m.Attributes, m.Received = was.Payload, was.Attributes, nil
+	for n, text := range received.Texts(&m) {
+		*text = *received.Texts(&was)[n]
+	}
+	return &m
 }

@@ -37,24 +37,6 @@ func (o Original) WithBody(body []byte) *Original {
 	return &o
 }
 
-// HasFormerID reports whether an earlier release may have recorded m under another id.
-func HasFormerID(m *storage.Message) bool {
-	return m.FormerID != (storage.ID{}) && m.RecordID() == m.ID
-}
-
-// SharesFormerID reports whether other events may have the same former id as m.
-func SharesFormerID(m *storage.Message) bool {
-	o := OriginalOf(m)
-	return o != nil && o.SharedID
-}
-
-// Adopted returns the value of Received for the event that subscribe.Config.Adopt made from m.
-func Adopted(event, m *storage.Message) *Original {
-	o := *OriginalOf(m)
-	o.Complete, o.Sum = true, ^Checksum(event)
-	return &o
-}
-
 // Checksum reveals whether the program has changed an event, for example in a wrapper of its inbox.
 // A replay does not pass through that code, so it must not read such a message again.
 func Checksum(m *storage.Message) uint32 {
@@ -67,7 +49,7 @@ func Checksum(m *storage.Message) uint32 {
 type Stored struct {
 	ID         storage.ID  `json:"id"`
 	FormerID   storage.ID  `json:"former_id,omitzero"`
-	Texts      [4][]byte   `json:"texts"` // in the order of texts
+	Texts      [4][]byte   `json:"texts"` // in the order of Texts
 	Version    int32       `json:"version,omitzero"`
 	Attributes [][2][]byte `json:"attributes"`
 	Body       []byte      `json:"body,omitempty"`
@@ -81,7 +63,8 @@ type Stored struct {
 // maxStoredBody keeps the encoded original within MySQL's column of 16 MiB.
 const maxStoredBody = 8 << 20
 
-func texts(m *storage.Message) [4]*string {
+// Texts returns the fields of a message that Stored.Texts holds.
+func Texts(m *storage.Message) [4]*string {
 	return [...]*string{&m.Type, &m.Source, &m.Key, &m.ContentType}
 }
 
@@ -103,7 +86,7 @@ func Store(m *storage.Message) *Stored {
 	default:
 		s.Body = o.Body()
 	}
-	for n, text := range texts(&o.Message) {
+	for n, text := range Texts(&o.Message) {
 		s.Texts[n] = []byte(*text)
 	}
 	for name, value := range o.Message.Attributes {
@@ -130,7 +113,7 @@ func (s *Stored) Restore(m *storage.Message) {
 	if s.Changed {
 		o.Sum = ^o.Sum
 	}
-	for n, text := range texts(&o.Message) {
+	for n, text := range Texts(&o.Message) {
 		*text = string(s.Texts[n])
 	}
 	if s.Attributes != nil {
@@ -140,15 +123,4 @@ func (s *Stored) Restore(m *storage.Message) {
 		o.Message.Attributes[string(a[0])] = string(a[1])
 	}
 	m.Received = o
-}
-
-// RestoredFrom returns a dead message as it arrived.
-func (o *Original) RestoredFrom(dead *storage.Message) *storage.Message {
-	m, was := *dead, o.Message
-	m.ID, m.FormerID, m.Version = was.ID, was.FormerID, was.Version
-	m.Payload, m.Attributes, m.Received = was.Payload, was.Attributes, nil
-	for n, text := range texts(&m) {
-		*text = *texts(&was)[n]
-	}
-	return &m
 }
