@@ -27,22 +27,24 @@ const maxVersions = 8
 // refuses this one.
 func (p publication) publish(ctx context.Context) error {
 	err := p.send(ctx)
-	if errors.Is(err, relayed.ErrUnknownVersion) && p.item.OrderingKey() != "" {
+	if p.dependsOnVersion(err) && p.item.OrderingKey() != "" {
 		err = p.sendLaterVersions(ctx, err)
 	}
-	switch {
-	case errors.Is(err, relayed.ErrPaused):
-		return err
-	case errors.Is(err, relayed.ErrUnknownVersion),
-		errors.Is(err, relayed.ErrConsumerFailed) && p.hasOtherVersions():
+	if p.dependsOnVersion(err) && !errors.Is(err, relayed.ErrPaused) {
 		return p.followAbandonedVersion(ctx, err)
 	}
 	return err
 }
 
+// dependsOnVersion reports whether a consumer that has refused this row may accept another version.
+func (p publication) dependsOnVersion(err error) bool {
+	return errors.Is(err, relayed.ErrUnknownVersion) ||
+		errors.Is(err, relayed.ErrConsumerFailed) && p.hasOtherVersions()
+}
+
 // sendLaterVersions publishes the versions that are queued behind this row, which would otherwise
-// wait for it for ever. Their rows stay, and are duplicates when their turn comes. It returns the
-// result for this row, which a consumer has refused because it does not know the version.
+// wait for it. Their rows stay, and are duplicates when their turn comes. It returns the result for
+// this row, whose version a consumer does not know or has failed on.
 func (p publication) sendLaterVersions(ctx context.Context, refusal error) error {
 	next, err := p.store.ReadKeys(ctx, storage.ReadKeysParams{Keys: []storage.KeyRead{{
 		Shard: p.item.Shard, Key: p.item.Key, From: p.item.Seq + 1, To: math.MaxInt64,
@@ -50,6 +52,12 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 	}}})
 	if err != nil {
 		return refusal
+	}
+	// If the attempt timed out, the relay would blame the topic instead of the failed event.
+	if end, ok := ctx.Deadline(); ok && !isOnlyUnknown(refusal) {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)*9/10)
+		defer cancel()
 	}
 	for _, i := range next.Items {
 		applyPolicy(&i)
@@ -61,13 +69,13 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 		err := scrub.Error(ctx, other.send(ctx), sourceOf(&i))
 		// The first error of a consumer that knows its version decides what the attempt costs.
 		switch {
-		case !isOnlyUnknown(refusal):
+		case !isOnlyUnknown(refusal): // a failed handler must wait for the next attempt
 		case err == nil:
 			return p.send(ctx)
 		case !isOnlyUnknown(err):
 			refusal = err
 		}
-		if !errors.Is(err, relayed.ErrUnknownVersion) {
+		if !p.dependsOnVersion(err) {
 			break
 		}
 	}

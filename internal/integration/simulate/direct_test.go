@@ -155,6 +155,7 @@ func enqueue(w *simulate.World, s *simulate.Store, e entry, versions ...int) {
 type reader struct {
 	name    string
 	handles string // such as charge.created@1
+	also    string // a further version, on which the consumer never fails
 	config  func(*inbox.Config)
 
 	mu     sync.Mutex
@@ -207,6 +208,9 @@ func reading(readers ...*reader) simulate.Change {
 				r.config(&config)
 			}
 			routes := map[string]inbox.Route[*sql.Tx]{r.handles: r.handle}
+			if r.also != "" {
+				routes[r.also] = (&reader{name: r.name}).handle
+			}
 			set.AddConsumer(r.name, "", true, inbox.New(r.name, store, routes).Configure(config))
 		}
 	}

@@ -80,6 +80,35 @@ func TestDirectEventInTwoVersionsRecoversFromAFailure(t *testing.T) {
 	})
 }
 
+func TestDirectVersionThatFailsGivesWayToTheNext(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Single(), readerOf(1)
+		r.also = "charge.created@3"
+		r.failWith(errRates)
+		enqueue(w, store, entry{key: "a", N: 1}, 1, 2, 3)
+		enqueue(w, store, entry{key: "a", N: 2}, 1, 2, 3)
+		w.Start(direct, reading(r))
+		awaitEmptyOutbox(w, store)
+		w.Want("order", order(store, r.name, "a"), 12)
+		if n := r.called(); n > 2 { // the first call may precede the copies of later versions
+			w.Errorf("the failing version was called %d times, want at most 2", n)
+		}
+		w.Want("dead letters", deadLetters(store), 0)
+	})
+}
+
+func TestDirectFailureIsNotRepeatedAtOnceIfTheNextVersionIsIgnored(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Single(), readerOf(1)
+		r.config = func(c *inbox.Config) { c.Unknown = inbox.PolicyIgnore }
+		r.failWith(errRates)
+		enqueue(w, store, entry{key: "a", N: 1}, 1, 2)
+		w.Start(direct, reading(r))
+		eventually.Equal(w, "dead letters", func() int { return deadLetters(store) }, 1)
+		w.Want("calls", r.called(), store.Int("SELECT attempts FROM outbox_dead"))
+	})
+}
+
 func TestDirectEventInTwoVersionsDiesAndIsReplayedAsOne(t *testing.T) {
 	forEachVersion(t, func(w *simulate.World, direct simulate.Change, r *reader) {
 		store := startFailing(w, direct, r, outbox.OrderingKey)
