@@ -284,7 +284,7 @@ func (m *model) checkShare(t *rapid.T, a *Attempt) {
 		}
 	}
 	mute := m.answered[a.topic.name].IsZero() || m.now.Sub(m.answered[a.topic.name]) > time.Hour
-	if mute && others >= m.ledger.share && !a.probe {
+	if mute && others >= max(m.ledger.share, a.topic.most) && !a.probe {
 		t.Fatalf("%d attempts are under way at topic %s, which does not answer, and another one "+
 			"begins", others, a.topic.name)
 	}

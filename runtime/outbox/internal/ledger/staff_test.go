@@ -150,3 +150,28 @@ func TestTopicIsProbedAfterASlowReport(t *testing.T) {
 		}
 	})
 }
+
+func TestKeysThatHangLeaveTrialsToOtherKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testConfig
+		c.Workers = 64
+		const hanging = 7
+		var items []storage.Item
+		for n := range int64(hanging + 1) {
+			items = append(items, item(n+1, fmt.Sprint(n), "topic"))
+		}
+		published := make(chan struct{})
+		staffed(t, c, items, func(e *Event) Outcome {
+			if e.Seq > hanging {
+				close(published)
+			}
+			select {
+			case <-published:
+			case <-time.After(time.Minute):
+				t.Errorf("event %d has kept the healthy key waiting", e.Seq)
+			}
+			return Outcome{Result: Acknowledged}
+		})
+		<-published
+	})
+}

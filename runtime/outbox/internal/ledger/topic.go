@@ -22,9 +22,11 @@ type topic struct {
 	isolated fifo // the same, if the event may end the process
 	inTurn   bool // it is in Ledger.turns or Ledger.stalled
 	out      int  // attempts under way
+	most     int  // of those, up to which a silent topic gets trials
 	proven   bool // it has answered, and its breaker has not opened since
 	left     bool // events of it were left alone, and are to be read again once it answers
 
+	lastStart  time.Time
 	lastAnswer time.Time     // or if that was earlier, when it came to owe one
 	latency    time.Duration // of its slowest recent answers
 	answers    uint64        // any, refusals too
@@ -46,6 +48,8 @@ const (
 
 	silence  = 500 * time.Millisecond // without an answer, and a topic counts as silent
 	askAfter = time.Second            // an open breaker without an event to try looks for one
+	// A silent topic gets a further attempt at this interval, since only some of its keys may hang.
+	trialInterval = 2 * time.Second
 )
 
 func (t *topic) isOpen() bool { return t.failures >= breakerThreshold }
@@ -67,7 +71,7 @@ func (t *topic) mayStart(now time.Time, share int) bool {
 	case t.isOpen():
 		return t.closed(now)
 	case t.silent(now):
-		return t.out < share
+		return t.out < share || t.out < t.most && now.Sub(t.lastStart) >= trialInterval
 	default:
 		return t.proven || t.out == 0
 	}
@@ -96,7 +100,7 @@ func (t *topic) started(a *Attempt, now time.Time) {
 	if t.out == 0 {
 		t.lastAnswer = now
 	}
-	t.out++
+	t.out, t.lastStart = t.out+1, now
 	t.history.started++
 	a.number, a.acknowledged = t.history.started, t.history.acknowledged
 	a.began, a.answers, a.unanswered = now, t.answers, t.unanswered
@@ -150,6 +154,9 @@ func (l *Ledger) topic(name string) *topic {
 	if t == nil {
 		l.histories[name] = cmp.Or(l.histories[name], new(history))
 		t = &topic{name: name, history: l.histories[name]}
+		if l.BatchSize <= 1 { // brokers take batches, and answer for all keys or none
+			t.most = l.Workers
+		}
 		l.topics[name] = t
 	}
 	return t
@@ -186,6 +193,9 @@ func (l *Ledger) nextTopic(now time.Time) (*topic, *lane) {
 			l.stalled = append(l.stalled, t)
 			if t.isOpen() {
 				l.trim(t)
+			}
+			if wait := trialInterval - now.Sub(t.lastStart); wait > 0 {
+				l.wakeLater(wait)
 			}
 			continue
 		}
