@@ -89,15 +89,17 @@ func (i *Inbox[Tx]) applyAll(batch []*batchMember) {
 			d.turn <- turns[n]
 		}
 	}()
-	_, err := i.store.InTx(batch[0].shared, InTxParams[Tx]{
-		Options: i.batchOptions(batch),
-		Run: func(tx Tx) error {
+	called := false
+	err := i.inTurn(batch[0].shared, chance{}, i.batchOptions(batch), &called,
+		func(ctx context.Context, tx Tx) error {
 			begun()
+			defer context.AfterFunc(ctx, cancel)()
 			defer i.batches.patience.watch(len(batch), func() { cancel(); leave() })()
 			writes.Watch(tx)
-			return i.callAll(tx, batch, turns)
-		},
-	})
+			err := i.callAll(tx, batch, turns)
+			called = slices.ContainsFunc(turns, func(t ticket) bool { return t.applied })
+			return err
+		})
 	committed = err == nil
 	conflicted.Store(errors.Is(err, handlertx.ErrConflict))
 	for n, d := range slices.Backward(batch) {

@@ -87,7 +87,7 @@ func (i *Inbox[Tx]) tryPage(ctx context.Context, t *turn, page []*entry) (tried 
 // that have a result. It returns none if ctx has ended.
 func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry {
 	for _, slots := range t.slots {
-		if slots != nil && take(ctx, slots) {
+		if slots != nil && i.takeSlot(ctx, slots) {
 			defer func() { <-slots }()
 		}
 	}

@@ -45,7 +45,7 @@ func (r *Retrier) Run(ctx context.Context) {
 			if isSlow && len(slowSlots) == cap(slowSlots) {
 				continue
 			}
-			if !take(ctx, slots) {
+			if !r.inbox.takeSlot(ctx, slots) {
 				return
 			}
 			if isSlow {

@@ -46,7 +46,8 @@ func (t *setTx[Tx]) commit() (err error) {
 	defer func() { writes.End(err == nil) }()
 	options := t.txOptions(ctx)
 	options.Set, options.Retry = true, false
-	_, err = t.store.InTx(ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
+	first := chanceOf(t.members[0].message, t.members[0].pass)
+	err = t.inTurn(ctx, first, options, &t.called, func(ctx context.Context, tx Tx) error {
 		defer t.sets.patience.watch(len(t.members), func() { t.giveUp(cancel) })()
 		t.fresh, t.duplicates, t.admitted, t.due, t.called = nil, nil, nil, 0, false
 		claims, err := t.claimAll(ctx, tx)
@@ -62,8 +63,8 @@ func (t *setTx[Tx]) commit() (err error) {
 		t.called = true
 		writes.Watch(tx)
 		return t.callSet(ctx, tx, t.fresh)
-	}})
-	if context.Cause(ctx) == errRowChanged {
+	})
+	if context.Cause(ctx) == errRowChanged || err == errCrowded {
 		t.gaveUp.Store(true)
 	}
 	return withDeadline(ctx, err)

@@ -68,6 +68,7 @@ type lanes struct {
 	ackWait time.Duration
 	limit   int           // of deliveries that wait for nothing but a free slot
 	slots   chan struct{} // one for each handler that may run, here or in other lanes
+	waiters *waiters      // for one of the slots
 	turns   *turns        // nil unless the handler has several stores
 	freed   chan struct{} // has an element if there may be room
 	running sync.WaitGroup
@@ -109,7 +110,7 @@ func newLanes(
 ) *lanes {
 	return &lanes{
 		ctx: ctx, handle: handle, ackWait: ackWait, limit: 4 * cap(slots),
-		slots: slots, freed: make(chan struct{}, 1),
+		slots: slots, waiters: new(waiters), freed: make(chan struct{}, 1),
 		stopped: make(chan struct{}), byKey: map[laneKey]*lane{},
 		postponed: map[uint64]*postponed{}, routes: map[uint64]route{},
 	}
@@ -288,8 +289,17 @@ func (l *lanes) fetch(
 		ctx = broker.WithRetriesOnly(ctx)
 	}
 	began := time.Now()
-	err := source.Fetch(ctx, n, deliver)
-	l.noteFetch(began, time.Now(), err == nil)
+	var repeats atomic.Int64
+	err := source.Fetch(ctx, n, func(d *Delivery) {
+		if d.Attempt > 1 {
+			repeats.Add(1)
+		}
+		deliver(d)
+	})
+	// A fetch that was full of redeliveries does not show that the broker has no others.
+	if err != nil || int(repeats.Load()) < n {
+		l.noteFetch(began, time.Now(), err == nil)
+	}
 	return err
 }
 

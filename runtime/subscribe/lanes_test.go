@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/uuid"
@@ -130,6 +131,37 @@ func TestSuccessorsWaitUntilTheirPredecessorIsOverdue(t *testing.T) {
 	d.passOverdue(t.Context())
 	d.expect(2)
 	d.finish(0)
+}
+
+// redelivering is a Source that has some redeliveries of other keys.
+type redelivering struct {
+	Source
+	count int
+}
+
+func (r redelivering) Fetch(_ context.Context, n int, deliver func(*Delivery)) error {
+	for range min(n, r.count) {
+		deliver(&Delivery{Attempt: 2})
+	}
+	return nil
+}
+
+func TestFetchFullOfRedeliveriesMakesNoEventOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDispatch(t, 1, time.Minute)
+		d.deliver("k", 1)
+		d.deliver("k", 2)
+		d.expect(1)
+		d.finish(time.Second)
+		time.Sleep(time.Hour) // simulated
+		for _, count := range []int{2, 1} {
+			_ = d.fetch(t.Context(), redelivering{count: count}, 2, func(*Delivery) {})
+			d.passOverdue(t.Context())
+			if got := d.waiting("k"); got != (count == 2) {
+				t.Errorf("after %d of 2 redeliveries, the successor waits: %t", count, got)
+			}
+		}
+	})
 }
 
 func TestAPredecessorThatComesBackGoesFirst(t *testing.T) {

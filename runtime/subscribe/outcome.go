@@ -150,7 +150,7 @@ func (s *Subscriber) attempt(ctx context.Context, d *Delivery) (outcome inbox.Ou
 	}
 	handling, cancel := context.WithTimeout(ctx, s.config.HandleTimeout)
 	defer cancel()
-	handling = withInfo(handling, d)
+	handling = s.withInfo(handling, d)
 	d = copyOf(d) // the original may be stored or retried
 	// A message in a batch also waits for the others, whose timeouts may have started later.
 	limit := max(s.config.HandleTimeout, 2*s.config.HandleTimeout) // in case of overflow
@@ -173,14 +173,14 @@ func (s *Subscriber) attemptApart(ctx context.Context, d *Delivery) (inbox.Outco
 	return outcome, err
 }
 
-// withInfo tells the inbox what the broker knows about d, if there is anything to tell.
-func withInfo(ctx context.Context, d *Delivery) context.Context {
-	redelivered := d.Attempt > 1 || d.Redelivered
-	if !redelivered && d.Published.IsZero() {
-		return ctx
-	}
+// withInfo tells the inbox what the broker and the subscriber know about d.
+func (s *Subscriber) withInfo(ctx context.Context, d *Delivery) context.Context {
 	info := delivery.From(ctx)
-	info.Redelivered = info.Redelivered || redelivered
+	info.Redelivered = info.Redelivered || d.Attempt > 1 || d.Redelivered
+	info.Others = &s.waiters
+	if d.route.isKnown {
+		info.Others = storeWaiters{s.turns, d.route.store}
+	}
 	if !d.Published.IsZero() {
 		info.Published = d.Published
 	}
@@ -266,8 +266,8 @@ const (
 	// deployment is under way, and never so late that the process that knows it would have to wait.
 	minVersionDelay = 250 * time.Millisecond
 	maxVersionDelay = 15 * time.Second
-	// maxStoreDelay bounds the delay while an event's store is unavailable. Such a retry needs no
-	// database, and a longer delay would only prolong the outage.
+	// maxStoreDelay bounds the delay while an event's store is unavailable, or has no room for a
+	// slow handler. Such a retry is cheap, and a longer delay would only prolong the wait.
 	maxStoreDelay = 15 * time.Second
 )
 
@@ -277,6 +277,9 @@ func (s *Subscriber) failureOf(d *Delivery, err error) failure {
 	case errors.Is(err, inbox.ErrHeld):
 		delay := backoff.Delay(d.Attempt, inFlightDelay/8, min(inbox.UpkeepInterval, most))
 		return failure{&s.counts.retried, slog.LevelDebug, delay}
+	case errors.Is(err, relayed.ErrNoStore), errors.Is(err, delivery.ErrCrowded):
+		delay := backoff.Delay(d.Attempt, least, min(max(least, maxStoreDelay), most))
+		return failure{&s.counts.retried, slog.LevelWarn, delay}
 	case errors.Is(err, inbox.ErrInFlight):
 		return failure{&s.counts.retried, slog.LevelDebug, backoff.Jitter(inFlightDelay)}
 	case errors.Is(err, inbox.ErrUnknownVersion):
@@ -286,9 +289,6 @@ func (s *Subscriber) failureOf(d *Delivery, err error) failure {
 		}
 		delay := backoff.Delay(d.Attempt, minVersionDelay, min(maxVersionDelay, most))
 		return failure{&s.counts.unknownVersion, level, delay}
-	case errors.Is(err, relayed.ErrNoStore):
-		delay := backoff.Delay(d.Attempt, least, min(max(least, maxStoreDelay), most))
-		return failure{&s.counts.retried, slog.LevelWarn, delay}
 	case errors.Is(err, inbox.ErrBlocked):
 		return failure{&s.counts.blocked, slog.LevelError, most}
 	case isUndecodable(err):

@@ -84,14 +84,10 @@ func (p *Pushed) Run(ctx context.Context) error {
 // Cancelling ctx ends the wait for a free handler, but not the handler itself, whose context has
 // the values of both ctx and the argument of Run.
 func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration, err error) {
-	select {
-	case p.s.slots <- struct{}{}:
-		defer func() { <-p.s.slots }()
-	case <-p.accepting.Done():
-		return 0, ErrStopped
-	case <-ctx.Done():
+	if !p.s.waiters.take(p.s.slots, p.accepting.Done(), ctx.Done()) {
 		return 0, ErrStopped
 	}
+	defer func() { <-p.s.slots }()
 	values, ok := p.enter()
 	if !ok {
 		return 0, ErrStopped

@@ -48,6 +48,7 @@ type Subscriber struct {
 	reader   incoming.Reader
 	sets     bool          // the handler takes consecutive events of a key together
 	slots    chan struct{} // one for each handler that may run
+	waiters  waiters       // for a slot
 	budget   *budget
 	upkeep   sharedTask
 	retries  sharedTask
@@ -125,7 +126,7 @@ func (s *Subscriber) runPart(ctx context.Context, part Source, attach func(*lane
 	l.exited = func(d *Delivery) time.Duration {
 		return s.answer(work, l, d, inbox.Result{Err: goexit.Err}, stop)
 	}
-	l.source, l.turns = part, s.turns
+	l.source, l.turns, l.waiters = part, s.turns, &s.waiters
 	l.mayPass = func(ctx context.Context, a *awaited) bool { return s.mayPass(ctx, part, a) }
 	l.reviews = time.Tick(limitsInterval)
 	l.review = func() {

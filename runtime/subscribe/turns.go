@@ -147,10 +147,8 @@ func (l *lanes) takeSlot(d *Delivery) (s slot, ok bool) {
 	} else if l.turns != nil {
 		semaphore = l.turns.routing
 	}
-	select {
-	case semaphore <- struct{}{}:
+	if l.waiters.take(semaphore, l.stopped, nil) {
 		s.semaphore = semaphore
-	case <-l.stopped:
 	}
 	if l.isStopped() || l.ctx.Err() != nil { // the end of a handler may free a slot after the stop
 		l.freeSlot(s)

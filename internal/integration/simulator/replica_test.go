@@ -110,7 +110,7 @@ func (w *world) config(r *replica) service.Config {
 	c := service.Config{Logger: w.log}
 	c.Subscriber.HandleTimeout, c.Subscriber.MaxWaiting = w.HandleTimeout, w.MaxWaiting
 	c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = w.MaxRetryDelay, w.MaxRetryDelay
-	c.Relay.MaxAttempts = relayAttempts
+	c.Relay.MaxAttempts, c.Subscriber.Concurrency = relayAttempts, w.concurrency
 	if !w.simulated { // the default delays could outlast the wait for the end of a run
 		c.Subscriber.MaxRetryDelay, c.Relay.MaxRetryDelay = 2*tick, 2*tick
 		c.Relay.Lease, c.Subscriber.DrainTimeout = 6*time.Second, 2*time.Second

@@ -40,7 +40,8 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 	has := map[string]bool{}
 	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
 		name, lacks := strings.CutPrefix(word, "-")
-		if features[name]+jobFeatures[name]+erasureFeatures[name]+hostedFeatures[name] == 0 {
+		if features[name]+jobFeatures[name]+erasureFeatures[name]+hostedFeatures[name]+
+			crowdFeatures[name] == 0 {
 			t.Fatalf("unknown feature %q; plans with %s have %v and %v", name, f.name,
 				slices.Sorted(maps.Keys(f.features)), slices.Sorted(maps.Keys(hostedFeatures)))
 		}
@@ -49,6 +50,9 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 	p := f.choose(newChooser(seed, f.features, has))
 	if f.name == eventPlans.name || f.name == jobPlans.name {
 		p = newChooser(^seed, hostedFeatures, has).addHosted(p)
+	}
+	if f.name == eventPlans.name || f.name == storePlans.name {
+		p = newChooser(seed<<32, crowdFeatures, has).addCrowd(p)
 	}
 	return p
 }

@@ -69,6 +69,7 @@ type world struct {
 	crashed      bool
 	parked       bool // a command may have parked messages
 	commands     int  // the number of commands so far
+	concurrency  int  // of the replicas that start from now on, or 0 for the default
 }
 
 func must(t *testing.T, err error) {
@@ -232,6 +233,8 @@ func (w *world) do(s step) {
 		w.pause(s.For)
 	case "status":
 		w.checkQuiet()
+	case "crowd":
+		w.crowd(s)
 	case "watch":
 		if w.simulated {
 			w.watch(s)

@@ -8,6 +8,7 @@ package delivery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 )
 
@@ -28,13 +29,26 @@ type Info struct {
 	Guard func(context.Context) error
 	// StoreErr is set if choosing the message's store has failed.
 	StoreErr error
-	tries    *Tries
+	// Others, if set, are the deliveries that need the place which this one has taken.
+	Others Queue
+	tries  *Tries
 
 	// Package inbox sets these fields, and no other package reads them.
 
 	Arrived time.Time // when the message reached the inbox
 	Pass    any       // lets the message pass the hold on its key
 	Place   any       // the message's place among those of its key that share a set
+}
+
+// ErrCrowded reports that a slow handler was cancelled, or not started again, for the sake of other
+// keys. The event and its key wait, without using an attempt or delaying the topic.
+var ErrCrowded = errors.New("the handler was slow, so the message waits until other slow " +
+	"handlers have ended")
+
+// Queue is a set of deliveries that share a limit. It is safe for concurrent use.
+type Queue interface {
+	// AreWaiting reports whether the limit keeps any of them from starting.
+	AreWaiting() bool
 }
 
 // IsApart reports whether the attempt has a goroutine of its own, whose end counts as a failure.
@@ -89,6 +103,7 @@ func Merge(ctx, fallback context.Context) context.Context {
 		d.Guard = other.Guard
 	}
 	d.StoreErr = cmp.Or(d.StoreErr, other.StoreErr)
+	d.Others = cmp.Or(d.Others, other.Others)
 	d.tries = cmp.Or(d.tries, other.tries)
 	d.Arrived = cmp.Or(d.Arrived, other.Arrived)
 	d.Pass = cmp.Or(d.Pass, other.Pass)

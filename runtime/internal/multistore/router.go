@@ -90,7 +90,7 @@ func (r *Router) HandleUnreadable(
 
 func (r *Router) deliver(
 	ctx context.Context, m *outbox.Message, unreadable error,
-) (outcome inbox.Outcome, _ error) {
+) (outcome inbox.Outcome, failure error) {
 	failed := func(err error) (inbox.Outcome, error) {
 		r.refused.mark()
 		if r.set.Usable() {
@@ -127,7 +127,10 @@ func (r *Router) deliver(
 		st.stalled.mark()
 		return failed(fmt.Errorf("the store %s is slow", st.Name))
 	}
-	defer func() { leave(inStore.Err() == nil && outcome != inbox.OutcomeIgnored) }()
+	defer func() {
+		leave(inStore.Err() == nil && outcome != inbox.OutcomeIgnored &&
+			!errors.Is(failure, delivery.ErrCrowded))
+	}()
 	if err := presence.Admit(inStore); errors.Is(err, presence.ErrIncomplete) {
 		return failed(err)
 	} else if err != nil {

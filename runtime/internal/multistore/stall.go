@@ -5,7 +5,10 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 )
 
 const (
@@ -38,13 +41,28 @@ type stallGuard struct {
 	timer    *time.Timer             // nil unless a review is planned
 }
 
-// storeProgress is a guard's record of one store. The guard's mutex protects it.
+// storeProgress is a guard's record of one store. The guard's mutex protects its plain fields.
 type storeProgress struct {
 	running   []*guarded // oldest first
 	last      time.Time  // when a delivery last finished, or the store ceased to be idle
 	took      time.Duration
 	cancelled time.Time // when the guard last cancelled a delivery; zero after any progress
 	asked     time.Time // when the store last asked for a trial
+
+	refused atomic.Pointer[time.Time] // the last refusal, unless the store has progressed since
+}
+
+// refusals extends a subscriber's queue by the deliveries that a guard has refused. The inbox then
+// cancels some of a store's hanging handlers, which makes room in the store's share.
+type refusals struct {
+	queue delivery.Queue // may be nil
+	store *storeProgress
+}
+
+// AreWaiting implements delivery.Queue.
+func (r refusals) AreWaiting() bool {
+	last := r.store.refused.Load()
+	return last != nil && time.Since(*last) < stallMemory || r.queue != nil && r.queue.AreWaiting()
 }
 
 // guarded is a running delivery.
@@ -84,10 +102,13 @@ func (g *stallGuard) enter(
 		p.last = d.began
 	}
 	if p.isStalled() && !g.admit(p, d) {
+		p.refused.Store(&d.began)
 		return nil, nil
 	}
+	info := delivery.From(ctx)
+	info.Others = refusals{info.Others, p}
 	g.waiting = slices.DeleteFunc(g.waiting, func(other *storeProgress) bool { return other == p })
-	ctx, d.cancel = context.WithCancel(ctx)
+	ctx, d.cancel = context.WithCancel(delivery.With(ctx, info))
 	p.running = append(p.running, d)
 	g.busy[p] = true
 	if g.timer == nil {
@@ -99,6 +120,7 @@ func (g *stallGuard) enter(
 		g.remove(p, d)
 		if progressed {
 			p.last, p.took, p.cancelled = time.Now(), time.Since(d.began), time.Time{}
+			p.refused.Store(nil)
 		}
 	}
 }

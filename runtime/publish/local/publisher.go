@@ -117,7 +117,7 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	err := errors.New(all.Error())
 	paused, failed := errors.Is(all, relayed.ErrPaused), slices.ContainsFunc(errs, isFailure)
 	if ctx.Err() == context.Canceled || !paused && !slices.ContainsFunc(errs, isEventsFault) {
-		if errors.Is(all, relayed.ErrNoStore) {
+		if errors.Is(all, relayed.ErrNoStore) || errors.Is(all, delivery.ErrCrowded) {
 			return outbox.RetryAfter(outbox.Held(err), 4*time.Second)
 		}
 		return outbox.Unreachable(err)

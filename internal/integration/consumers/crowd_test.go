@@ -1,0 +1,56 @@
+package consumers_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
+	t.Parallel()
+	const slots = 4
+	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = slots + 1 })
+	s := &suite[pgx.Tx]{T: t, store: events.NewStore(pool), db: db}
+	started, repaired := make(chan struct{}, 2*slots), make(chan struct{})
+	i := consumer(s.store, parking, func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
+		if m.Key != "healthy" {
+			started <- struct{}{}
+			select {
+			case <-repaired:
+			case <-ctx.Done():
+			}
+		}
+		return ctx.Err()
+	})
+	expect(t, i, ofKey("healthy", 0)[0], inbox.OutcomeApplied)
+
+	var running sync.WaitGroup
+	cancelled := make(chan *outbox.Message, slots)
+	for n := range slots - 1 { // one is kept for the fixture's other owners
+		m := ofKey(fmt.Sprint(n), n)[0]
+		running.Go(func() {
+			if _, err := i.Handle(t.Context(), m); err != nil {
+				cancelled <- m
+			}
+		})
+		eventually.Receive(t, "a hanging handler", started)
+	}
+	expect(t, i, ofKey("healthy", 9)[0], inbox.OutcomeApplied)
+	newest := eventually.Receive(t, "the cancelled message", cancelled)
+	equal(t, "cancelled key", newest.Key, fmt.Sprint(slots-2))
+	expect(t, i, newest, inbox.ErrInFlight)
+	equal(t, "dead messages", len(s.dead(inbox.Filter{})), 0)
+
+	close(repaired)
+	running.Wait()
+	equal(t, "further cancelled messages", len(cancelled), 0)
+	expect(t, i, newest, inbox.OutcomeApplied)
+}

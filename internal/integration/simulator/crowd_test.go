@@ -1,0 +1,62 @@
+package simulator
+
+import (
+	"fmt"
+	"time"
+)
+
+// crowdFeatures is like features, for the step that ends some plans with events or stores.
+var crowdFeatures = map[string]int{"crowd": 15}
+
+// addCrowd may append a step in which more keys hang than a replica has handlers.
+func (c chooser) addCrowd(p plan) plan {
+	if c.has["crowd"] {
+		p.steps = append(p.steps, step{Do: "crowd", N: pick(c, 4, 8, 16)})
+	}
+	return p
+}
+
+// crowd restarts the replicas with s.N handlers, and fills those with hanging keys. A healthy key
+// must then move well before the hanging handlers time out.
+func (w *world) crowd(s step) {
+	if !w.simulated || w.Local { // the simulated local transport has no limit that keys could fill
+		return
+	}
+	w.settle()
+	w.locked(func() { w.concurrency, w.HandleTimeout = s.N, time.Hour })
+	for place := range w.replicas {
+		w.do(step{Do: "deploy", N: place, Versions: both})
+	}
+	var calm time.Time
+	w.locked(func() { calm = w.calm })
+	w.pass(time.Until(calm))
+
+	const allowed = 20 * time.Minute
+	w.upset(allowed) // the periodic checks expect a free handler
+	var keys []string
+	for n := range (s.N + 2) * w.Replicas {
+		keys = append(keys, fmt.Sprint("crowd", n, "y")) // in the store of the key "healthy"
+		w.post(step{Key: keys[n], Versions: v1, Fault: "hang"}, nil)
+	}
+	w.pass(tick)
+	w.awaitHealthy(allowed)
+	w.pass(allowed / 2) // until each hanging key has been seen
+	w.awaitHealthy(promptly)
+	for _, key := range keys {
+		w.repair(key)
+	}
+	w.locked(func() { w.calm = time.Now().Add(recovery) })
+}
+
+// awaitHealthy enqueues a healthy event, and checks that it is applied in time.
+func (w *world) awaitHealthy(allowed time.Duration) {
+	e := w.post(step{Key: "healthy", Versions: v1}, nil)
+	for applied := false; !applied && w.pass(tick); {
+		w.locked(func() {
+			w.readEffects(e.lane.database)
+			if applied = e.applied(); !applied && time.Since(e.due) > allowed {
+				w.fail("progress", "%v has waited for %v behind hanging keys", e, allowed)
+			}
+		})
+	}
+}

@@ -1,0 +1,220 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+)
+
+const (
+	// minWait is the least time for which messages wait behind slow handlers before some of those
+	// are cancelled. firstWait replaces it until a handler has succeeded.
+	minWait, firstWait = 10 * time.Second, 30 * time.Second
+	// successMemory is the least time for which the duration of a success counts as normal. It is
+	// short, because every lock that is released late produces a slow success.
+	successMemory = 5 * time.Minute
+	// crowdReview is how often a crowd looks for waiting messages while handlers are running.
+	crowdReview = time.Second
+)
+
+// errCrowded matches ErrInFlight, so that it costs no attempt and does not look like an outage.
+var errCrowded = relayed.Mark(delivery.ErrCrowded, ErrInFlight)
+
+// crowd keeps hanging handlers from taking all of a consumer's connections or concurrency. It does
+// not know those limits, and notices instead that messages wait while none starts. It then cancels
+// the newer half of the slow handlers, at no cost in attempts. Their messages may start again
+// once a handler that was kept has ended. The oldest handler is always kept, so slow work finishes.
+type crowd struct {
+	blocked atomic.Int32 // stored messages that wait for a semaphore
+
+	mu         sync.Mutex
+	occupants  []*occupant
+	deliveries startQueue
+	retries    startQueue // they have a smaller share, and so can wait while deliveries flow
+	timer      *time.Timer
+
+	// These are the longest successful handlers since periodAt, and in the period before that.
+	longest, longestBefore time.Duration
+	periodAt               time.Time
+
+	slow      map[chance]bool // the events whose last attempt was slow, and did not succeed
+	limit     int             // of slow handlers, from which those events are refused
+	limitedAt time.Time
+}
+
+// startQueue records whether one kind of message gets to start.
+type startQueue struct {
+	movedAt time.Time // when one last started
+	stuckAt time.Time // since when messages have waited while none started; zero if none waits
+}
+
+// occupant is a transaction for handlers. It waits for a connection until began is set.
+type occupant struct {
+	ctx     context.Context
+	cancel  context.CancelCauseFunc
+	event   chance // the first, or zero for a batch
+	queue   *startQueue
+	index   int
+	wasSlow bool
+	began   time.Time
+}
+
+func (o *occupant) hasRun(d time.Duration) bool {
+	return !o.began.IsZero() && time.Since(o.began) >= d
+}
+
+// inTurn runs a transaction for handlers, starting with that of the given event. It returns
+// errCrowded if the transaction was refused or cancelled for the sake of other keys. The function
+// run sets called if it calls a handler.
+func (i *Inbox[Tx]) inTurn(
+	ctx context.Context, event chance, options TxOptions, called *bool,
+	run func(context.Context, Tx) error,
+) (err error) {
+	o := &occupant{event: event, queue: &i.crowd.deliveries}
+	if i.isStored(ctx) {
+		o.queue = &i.crowd.retries
+	}
+	o.ctx, o.cancel = context.WithCancelCause(ctx)
+	defer o.cancel(nil)
+	if !i.crowd.enter(o) {
+		return errCrowded
+	}
+	succeeded := false
+	defer func() { i.crowd.leave(o, succeeded) }() // a handler may end the goroutine
+	_, err = i.store.InTx(o.ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
+		i.crowd.begin(o)
+		return run(o.ctx, tx)
+	}})
+	succeeded = err == nil && *called
+	if err != nil && context.Cause(o.ctx) == errCrowded && !errors.Is(err, ErrTxEnded) {
+		return errCrowded
+	}
+	return err
+}
+
+// takeSlot is take for a stored message, whose wait may cancel slow handlers.
+func (i *Inbox[Tx]) takeSlot(ctx context.Context, slots chan struct{}) bool {
+	i.crowd.blocked.Add(1)
+	defer i.crowd.blocked.Add(-1)
+	return take(ctx, slots)
+}
+
+// patience returns the time from which a handler counts as slow. The caller holds mu.
+func (c *crowd) patience() time.Duration {
+	if c.periodAt.IsZero() {
+		return firstWait
+	}
+	return max(minWait, 2*c.longest, 2*c.longestBefore)
+}
+
+// enter reports false if o's event was slow before, and slow handlers have reached their limit.
+func (c *crowd) enter(o *occupant) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o.wasSlow = c.slow[o.event]
+	// The limit rises gradually, because it may date from a time when there was less room.
+	if o.wasSlow && c.countSlow() >= c.limit+int(time.Since(c.limitedAt)/patienceMemory) {
+		return false
+	}
+	o.index, c.occupants = len(c.occupants), append(c.occupants, o)
+	if c.timer == nil {
+		c.timer = time.AfterFunc(crowdReview, c.review)
+	}
+	return true
+}
+
+// countSlow counts the handlers that are slow or expected to be. The caller holds mu.
+func (c *crowd) countSlow() (n int) {
+	for _, o := range c.occupants {
+		if o.wasSlow || o.hasRun(c.patience()) {
+			n++
+		}
+	}
+	return n
+}
+
+func (c *crowd) begin(o *occupant) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o.began, o.queue.movedAt, o.queue.stuckAt = now, now, time.Time{}
+}
+
+func (c *crowd) leave(o *occupant, succeeded bool) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := len(c.occupants) - 1
+	c.occupants[last].index = o.index
+	c.occupants[o.index] = c.occupants[last]
+	c.occupants = slices.Delete(c.occupants, last, last+1)
+	switch took := now.Sub(o.began); {
+	case o.began.IsZero():
+	case succeeded:
+		delete(c.slow, o.event)
+		if now.Sub(c.periodAt) > successMemory {
+			c.longestBefore, c.longest, c.periodAt = c.longest, 0, now
+		}
+		c.longest = max(c.longest, took)
+	case took >= minWait && o.event != (chance{}):
+		if c.slow == nil || len(c.slow) >= maxRestricted {
+			c.slow = map[chance]bool{}
+		}
+		c.slow[o.event] = true
+	}
+}
+
+// review makes room if deliveries or retries have been waiting for long.
+func (c *crowd) review() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	waits := map[*startQueue]bool{&c.retries: c.blocked.Load() > 0}
+	for _, o := range c.occupants {
+		waits[o.queue] = waits[o.queue] || o.began.IsZero()
+		if others := delivery.From(o.ctx).Others; others != nil && !waits[&c.deliveries] {
+			waits[&c.deliveries] = others.AreWaiting()
+		}
+	}
+	for _, q := range []*startQueue{&c.deliveries, &c.retries} {
+		switch {
+		case !waits[q]:
+			q.stuckAt = time.Time{}
+		case q.stuckAt.IsZero():
+			q.stuckAt = time.Now()
+		case time.Since(q.stuckAt) >= c.patience():
+			c.makeRoom(q)
+			c.deliveries.stuckAt, c.retries.stuckAt = time.Time{}, time.Time{}
+		}
+	}
+	if len(c.occupants) > 0 {
+		c.timer.Reset(crowdReview)
+	} else {
+		c.timer, c.deliveries.stuckAt, c.retries.stuckAt = nil, time.Time{}, time.Time{}
+	}
+}
+
+// makeRoom cancels the newer half of the slow handlers. The caller holds mu.
+func (c *crowd) makeRoom(q *startQueue) {
+	slow := slices.DeleteFunc(slices.Clone(c.occupants),
+		func(o *occupant) bool { return !o.hasRun(c.patience()) || o.ctx.Err() != nil })
+	all := len(slow)
+	if time.Since(c.deliveries.movedAt) < c.patience() { // only the retries' share is full
+		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return o.queue != q })
+	}
+	if len(slow) < 2 {
+		return
+	}
+	slices.SortFunc(slow, func(a, b *occupant) int { return a.began.Compare(b.began) })
+	n := len(slow) / 2
+	c.limit, c.limitedAt = all-n, time.Now()
+	for _, o := range slow[len(slow)-n:] {
+		o.cancel(errCrowded)
+	}
+}

@@ -1,0 +1,132 @@
+package inbox
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+)
+
+// testCrowd is a crowd whose occupants leave when they are cancelled.
+type testCrowd struct {
+	crowd
+	*testing.T
+}
+
+func withCrowd(t *testing.T, test func(*testCrowd)) {
+	synctest.Test(t, func(t *testing.T) { test(&testCrowd{T: t}) })
+}
+
+// join returns an occupant that waits for a connection, or nil if the event is refused.
+func (c *testCrowd) join(q *startQueue, event chance) *occupant {
+	o := &occupant{event: event, queue: q}
+	o.ctx, o.cancel = context.WithCancelCause(c.Context())
+	if !c.enter(o) {
+		return nil
+	}
+	context.AfterFunc(o.ctx, func() { c.leave(o, context.Cause(o.ctx) == context.Canceled) })
+	return o
+}
+
+func (c *testCrowd) wait(q *startQueue) *occupant { return c.join(q, chance{event: uuid.New()}) }
+
+func (c *testCrowd) hang(q *startQueue, n int) (all []*occupant) {
+	for range n {
+		o := c.wait(q)
+		c.begin(o)
+		all = append(all, o)
+		time.Sleep(time.Millisecond)
+	}
+	return all
+}
+
+func (c *testCrowd) finish(o *occupant) {
+	o.cancel(nil)
+	synctest.Wait()
+}
+
+func (c *testCrowd) succeed(after time.Duration) {
+	o := c.hang(&c.deliveries, 1)[0]
+	time.Sleep(after)
+	c.finish(o)
+}
+
+func (c *testCrowd) wantCancelled(after time.Duration, all []*occupant, want ...int) {
+	c.Helper()
+	time.Sleep(after)
+	synctest.Wait()
+	var got []int
+	for n, o := range all {
+		if context.Cause(o.ctx) == errCrowded {
+			got = append(got, n)
+		}
+	}
+	if !slices.Equal(got, want) {
+		c.Errorf("after %v, the handlers %v are cancelled, want %v", after, got, want)
+	}
+}
+
+func TestCrowdCancelsOnlyForMessagesThatWait(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		c.succeed(0)
+		all := c.hang(&c.deliveries, 8)
+		c.wantCancelled(time.Minute, all)
+		c.wait(&c.deliveries)
+		c.wantCancelled(minWait-crowdReview, all)
+		c.wantCancelled(3*crowdReview, all, 4, 5, 6, 7)
+		c.wantCancelled(time.Hour, all, 1, 2, 3, 4, 5, 6, 7)
+	})
+}
+
+func TestCrowdReadmitsACancelledEvent(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all, waiter := c.hang(&c.deliveries, 8), c.wait(&c.deliveries)
+		c.wantCancelled(firstWait-crowdReview, all)
+		c.wantCancelled(3*crowdReview, all, 4, 5, 6, 7)
+		c.finish(waiter)
+		admits := func(n int) bool { return c.join(&c.deliveries, all[n].event) != nil }
+		if admits(6) {
+			t.Error("the event was admitted before a slow handler had ended")
+		}
+		all[0].cancel(context.DeadlineExceeded)
+		synctest.Wait()
+		if !admits(6) || admits(7) {
+			t.Error("one place was freed, but not exactly one event was admitted")
+		}
+		c.mu.Lock()
+		c.limitedAt = c.limitedAt.Add(-patienceMemory)
+		c.mu.Unlock()
+		if !admits(7) {
+			t.Error("the limit has not risen")
+		}
+	})
+}
+
+func TestCrowdLeavesHandlersAloneThatAreAlwaysSlow(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		for range 6 {
+			c.succeed(50 * time.Second)
+		}
+		for range 100 { // the period changes among these
+			c.succeed(time.Second)
+		}
+		all := c.hang(&c.deliveries, 8)
+		c.wait(&c.deliveries)
+		c.wantCancelled(90*time.Second, all)
+		c.wantCancelled(20*time.Second, all, 4, 5, 6, 7)
+	})
+}
+
+func TestCrowdCancelsNoDeliveryForRetriesWhoseShareIsFull(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all := slices.Concat(c.hang(&c.retries, 2), c.hang(&c.deliveries, 4))
+		c.wait(&c.retries)
+		for range time.Minute / time.Second {
+			c.succeed(time.Second)
+		}
+		c.wantCancelled(0, all, 1)
+	})
+}
