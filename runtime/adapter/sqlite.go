@@ -44,14 +44,20 @@ func (s *SQLite) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return s.transact(ctx, ctx, f)
 }
 
+// IsLockKept reports whether other transactions keep the write lock until ctx's deadline.
+func (s *SQLite) IsLockKept(ctx context.Context) bool {
+	err := s.transact(ctx, ctx, func(*sql.Tx) error { return nil })
+	return err != nil && ctx.Err() == context.DeadlineExceeded
+}
+
 // transact is Transact for a transaction that is rolled back when life ends.
 func (s *SQLite) transact(ctx, life context.Context, f func(tx *sql.Tx) error) error {
 	select {
 	case s.writer <- struct{}{}:
 		defer func() { <-s.writer }()
 	case <-ctx.Done():
-		return fmt.Errorf("outbox: wait for another transaction (a second one inside a "+
-			"transaction or handler deadlocks; use Atomically): %w", ctx.Err())
+		return fmt.Errorf("outbox: wait for another transaction (it is slow, or this one is "+
+			"inside a transaction or handler and deadlocks; then use Atomically): %w", ctx.Err())
 	}
 	s.leaveGap()
 	defer func() { s.busyTo = time.Now() }()
@@ -100,16 +106,14 @@ func (s *SQLite) leaveGap() {
 // lock begins a transaction as soon as no other one writes.
 func (s *SQLite) lock(ctx, life context.Context, conn *sql.Conn) (tx *sql.Tx, err error) {
 	err = withoutWaiting(ctx, conn, func() error {
-		for {
+		for waited := false; ; waited = true {
 			tx, err = s.tryLock(ctx, life, conn)
-			if !isLocked(err) {
+			if err != nil && ctx.Err() != nil && (waited || isLocked(err)) {
+				return advised{fmt.Errorf("%w: %w", errLockKept, errors.Join(ctx.Err(), err))}
+			} else if !isLocked(err) {
 				return err
 			}
-			select {
-			case <-ctx.Done():
-				return errors.Join(ctx.Err(), err)
-			case <-time.After(lockPause):
-			}
+			time.Sleep(lockPause)
 		}
 	})
 	return tx, err
@@ -157,6 +161,10 @@ func isLocked(err error) bool {
 var errLocked = errors.New("the transaction read before writing, or waited longer than " +
 	"busy_timeout: roll it back and retry it with Store.Transact, or with _txlock=immediate and " +
 	"_pragma=busy_timeout(10000) in the data source name")
+
+// errLockKept explains why Transact did not get the write lock.
+var errLockKept = errors.New("database is locked by another transaction, such as that of a slow " +
+	"handler; try again after its timeout, or stop its process")
 
 // ExplainSQLite adds advice to the SQLite errors that users can fix.
 func ExplainSQLite(err error, schema storage.Schema) error {

@@ -57,6 +57,10 @@
 // If a rollback leaves waiting messages that no release handles, they are parked. Each further
 // replica can exceed the limits on waiting messages by about 5%.
 //
+// A command that parks messages reserves their keys until no handler has a claim on the messages.
+// A reserved key starts no page and keeps its hold even if that is empty, so no later message can
+// pass a retry that commits late. If the command dies, the reservation lasts for a minute.
+//
 // A replay bypasses the wrappers of the inbox, because the dead inbox holds the message as they
 // passed it on. Only the first replay of a page is marked as begun. A replay that keeps
 // crashing the process normally fails after three starts. If it is not the first of its page, its

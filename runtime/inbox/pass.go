@@ -3,11 +3,12 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
+
 	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -46,7 +47,8 @@ func (i *Inbox[Tx]) isStored(ctx context.Context) bool {
 	return p.consumer == i.consumer && p.row != nil
 }
 
-var errRowChanged = fmt.Errorf("the stored message has changed since it was read: %w", ErrInFlight)
+var errRowChanged = relayed.Mark(
+	errors.New("a command or another process has changed the stored message"), ErrInFlight)
 
 // checkRows returns errRowChanged if any of the rows has been parked, withdrawn or deleted since it
 // was read. It skips nil rows. It takes no lock, so that a slow handler cannot delay a command.

@@ -4,10 +4,15 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var errReserved = fmt.Errorf("a command is changing the messages of the key: %w", ErrInFlight)
@@ -57,8 +62,58 @@ func (i *Inbox[Tx]) reserve(
 // isReserved reports whether a command has reserved d's key, or the database cannot say.
 func (i *Inbox[Tx]) isReserved(ctx context.Context, d *DeadMessage) bool {
 	r, err := inTime(ctx, recordTimeout, i.store.ReadAttempts, presence.Reservation(d))
-	if presence.IsUnavailable(err) {
-		return false
+	i.holds.readsReservations.Store(!presence.IsUnavailable(err))
+	return !presence.IsUnavailable(err) && (err != nil || presence.IsReserved(r))
+}
+
+// isReservedIn is isReserved within a transaction, which a missing right would abort. It therefore
+// reports false unless the last call of isReserved had that right.
+func (i *Inbox[Tx]) isReservedIn(ctx context.Context, tx Tx, key string) (bool, error) {
+	if !i.holds.readsReservations.Load() {
+		return false, nil
 	}
-	return err != nil || presence.IsReserved(r)
+	d := DeadMessage{Consumer: i.consumer, Message: outbox.Message{Key: key}}
+	r, err := i.store.ReadAttemptsIn(ctx, tx, presence.Reservation(&d))
+	if errors.Is(err, storage.ErrUnsupported) {
+		return false, nil
+	} else if isDenied(err) {
+		i.holds.readsReservations.Store(false)
+	}
+	return presence.IsReserved(r), err
+}
+
+// AwaitHandler is for the operator commands. It waits until no handler is running for a message
+// that a command has parked, and reports whether the event has been applied. Meanwhile it renews
+// the reservation of the key. The message may belong to any consumer in the inbox's store.
+func (i *Inbox[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bool, _ error) {
+	p := ClaimParams{Consumer: d.Consumer, Event: d.RecordID()}
+	for try := 1; ; try++ {
+		claim, err := inTime(ctx, recordTimeout, i.probeClaim, p)
+		if isDenied(err) {
+			r, err := i.store.Handled(ctx, HandledParams{Consumer: p.Consumer, Event: p.Event})
+			return r.Handled, err
+		}
+		// A claim waits for a set that has the event.
+		isRunning := claim == ClaimInFlight || errors.Is(err, context.DeadlineExceeded)
+		if !isRunning || ctx.Err() != nil {
+			return claim == ClaimDuplicate, cmp.Or(err, ctx.Err())
+		}
+		pause(ctx, backoff.Delay(try, 10*time.Millisecond, 500*time.Millisecond), nil)
+		if err := i.ReserveKeys(ctx, []DeadMessage{d}, true); err != nil {
+			return false, err
+		}
+	}
+}
+
+// probeClaim claims an event, and rolls the claim back.
+func (i *Inbox[Tx]) probeClaim(ctx context.Context, p ClaimParams) (claim Claim, err error) {
+	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
+		r, err := i.store.Claim(ctx, tx, p)
+		claim = r.Claim
+		return cmp.Or(err, errOnlyAsked)
+	}})
+	if errors.Is(err, errOnlyAsked) {
+		return claim, nil
+	}
+	return 0, withDeadline(ctx, err)
 }

@@ -44,6 +44,7 @@ func (m *monitor) measure(ctx context.Context) error {
 		return err
 	}
 	s := &survey.Survey{Now: now, Limit: survey.Limit}
+	s.OnlyFigures = true
 	err = m.reader.ReadHandlers(ctx, s)
 	m.set(metrics.SequencesBehind, float64(len(s.Behind)))
 	for _, c := range s.Consumers {

@@ -3,6 +3,7 @@ package consumers_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"testing"
@@ -123,4 +124,91 @@ func TestCommandsDoNotCountMessagesThatADrainHasApplied(t *testing.T) {
 			t.Errorf("%s: got %q, want 3 messages", command, out)
 		}
 	}
+}
+
+// TestKeyWaitsForTheRetryOfAParkedMessage has a second replica look for work while the first one
+// runs the retry of a message that a command has parked.
+func TestKeyWaitsForTheRetryOfAParkedMessage(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"park", "discard"} {
+		for waiting := 1; waiting <= 2; waiting++ {
+			t.Run(fmt.Sprint(command, waiting), func(t *testing.T) {
+				t.Parallel()
+				testKeyWaitsForRetry(t, command, waiting)
+			})
+		}
+	}
+}
+
+func testKeyWaitsForRetry(t *testing.T, command string, waiting int) {
+	s, _ := racingSuite(t)
+	all := ofKey("k", 1, 2)
+	s.offer(all[:waiting]...)
+	s.command("retry-now --all")
+	var running sync.WaitGroup
+	defer running.Wait()
+	started, gate := make(chan struct{}), make(chan struct{})
+	finish := sync.OnceFunc(func() { close(gate) })
+	defer finish()
+	first := consumer(s.store, inbox.Config{},
+		func(ctx context.Context, tx pgx.Tx, m *outbox.Message) error {
+			if m.ID == all[0].ID {
+				close(started)
+				<-gate
+			}
+			return s.book(ctx, tx, m)
+		})
+	running.Go(func() { _ = first.Upkeep(t.Context()) })
+	eventually.Receive(t, "the retry", started)
+	var output string
+	running.Go(func() { output = s.command(command + " " + all[0].ID.String()) })
+	eventually.Equal(t, "waiting messages",
+		func() int { return len(s.dead(inbox.Filter{State: inbox.StateWaiting})) }, waiting-1)
+
+	second := consumer(s.store, inbox.Config{}, s.book)
+	must(t, second.Upkeep(t.Context()))
+	_, _ = second.Handle(t.Context(), all[1])
+	finish()
+	running.Wait()
+	s.runUntilApplied(second, all[1])
+	// On a busy machine, the retry may have been cancelled before it could finish.
+	got := fmt.Sprint(column(t, s.db, "SELECT n FROM effect ORDER BY seq"), " ", output[:1])
+	if got != "[1 2] 0" && got != "[2] 1" {
+		t.Errorf("got the effects and count %s, want [1 2] 0 or [2] 1: %s", got, output)
+	}
+}
+
+func (s *suite[Tx]) runUntilApplied(i *inbox.Inbox[Tx], m *outbox.Message) {
+	eventually.Succeeds(s, func() error {
+		execute(s.T, s.db, "UPDATE inbox_hold SET due_at = due_at - "+s.month)
+		must(s.T, i.Upkeep(s.Context()))
+		_, err := i.Handle(s.Context(), m)
+		return err
+	})
+}
+
+func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
+	t.Parallel()
+	s, _ := racingSuite(t)
+	all := ofKey("k", 1, 2)
+	s.offer(all...)
+	s.command("retry-now --all")
+	var running sync.WaitGroup
+	started, gate := make(chan struct{}), make(chan struct{})
+	stuck := consumer(s.store, inbox.Config{},
+		func(ctx context.Context, tx pgx.Tx, m *outbox.Message) error {
+			err := s.book(ctx, tx, m)
+			if m.ID == all[0].ID {
+				close(started)
+				<-gate
+			}
+			return err
+		})
+	running.Go(func() { _ = stuck.Upkeep(t.Context()) })
+	eventually.Receive(t, "the retry", started)
+	equal(t, "count", s.command("park " + all[0].ID.String())[:1], "1")
+	s.runUntil(consumer(s.store, inbox.Config{}, s.book), "[2]", 1)
+	close(gate)
+	running.Wait()
+	equal(t, "effects", s.effects(), "[2]")
 }

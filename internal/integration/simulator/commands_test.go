@@ -171,6 +171,34 @@ func (w *world) command(s step) {
 			(is("inbox discard") || is("inbox park") || is("dead discard")) && e.versions != both:
 			w.fail("command", "%q reported %d rows, but left %v as %v", line, reported, e, e.rows)
 		}
+		w.banRunning(e)
+	}
+	if ok && is("inbox park") {
+		w.checkParked(line, reported, scope)
+	}
+}
+
+// banRunning notes that no handler which is still running may apply an event that a command has
+// parked or discarded. The caller holds w.mu.
+func (w *world) banRunning(e *event) {
+	for _, i := range w.invocations {
+		if i.event == e && e.ban != nil && !i.committed && i.record == e.published {
+			i.check, i.reason = "command", fmt.Sprintf("%v was applied after %q", e, e.ban.command)
+		}
+	}
+}
+
+// checkParked checks that park has not counted a message that was applied. The caller holds w.mu.
+func (w *world) checkParked(line string, reported int, scope []*event) {
+	listed := 0
+	for _, e := range scope {
+		if e.repeats || e.corrected || e.versions == both { // a delivery may apply a parked event
+			return
+		}
+		listed += len(e.rows)
+	}
+	if reported > listed {
+		w.fail("command", "%q reported %d messages, but only %d are listed", line, reported, listed)
 	}
 }
 

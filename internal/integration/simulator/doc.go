@@ -11,9 +11,11 @@
 //     discarded or ignored.
 //   - kept: a parked correction is not replaced by the event that it corrects.
 //   - progress: an event or replay starts promptly, unless it is behind a faulty one of its key.
+//     If hanging keys take all of a replica's handlers, others start long before those time out.
 //   - attempts: a message is charged only for its own failures, and is not parked without a cause.
 //   - deadline: no handler gets more than the configured timeout, and no delay ends early.
-//   - command: no handler starts for a message that was parked or discarded, or during a pause.
+//   - command: no handler starts or commits for a message that was parked or discarded, none starts
+//     during a pause, and park counts no message that was applied.
 //   - visible: stalled work appears in status and raises a shipped alert within 15 minutes.
 //   - quiet: a healthy service reports nothing.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -78,7 +79,30 @@ func (p *Pool) InTx(ctx context.Context, params inboxstore.InTxParams[pgx.Tx]) e
 		return t.run(o, f)
 	}
 	return handlertx.Runner[*tx]{Begin: begin}.Run(ctx, params.Options,
-		handlertx.Work[*tx]{Handle: func(t *tx) error { return params.Run(t.lend()) }})
+		handlertx.Work[*tx]{Handle: func(t *tx) error {
+			defer t.abortIfCancelled()()
+			return params.Run(t.lend())
+		}})
+}
+
+// cancelGrace is how long a cancelled handler may keep its transaction.
+const cancelGrace = time.Second
+
+// abortIfCancelled releases the locks of a handler that ignores its cancellation, as database/sql
+// does. The transaction could no longer commit, and its rollback would close the connection too.
+func (t *tx) abortIfCancelled() (stop func()) {
+	ctx, socket := t.ctx, t.conn.PgConn().Conn() // only the socket is safe for concurrent use
+	var isOver atomic.Bool
+	unwatch := context.AfterFunc(ctx, func() {
+		time.Sleep(cancelGrace)
+		if ctx.Err() == context.Canceled && !isOver.Load() {
+			_ = socket.Close()
+		}
+	})
+	return func() {
+		unwatch()
+		isOver.Store(true)
+	}
 }
 
 const stateKey = "outboxgen.handlertx"

@@ -111,6 +111,14 @@ func (BaseStore[Tx]) ReadStates(
 	return ReadHeldResult{}, storage.ErrUnsupported
 }
 
+// ReadAttemptsIn returns storage.ErrUnsupported. A key may then resume while a command still waits
+// for the handler of a message that it has parked.
+func (BaseStore[Tx]) ReadAttemptsIn(
+	context.Context, Tx, ReadAttemptsParams,
+) (ReadAttemptsResult, error) {
+	return ReadAttemptsResult{}, storage.ErrUnsupported
+}
+
 // ListHolds returns storage.ErrUnsupported.
 func (BaseStore[Tx]) ListHolds(context.Context, ListHoldsParams) (ListHoldsResult, error) {
 	return ListHoldsResult{}, storage.ErrUnsupported

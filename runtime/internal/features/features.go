@@ -14,6 +14,7 @@ type Store struct {
 	Catalogue Catalogue
 	Claims    Claims
 	Waiting   Waiting
+	WriteLock WriteLock
 }
 
 // Catalogue lists what a store's catalogue declares.
@@ -29,11 +30,15 @@ type Waiting interface {
 	ReadWaiting(context.Context, inboxstore.ReadWaitingParams) (inboxstore.ReadWaitingResult, error)
 }
 
+// WriteLock reports whether other transactions keep SQLite's write lock until a deadline.
+type WriteLock interface{ IsLockKept(context.Context) bool }
+
 // Of returns the optional interfaces of a store, which may be nil.
 func Of(store any) (s Store) {
 	s.Catalogue, _ = store.(Catalogue)
 	s.Claims, _ = store.(Claims)
 	s.Waiting, _ = store.(Waiting)
+	s.WriteLock, _ = store.(WriteLock)
 	return s
 }
 

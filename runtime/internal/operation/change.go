@@ -187,19 +187,6 @@ func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, er
 	return r.Changed, err
 }
 
-func parkMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-	r, err := o.(inbox.Operator).ParkWaitingMessages(ctx,
-		inbox.WaitingMessagesParams{Numbers: column(rows, number)})
-	if err != nil || r.Changed == 0 {
-		return r.Changed, err
-	}
-	applied, err := removeApplied(ctx, o.(inbox.Operator), rows)
-	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
-		err = nil // the consumer removes them
-	}
-	return max(0, r.Changed-applied), err
-}
-
 func unfinished(j jobs.Status, _ Selection) bool { return j.State.Unfinished() }
 func dead(j jobs.Status, _ Selection) bool       { return j.State == jobs.StateDead }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -20,6 +21,7 @@ type applyFunc = func(context.Context, storage.Operator, []Row) (int, error)
 
 // keeper is implemented by inbox.Inbox.
 type keeper interface {
+	AwaitHandler(context.Context, inbox.DeadMessage) (applied bool, _ error)
 	DeleteEmptyHolds(context.Context, []inbox.DeadMessage) error
 	ReserveKeys(ctx context.Context, messages []inbox.DeadMessage, reserved bool) error
 }
@@ -39,11 +41,11 @@ func releasingKeys(apply applyFunc) applyFunc {
 		}
 		held = slices.DeleteFunc(held, func(m inbox.DeadMessage) bool { return !m.Blocking })
 		n, err := apply(ctx, o, rows)
-		if n > 0 || err == nil {
-			// Once the messages have left, repeating an interrupted command would not find them.
-			err = errors.Join(err, keys.DeleteEmptyHolds(context.WithoutCancel(ctx), held))
+		if err != nil { // a handler may still be running, so the holds are left to the consumer
+			return n, err
 		}
-		return n, err
+		// Once the messages have left, repeating an interrupted command would not find them.
+		return n, keys.DeleteEmptyHolds(context.WithoutCancel(ctx), held)
 	}
 }
 
@@ -57,40 +59,70 @@ func keeperOf(o storage.Operator) keeper {
 	return nil
 }
 
-// removeApplied deletes the messages of those rows whose events have been applied, and counts them.
-// A consumer deletes such messages only at the end of a page, and a command must not report them as
-// parked or discarded. They are the first of their key, so the others need no lookup.
-func removeApplied(ctx context.Context, o inbox.Operator, rows []Row) (int, error) {
-	store, ok := o.(interface {
-		Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error)
-	})
-	if !ok {
-		return 0, nil
-	}
-	messages, err := messagesOf(ctx, o, rows)
+// parkMessages parks messages, and waits for the handlers that were running for them. It deletes
+// the messages whose events have been applied, and does not count them. A consumer would delete
+// them only at the end of a page.
+func parkMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	store := o.(inbox.Operator)
+	messages, err := messagesOf(ctx, store, rows)
 	if err != nil {
 		return 0, err
 	}
-	var applied []int64
-	isPending := map[messageKey]bool{}
+	r, err := store.ParkWaitingMessages(ctx,
+		inbox.WaitingMessagesParams{Numbers: column(rows, number)})
+	if err != nil || r.Changed == 0 {
+		return r.Changed, err
+	}
+	applied, err := findApplied(ctx, o, messages)
+	if len(applied) > 0 && err == nil {
+		_, err = store.DiscardDeadMessages(ctx, inbox.DiscardDeadMessagesParams{Numbers: applied})
+	}
+	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
+		err = nil // the consumer removes them
+	}
+	return max(0, r.Changed-len(applied)), err
+}
+
+// findApplied returns the numbers of the messages whose events have been applied, once none of the
+// messages is being handled. A consumer applies each series in order, so the search ends at the
+// first message of a series that is neither running nor applied.
+func findApplied(
+	ctx context.Context, o storage.Operator, messages []inbox.DeadMessage,
+) (applied []int64, _ error) {
+	type series struct {
+		messageKey
+		topic     string
+		isWaiting bool
+	}
+	hasEnded := map[series]bool{}
 	for _, m := range messages {
-		key := messageKey{consumer: m.Consumer, key: m.Key}
-		if m.Key != "" && isPending[key] {
+		s := series{keyOf(&m), m.Topic, m.Blocking}
+		if !parkable(m) || hasEnded[s] {
 			continue
 		}
-		r, err := store.Handled(ctx, inbox.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
+		isApplied, err := awaitHandler(ctx, o, m)
 		if err != nil {
-			return 0, err
+			return applied, err
 		}
-		isPending[key] = !r.Handled
-		if r.Handled {
+		hasEnded[s] = !isApplied
+		if isApplied {
 			applied = append(applied, m.Number)
 		}
 	}
-	if len(applied) > 0 {
-		_, err = o.DiscardDeadMessages(ctx, inbox.DiscardDeadMessagesParams{Numbers: applied})
+	return applied, nil
+}
+
+// awaitHandler cannot wait in a store that declares no consumers.
+func awaitHandler(ctx context.Context, o storage.Operator, m inbox.DeadMessage) (bool, error) {
+	if keys := keeperOf(o); keys != nil {
+		return keys.AwaitHandler(ctx, m)
 	}
-	return len(applied), err
+	claims := features.Of(o).Claims
+	if claims == nil {
+		return false, nil
+	}
+	r, err := claims.Handled(ctx, inbox.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
+	return r.Handled, err
 }
 
 // messagesOf returns the messages of those rows that are still stored, in order.

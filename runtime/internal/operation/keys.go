@@ -11,13 +11,13 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Parking or discarding a message lets its key continue. A command that needs several batches must
-// not let the consumer apply the messages that it has yet to change. It therefore reserves their
-// keys, and changes each key's messages from the last to the first, which also protects them from
-// releases that know no reservations.
+// Parking or discarding a message lets its key continue. The key must not continue while a handler
+// can still commit that message, or while the command has yet to change others. A command therefore
+// reserves the keys. It also changes each key's messages from the last to the first, which protects
+// them from releases that know no reservations.
 
 const (
-	// maxReserved is how many keys a command reserves ahead of those that it has changed.
+	// maxReserved is how many keys a command reserves, unless its next batch has more.
 	maxReserved = 2000
 	// reserveInterval is a third of the time for which an inbox respects a reservation.
 	reserveInterval = 20 * time.Second
@@ -102,11 +102,10 @@ type keyedChange struct {
 
 // apply changes the next batch of rest.
 func (k *keyedChange) apply(ctx context.Context, batch []Row) (int, error) {
-	isDue := time.Since(k.renewed) > reserveInterval || len(k.reserved) == 0 &&
-		slices.ContainsFunc(batch, func(row Row) bool { return row.key != messageKey{} })
-	if isDue && len(batch) < len(k.rest) {
+	isMissing := func(row Row) bool { return row.key != messageKey{} && !k.reserved[row.key] }
+	if time.Since(k.renewed) > reserveInterval || slices.ContainsFunc(batch, isMissing) {
 		k.renewed = time.Now()
-		if err := k.reserve(ctx, k.nextKeys(), true); err != nil {
+		if err := k.reserve(ctx, k.nextKeys(len(batch)), true); err != nil {
 			return 0, err
 		}
 	}
@@ -135,11 +134,15 @@ func (k *keyedChange) reserve(ctx context.Context, all []inbox.DeadMessage, rese
 	return nil
 }
 
-// nextKeys records the first keys of rest as reserved, and returns a message for each.
-func (k *keyedChange) nextKeys() (messages []inbox.DeadMessage) {
+// nextKeys records the first keys of rest as reserved, including those of a batch of the given
+// size. It returns a message for each.
+func (k *keyedChange) nextKeys(size int) (messages []inbox.DeadMessage) {
 	k.reserved = map[messageKey]bool{}
-	for _, row := range k.rest {
-		if row.key != (messageKey{}) && !k.reserved[row.key] && len(messages) < maxReserved {
+	for n, row := range k.rest {
+		if n >= size && len(messages) >= maxReserved {
+			break
+		}
+		if row.key != (messageKey{}) && !k.reserved[row.key] {
 			k.reserved[row.key] = true
 			messages = append(messages, row.key.message())
 		}

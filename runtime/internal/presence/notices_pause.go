@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/received"
 )
 
 // pauseRenewal is the age at which a pause is renewed.
@@ -47,7 +48,7 @@ func (n *Notices[Tx]) RenewPause(ctx context.Context, age time.Duration) error {
 
 // Reservation returns the notice that pauses d's key, or d's event if it has no key.
 func Reservation(d *inboxstore.DeadMessage) inboxstore.ReadAttemptsParams {
-	key := noticeOf(reserves, d.Consumer, d.Key)
+	key := noticeOf(reserves, d.Consumer, received.StoredKey(d.Key))
 	if d.Key == "" {
 		key.Event = d.ID
 	}

@@ -54,6 +54,14 @@ func (s *Survey) ProcessProblems() []Problem {
 
 // StoreProblems lists the other problems.
 func (s *Survey) StoreProblems() (all []Problem) {
+	if s.isLocked {
+		all = append(all, Problem{
+			Subject: "database", Command: "status", General: true,
+			Reason: "a transaction, such as that of a slow handler, keeps SQLite's only write " +
+				"lock, which can explain the other problems; wait for the handler's timeout, " +
+				"or restart its process",
+		})
+	}
 	for _, sequence := range s.Behind {
 		all = append(all, Problem{
 			Subject: "database", Reason: sequence.Problem(), Command: "sequences", General: true,

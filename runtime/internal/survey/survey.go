@@ -29,6 +29,8 @@ type Survey struct {
 	Now   time.Time
 	Limit int    // as for census.Count
 	Store string // the store's name, if it is one of several
+	// OnlyFigures is set if the caller lists no problems, and so needs no probe of SQLite's lock.
+	OnlyFigures bool
 
 	// ReadOutbox fills in these.
 	Events      []EventCount
@@ -48,6 +50,7 @@ type Survey struct {
 	Schedules    []Schedule
 	Processes    []Process // including those that have stopped recently
 	Behind       []pgcatalog.Sequence
+	isLocked     bool // another transaction keeps SQLite's write lock
 
 	shared bool // the store is one of several
 }
@@ -104,8 +107,19 @@ func (r *Reader) ReadHandlers(ctx context.Context, s *Survey) (err error) {
 	err = errors.Join(err, r.ReadWork(ctx, s, true, true))
 	var unchecked error
 	s.Behind, unchecked = pgcatalog.Behind(ctx, r.store)
+	// A slow handler that delays no work is no problem.
+	lock := features.Of(r.store).WriteLock
+	if lock != nil && !s.OnlyFigures && len(s.StoreProblems()) > 0 {
+		probe, cancel := context.WithTimeout(ctx, lockPatience)
+		defer cancel()
+		s.isLocked = lock.IsLockKept(probe) && ctx.Err() == nil
+	}
 	return errors.Join(err, unchecked)
 }
+
+// lockPatience is how long a survey waits for SQLite's write lock. While another transaction keeps
+// the lock, no process can write its report, so the reports would suggest the wrong cause.
+const lockPatience = 2 * time.Second
 
 // ReadWork reads only the consumers, or the queues and schedules, or both.
 func (r *Reader) ReadWork(ctx context.Context, s *Survey, consumers, queues bool) (err error) {

@@ -154,6 +154,9 @@ func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
 		func(f func(Tx) error) error { return s.file.Transact(ctx, f) })
 }
 
+// IsLockKept reports whether other transactions keep the write lock until ctx's deadline.
+func (s *Store) IsLockKept(ctx context.Context) bool { return s.file.IsLockKept(ctx) }
+
 // write runs statements that change rows, in one transaction.
 func (s *Store) write(ctx context.Context, f func(*queries) error) error {
 	return s.file.Transact(ctx, func(tx Tx) error { return f(outboxdb.New(tx)) })

@@ -102,7 +102,20 @@ func (s *Store) EndAttempt(
 func (s *Store) ReadAttempts(
 	ctx context.Context, p inbox.ReadAttemptsParams,
 ) (inbox.ReadAttemptsResult, error) {
-	rows, err := s.db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams{
+	return readAttempts(ctx, s.db, p)
+}
+
+// ReadAttemptsIn implements inbox.Store.
+func (s *Store) ReadAttemptsIn(
+	ctx context.Context, tx Tx, p inbox.ReadAttemptsParams,
+) (inbox.ReadAttemptsResult, error) {
+	return readAttempts(ctx, queriesOn(tx), p)
+}
+
+func readAttempts(
+	ctx context.Context, db *queries, p inbox.ReadAttemptsParams,
+) (inbox.ReadAttemptsResult, error) {
+	rows, err := db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 	})
 	var result inbox.ReadAttemptsResult
