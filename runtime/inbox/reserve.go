@@ -89,7 +89,7 @@ func (i *Inbox[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bo
 	p := ClaimParams{Consumer: d.Consumer, Event: d.RecordID()}
 	for try := 1; ; try++ {
 		claim, err := inTime(ctx, recordTimeout, i.probeClaim, p)
-		if isDenied(err) {
+		if presence.IsUnavailable(err) {
 			r, err := i.store.Handled(ctx, HandledParams{Consumer: p.Consumer, Event: p.Event})
 			return r.Handled, err
 		}
@@ -105,9 +105,17 @@ func (i *Inbox[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bo
 	}
 }
 
-// probeClaim claims an event, and rolls the claim back.
+// probeClaim claims an event, and rolls the claim back. It returns storage.ErrUnsupported for older
+// generated code, whose retries are not cancelled and could keep a command waiting for minutes.
 func (i *Inbox[Tx]) probeClaim(ctx context.Context, p ClaimParams) (claim Claim, err error) {
 	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
+		if !i.holds.checksRows.Load() {
+			_, err := i.store.ReadStates(ctx, tx, WaitingMessagesParams{Numbers: []int64{0}})
+			if err != nil {
+				return err
+			}
+			i.holds.checksRows.Store(true)
+		}
 		r, err := i.store.Claim(ctx, tx, p)
 		claim = r.Claim
 		return cmp.Or(err, errOnlyAsked)
