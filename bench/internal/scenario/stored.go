@@ -41,7 +41,7 @@ func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error
 			return err
 		}
 		for _, shape := range shapes {
-			rates, err := interleave(lab.Pick(l, 5, 1), d.variant(ctx, program, shape, "broker"),
+			rates, err := interleave(lab.Pick(l, 15, 1), d.variant(ctx, program, shape, "broker"),
 				d.variant(ctx, program, shape, "waiting"),
 				d.variant(ctx, program, shape, "replays"))
 			if err != nil {
