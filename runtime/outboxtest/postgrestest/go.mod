@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229082138-7e4b9ef599d5
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229115257-7a51441d51c8
 )
 
 require (
