@@ -120,7 +120,7 @@ func (h *holder) add(ctx context.Context, batch ...*Delivery) {
 			bare := *m.original.Message
 			m.payload, bare.Payload = h.spool.put(bare.Payload), nil
 			if o := received.OriginalOf(&bare); o != nil {
-				m.body, bare.Received = h.spool.put(o.Body()), o.WithBody(nil)
+				m.body, bare.Received = h.spool.put(o.Body()), withBody(*o, nil)
 			}
 			m.original.Message = &bare
 		}
@@ -222,7 +222,7 @@ func (m *held) load(d *Delivery) (err error) {
 	if o := received.OriginalOf(c); o != nil && err == nil {
 		var body []byte
 		body, err = m.holder.spool.get(m.body)
-		c.Received = o.WithBody(body)
+		c.Received = withBody(*o, body)
 	}
 	if err != nil {
 		return fmt.Errorf("subscribe: read a held message: %w", err)
@@ -275,3 +275,9 @@ func (m *held) Release(context.Context) error { return nil }
 
 // Extend implements Receipt.
 func (m *held) Extend(context.Context) error { return nil }
+
+// withBody returns a copy of o with another body, so that the bytes can wait outside memory.
+func withBody(o received.Original, body []byte) *received.Original {
+	o.Message.Payload = body
+	return &o
+}

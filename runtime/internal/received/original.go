@@ -31,12 +31,6 @@ func OriginalOf(m *storage.Message) *Original {
 // Body returns the bytes that arrived.
 func (o *Original) Body() []byte { return o.Message.Payload }
 
-// WithBody returns a copy with another body, so that the bytes can wait outside memory.
-func (o Original) WithBody(body []byte) *Original {
-	o.Message.Payload = body
-	return &o
-}
-
 // Checksum reveals whether the program has changed an event, for example in a wrapper of its inbox.
 // A replay does not pass through that code, so it must not read such a message again.
 func Checksum(m *storage.Message) uint32 {

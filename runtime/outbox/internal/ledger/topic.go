@@ -71,10 +71,18 @@ func (t *topic) mayStart(now time.Time, share int) bool {
 	case t.isOpen():
 		return t.closed(now)
 	case t.silent(now):
-		return t.out < share || t.out < t.most && now.Sub(t.lastStart) >= trialInterval
+		return t.out < share || t.out < t.most && t.untilTrial(now) <= 0
 	default:
 		return t.proven || t.out == 0
 	}
+}
+
+// untilTrial is longer for a topic that has never answered, which is probably down.
+func (t *topic) untilTrial(now time.Time) time.Duration {
+	if wait := breakerMax - now.Sub(t.lastAnswer); !t.proven && wait > 0 {
+		return wait
+	}
+	return trialInterval - now.Sub(t.lastStart)
 }
 
 // offers reports whether the lane's first event is of the topic, and waits for a worker.
@@ -194,8 +202,12 @@ func (l *Ledger) nextTopic(now time.Time) (*topic, *lane) {
 			if t.isOpen() {
 				l.trim(t)
 			}
-			if wait := trialInterval - now.Sub(t.lastStart); wait > 0 {
-				l.wakeLater(wait)
+			// An answer can bring the trial forward, so both times need a wake-up.
+			soonest := trialInterval - now.Sub(t.lastStart)
+			for _, wait := range []time.Duration{soonest, t.untilTrial(now)} {
+				if wait > 0 {
+					l.wakeLater(wait)
+				}
 			}
 			continue
 		}
