@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261229115257-7a51441d51c8
+	github.com/outboxgen/outboxgen v0.0.0-20261229122254-dd3ddf363fee
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229115257-7a51441d51c8
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229122254-dd3ddf363fee
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261229115257-7a51441d51c8
+require github.com/outboxgen/outboxgen v0.0.0-20261229122254-dd3ddf363fee
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
