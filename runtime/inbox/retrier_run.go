@@ -72,8 +72,9 @@ func (r *Retrier) Run(ctx context.Context) {
 func (r *Retrier) retry(ctx context.Context, h Hold) {
 	began := time.Now()
 	stuck, err := r.inbox.retryHold(ctx, h, r.config)
-	if stuck { // otherwise the hold is about to end, or another process has taken it
-		r.slow.set(h.ID, time.Since(began) > minPatience)
+	// After a short turn without a failure, the hold has ended or another process has taken it.
+	if took := time.Since(began); stuck || took >= turnLength {
+		r.slow.set(h.ID, stuck && took > minPatience)
 	}
 	if err != nil && ctx.Err() == nil {
 		r.config.Logger.WarnContext(ctx, "retrying waiting messages failed",

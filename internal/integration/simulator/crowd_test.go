@@ -2,6 +2,8 @@ package simulator
 
 import (
 	"fmt"
+	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -59,4 +61,24 @@ func (w *world) awaitHealthy(allowed time.Duration) {
 			}
 		})
 	}
+}
+
+func TestKeyThatRecoversDoesNotWaitForOtherSlowRetries(t *testing.T) {
+	requireSynctests(t)
+	p := plan{
+		settings: settings{Replicas: 1, Stores: 1, Release: v1, OnFailure: "park", Unknown: "wait"},
+		steps: []step{
+			{Do: "post", Key: "b", N: 3, Versions: v1, Fault: "hang", Then: 2 * tick},
+		},
+	}
+	for range 5 { // more than the slow retries of a replica with default settings
+		p.steps = append(p.steps, step{Do: "post", N: 1, Versions: v1, Fault: "hang"})
+	}
+	p.steps = append(p.steps,
+		step{Do: "status", Then: 6 * time.Minute}, step{Do: "repair", Key: "b", Then: 2 * promptly})
+	synctest.Test(t, func(t *testing.T) {
+		if f := run(t, onSQLite, p); f != nil {
+			t.Errorf("the check %q fails: %s", f.check, f.reason)
+		}
+	})
 }

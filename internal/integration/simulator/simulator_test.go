@@ -57,10 +57,14 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 	return p
 }
 
-func TestSimulation(t *testing.T) {
+func requireSynctests(t *testing.T) {
 	if info, _ := debug.ReadBuildInfo(); !strings.Contains(info.String(), "synctests") {
 		t.Skip("without -tags synctests, the Kafka client's locks can stop the simulated clock")
 	}
+}
+
+func TestSimulation(t *testing.T) {
+	requireSynctests(t)
 	t.Run(eventPlans.name, func(t *testing.T) { inSimulatedTime(t, eventPlans, onSQLite) })
 	t.Run(storePlans.name, func(t *testing.T) { inSimulatedTime(t, storePlans, onSQLite) })
 	t.Run(jobPlans.name, func(t *testing.T) { inSimulatedTime(t, jobPlans, jobsOnSQLite) })
