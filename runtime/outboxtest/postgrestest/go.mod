@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229122254-dd3ddf363fee
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229123907-fd8a194af4b4
 )
 
 require (
