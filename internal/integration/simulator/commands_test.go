@@ -124,6 +124,11 @@ func (w *world) command(s step) {
 	case is("inbox") && s.N > 0 && s.N <= len(selected):
 		selected = selected[s.N-1 : s.N]
 		line += " " + selected[0].published.String()
+		for _, row := range selected[0].rows {
+			if row.ID != selected[0].published { // as after a retry whose handler has committed
+				line += " " + row.ID.String()
+			}
+		}
 	case s.Key != "":
 		line += " --key " + s.Key
 	default:
