@@ -150,6 +150,8 @@ func (s *Subscriber) runMember(running context.Context) error {
 	}
 	s.member.Store(m)
 	defer s.member.Store(nil)
+	// Close ends with a poll, which can block a goroutine of the client for ever.
+	defer client.AllowRebalance()
 	defer client.Close()
 	s.client.Store(client)
 	defer s.client.Store(nil)
