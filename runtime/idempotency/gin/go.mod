@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261229123907-fd8a194af4b4
+	github.com/outboxgen/outboxgen v0.0.0-20261229125241-3493e29a49b2
 )
 
 require (

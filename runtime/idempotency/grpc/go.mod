@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261229123907-fd8a194af4b4
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229123907-fd8a194af4b4
+	github.com/outboxgen/outboxgen v0.0.0-20261229125241-3493e29a49b2
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229125241-3493e29a49b2
 	google.golang.org/grpc v1.81.1
 )
 

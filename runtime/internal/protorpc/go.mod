@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261229123907-fd8a194af4b4
+	github.com/outboxgen/outboxgen v0.0.0-20261229125241-3493e29a49b2
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229123907-fd8a194af4b4
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229125241-3493e29a49b2
 )
 
 require (
