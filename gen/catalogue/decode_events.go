@@ -212,6 +212,11 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			d.integer(p, 1, MaxBatch, &c.Set)
 			d.batchOrSet(p, c)
 		}},
+	{"cancel_slow_after", kindSpan, false,
+		"how long slow handlers may keep other keys waiting, from 1s to 1h; default unlimited",
+		func(d *decoder, p source.Pair, c *consumerDraft) {
+			d.duration(p, time.Second, time.Hour, &c.CancelSlowAfter)
+		}},
 	{"deprecated", kindText, false, "what to use instead",
 		func(_ *decoder, p source.Pair, c *consumerDraft) {
 			c.Deprecated = text(p.Value)

@@ -367,6 +367,7 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 		{"on_failure", cmp.Or(old.OnFailure, parks), cmp.Or(next.OnFailure, parks)},
 		{"unknown", cmp.Or(old.Unknown, waits), cmp.Or(next.Unknown, waits)},
 		{"isolation", old.Isolation, next.Isolation},
+		{"cancel_slow_after", old.CancelSlowAfter, next.CancelSlowAfter},
 		{"batch", number(max(old.Batch, 1)), number(max(next.Batch, 1))},
 		{"set", number(old.Set), number(next.Set)},
 	} {

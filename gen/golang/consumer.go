@@ -158,16 +158,15 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	imported := importedNames(c)
 	add(imported != nil, "Imported", func() jen.Code { return imported })
 	add(len(c.Sources) > 0, "Sources", func() jen.Code { return texts(c.Sources) })
-	add(c.Retention > 0, "Retention", func() jen.Code {
-		n, unit := inUnits(c.Retention)
-		return integer(n).Op("*").Qual("time", unit)
-	})
+	add(c.Retention > 0, "Retention", func() jen.Code { return timeSpan(c.Retention) })
 	add(!c.Since.IsZero(), "Since", func() jen.Code { return instant(c.Since) })
 	level := g.isolation(c.Isolation)
 	add(level != "", "Isolation", func() jen.Code { return jen.Lit(level) })
 	add(g.catalogue.Legacy, "Legacy", func() jen.Code { return jen.True() })
 	add(c.Batch > 1, "Batch", number(c.Batch))
 	add(c.Set > 0, "Set", number(c.Set))
+	add(c.CancelSlowAfter > 0, "CancelSlowAfter",
+		func() jen.Code { return timeSpan(c.CancelSlowAfter) })
 	fields = append(fields, pair("Topics", texts(topicsOf(c))))
 	if all := formats(c); all != nil {
 		fields = append(fields,

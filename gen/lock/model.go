@@ -170,6 +170,8 @@ type Consumer struct {
 	// PreviousNames lists former names, starting with the one that the inbox uses.
 	PreviousNames []string `json:"previous_names,omitempty"`
 	Enqueues      []string `json:"enqueues,omitempty"` // the jobs listed under emits
+
+	CancelSlowAfter string `json:"cancel_slow_after,omitempty"`
 }
 
 // Import is a service whose events consumers handle.
@@ -266,6 +268,7 @@ func normaliseConsumer(c *catalogue.Consumer) Consumer {
 		Sources: slices.Sorted(slices.Values(c.Sources)), Batch: c.Batch, Set: c.Set,
 		Deprecated: c.Deprecated, PreviousNames: formerNames(c.PreviousNames),
 		Enqueues: emitted(nil, c.Enqueues), Isolation: c.Isolation,
+		CancelSlowAfter: span(c.CancelSlowAfter),
 	}
 	if c.Retention > 0 {
 		out.Retention = c.Retention.String()

@@ -89,16 +89,13 @@ func (i *Inbox[Tx]) applyAll(batch []*batchMember) {
 			d.turn <- turns[n]
 		}
 	}()
-	called := false
-	err := i.inTurn(batch[0].shared, chance{}, i.batchOptions(batch), &called,
+	err := i.inTurn(batch[0].shared, chance{}, i.batchOptions(batch),
 		func(ctx context.Context, tx Tx) error {
 			begun()
 			defer context.AfterFunc(ctx, cancel)()
 			defer i.batches.patience.watch(len(batch), func() { cancel(); leave() })()
 			writes.Watch(tx)
-			err := i.callAll(tx, batch, turns)
-			called = slices.ContainsFunc(turns, func(t ticket) bool { return t.applied })
-			return err
+			return i.callAll(tx, batch, turns)
 		})
 	committed = err == nil
 	conflicted.Store(errors.Is(err, handlertx.ErrConflict))

@@ -1,9 +1,10 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
-
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -14,12 +15,8 @@ import (
 )
 
 const (
-	// minWait is the least time for which messages wait behind slow handlers before some of those
-	// are cancelled. firstWait replaces it until a handler has succeeded.
-	minWait, firstWait = 10 * time.Second, 30 * time.Second
-	// successMemory is the least time for which the duration of a success counts as normal. It is
-	// short, because every lock that is released late produces a slow success.
-	successMemory = 5 * time.Minute
+	// warnAfter replaces Config.CancelSlowAfter in a crowd that only warns.
+	warnAfter = 30 * time.Second
 	// crowdReview is how often a crowd looks for waiting messages while handlers are running.
 	crowdReview = time.Second
 )
@@ -31,7 +28,13 @@ var errCrowded = relayed.Mark(delivery.ErrCrowded, ErrInFlight)
 // not know those limits, and notices instead that messages wait while none starts. It then cancels
 // the newer half of the slow handlers, at no cost in attempts. Their messages may start again
 // once a handler that was kept has ended. The oldest handler is always kept, so slow work finishes.
+//
+// Without Config.CancelSlowAfter it logs a warning instead, because programs that were written for
+// earlier releases rely on their handlers getting the whole timeout.
 type crowd struct {
+	consumer    string
+	cancelAfter time.Duration // see Config.CancelSlowAfter
+
 	blocked atomic.Int32 // stored messages that wait for a semaphore
 
 	mu         sync.Mutex
@@ -40,9 +43,7 @@ type crowd struct {
 	retries    startQueue // they have a smaller share, and so can wait while deliveries flow
 	timer      *time.Timer
 
-	// These are the longest successful handlers since periodAt, and in the period before that.
-	longest, longestBefore time.Duration
-	periodAt               time.Time
+	warnedAt time.Time
 
 	slow      map[chance]bool // the events whose last attempt was slow, and did not succeed
 	limit     int             // of slow handlers, from which those events are refused
@@ -71,11 +72,9 @@ func (o *occupant) hasRun(d time.Duration) bool {
 }
 
 // inTurn runs a transaction for handlers, starting with that of the given event. It returns
-// errCrowded if the transaction was refused or cancelled for the sake of other keys. The function
-// run sets called if it calls a handler.
+// errCrowded if the transaction was refused or cancelled for the sake of other keys.
 func (i *Inbox[Tx]) inTurn(
-	ctx context.Context, event chance, options TxOptions, called *bool,
-	run func(context.Context, Tx) error,
+	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
 ) (err error) {
 	o := &occupant{event: event, queue: &i.crowd.deliveries}
 	if i.isStored(ctx) {
@@ -92,7 +91,7 @@ func (i *Inbox[Tx]) inTurn(
 		i.crowd.begin(o)
 		return run(o.ctx, tx)
 	}})
-	succeeded = err == nil && *called
+	succeeded = err == nil
 	if err != nil && context.Cause(o.ctx) == errCrowded && !errors.Is(err, ErrTxEnded) {
 		return errCrowded
 	}
@@ -106,13 +105,8 @@ func (i *Inbox[Tx]) takeSlot(ctx context.Context, slots chan struct{}) bool {
 	return take(ctx, slots)
 }
 
-// patience returns the time from which a handler counts as slow. The caller holds mu.
-func (c *crowd) patience() time.Duration {
-	if c.periodAt.IsZero() {
-		return firstWait
-	}
-	return max(minWait, 2*c.longest, 2*c.longestBefore)
-}
+// patience returns the time from which a handler counts as slow.
+func (c *crowd) patience() time.Duration { return cmp.Or(c.cancelAfter, warnAfter) }
 
 // enter reports false if o's event was slow before, and slow handlers have reached their limit.
 func (c *crowd) enter(o *occupant) bool {
@@ -148,22 +142,16 @@ func (c *crowd) begin(o *occupant) {
 }
 
 func (c *crowd) leave(o *occupant, succeeded bool) {
-	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last := len(c.occupants) - 1
 	c.occupants[last].index = o.index
 	c.occupants[o.index] = c.occupants[last]
 	c.occupants = slices.Delete(c.occupants, last, last+1)
-	switch took := now.Sub(o.began); {
-	case o.began.IsZero():
+	switch {
 	case succeeded:
 		delete(c.slow, o.event)
-		if now.Sub(c.periodAt) > successMemory {
-			c.longestBefore, c.longest, c.periodAt = c.longest, 0, now
-		}
-		c.longest = max(c.longest, took)
-	case took >= minWait && o.event != (chance{}):
+	case c.cancelAfter > 0 && o.hasRun(c.cancelAfter) && o.event != (chance{}):
 		if c.slow == nil || len(c.slow) >= maxRestricted {
 			c.slow = map[chance]bool{}
 		}
@@ -211,10 +199,25 @@ func (c *crowd) makeRoom(q *startQueue) {
 	if len(slow) < 2 {
 		return
 	}
+	if c.cancelAfter == 0 {
+		c.warn(len(slow))
+		return
+	}
 	slices.SortFunc(slow, func(a, b *occupant) int { return a.began.Compare(b.began) })
 	n := len(slow) / 2
 	c.limit, c.limitedAt = all-n, time.Now()
 	for _, o := range slow[len(slow)-n:] {
 		o.cancel(errCrowded)
 	}
+}
+
+// warn advises the setting that would make room. The caller holds mu.
+func (c *crowd) warn(slow int) {
+	if time.Since(c.warnedAt) < patienceMemory {
+		return
+	}
+	c.warnedAt = time.Now()
+	slog.Warn("inbox: slow handlers keep other keys waiting until their timeout; "+
+		"to cancel some of them sooner, set cancel_slow_after for the consumer",
+		"consumer", c.consumer, "handlers", slow)
 }

@@ -2,7 +2,9 @@ package inbox
 
 import (
 	"context"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,8 +18,12 @@ type testCrowd struct {
 	*testing.T
 }
 
+const cancelAfter = 10 * time.Second
+
 func withCrowd(t *testing.T, test func(*testCrowd)) {
-	synctest.Test(t, func(t *testing.T) { test(&testCrowd{T: t}) })
+	synctest.Test(t, func(t *testing.T) {
+		test(&testCrowd{T: t, crowd: crowd{consumer: "books", cancelAfter: cancelAfter}})
+	})
 }
 
 // join returns an occupant that waits for a connection, or nil if the event is refused.
@@ -71,11 +77,11 @@ func (c *testCrowd) wantCancelled(after time.Duration, all []*occupant, want ...
 
 func TestCrowdCancelsOnlyForMessagesThatWait(t *testing.T) {
 	withCrowd(t, func(c *testCrowd) {
-		c.succeed(0)
+		c.succeed(time.Minute) // this must not delay the cancellation
 		all := c.hang(&c.deliveries, 8)
 		c.wantCancelled(time.Minute, all)
 		c.wait(&c.deliveries)
-		c.wantCancelled(minWait-crowdReview, all)
+		c.wantCancelled(cancelAfter-crowdReview, all)
 		c.wantCancelled(3*crowdReview, all, 4, 5, 6, 7)
 		c.wantCancelled(time.Hour, all, 1, 2, 3, 4, 5, 6, 7)
 	})
@@ -84,7 +90,7 @@ func TestCrowdCancelsOnlyForMessagesThatWait(t *testing.T) {
 func TestCrowdReadmitsACancelledEvent(t *testing.T) {
 	withCrowd(t, func(c *testCrowd) {
 		all, waiter := c.hang(&c.deliveries, 8), c.wait(&c.deliveries)
-		c.wantCancelled(firstWait-crowdReview, all)
+		c.wantCancelled(cancelAfter-crowdReview, all)
 		c.wantCancelled(3*crowdReview, all, 4, 5, 6, 7)
 		c.finish(waiter)
 		admits := func(n int) bool { return c.join(&c.deliveries, all[n].event) != nil }
@@ -105,18 +111,27 @@ func TestCrowdReadmitsACancelledEvent(t *testing.T) {
 	})
 }
 
-func TestCrowdLeavesHandlersAloneThatAreAlwaysSlow(t *testing.T) {
+func TestCrowdOnlyWarnsByDefault(t *testing.T) {
+	var log strings.Builder
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
 	withCrowd(t, func(c *testCrowd) {
-		for range 6 {
-			c.succeed(50 * time.Second)
-		}
-		for range 100 { // the period changes among these
-			c.succeed(time.Second)
-		}
+		c.cancelAfter = 0
 		all := c.hang(&c.deliveries, 8)
+		c.wantCancelled(time.Minute, all)
+		if log.Len() > 0 {
+			t.Errorf("no message is waiting, but the log has %s", &log)
+		}
 		c.wait(&c.deliveries)
-		c.wantCancelled(90*time.Second, all)
-		c.wantCancelled(20*time.Second, all, 4, 5, 6, 7)
+		c.wantCancelled(patienceMemory, all)
+		if strings.Count(log.String(), "cancel_slow_after for the consumer\" consumer=books") != 1 {
+			t.Errorf("the log is %q, want one warning that names the setting", &log)
+		}
+		all[0].cancel(context.DeadlineExceeded)
+		synctest.Wait()
+		if c.join(&c.deliveries, all[0].event) == nil {
+			t.Error("an event that timed out was refused")
+		}
 	})
 }
 

@@ -122,14 +122,19 @@ func (i *Inbox[Tx]) beginAttempt(
 var errOnlyAsked = errors.New("inbox: the claim was only a probe")
 
 // isInFlight reports whether another delivery of the event is being handled.
-func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (busy bool, err error) {
-	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
-		claim, err := i.claim(ctx, tx, m)
-		busy = claim == ClaimInFlight
+func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
+	claim, err := i.probe(ctx, func(tx Tx) (Claim, error) { return i.claim(ctx, tx, m) })
+	return claim == ClaimInFlight, err
+}
+
+// probe returns the result of a claim, and rolls the claim back.
+func (i *Inbox[Tx]) probe(ctx context.Context, try func(Tx) (Claim, error)) (c Claim, err error) {
+	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) (err error) {
+		c, err = try(tx)
 		return cmp.Or(err, errOnlyAsked)
 	}})
 	if errors.Is(err, errOnlyAsked) {
 		err = nil
 	}
-	return busy, err
+	return c, err
 }

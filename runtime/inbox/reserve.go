@@ -107,21 +107,20 @@ func (i *Inbox[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bo
 
 // probeClaim claims an event, and rolls the claim back. It returns storage.ErrUnsupported for older
 // generated code, whose retries are not cancelled and could keep a command waiting for minutes.
-func (i *Inbox[Tx]) probeClaim(ctx context.Context, p ClaimParams) (claim Claim, err error) {
-	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
+func (i *Inbox[Tx]) probeClaim(ctx context.Context, p ClaimParams) (Claim, error) {
+	claim, err := i.probe(ctx, func(tx Tx) (Claim, error) {
 		if !i.holds.checksRows.Load() {
 			_, err := i.store.ReadStates(ctx, tx, WaitingMessagesParams{Numbers: []int64{0}})
 			if err != nil {
-				return err
+				return 0, err
 			}
 			i.holds.checksRows.Store(true)
 		}
 		r, err := i.store.Claim(ctx, tx, p)
-		claim = r.Claim
-		return cmp.Or(err, errOnlyAsked)
-	}})
-	if errors.Is(err, errOnlyAsked) {
-		return claim, nil
+		return r.Claim, err
+	})
+	if err != nil {
+		return 0, withDeadline(ctx, err)
 	}
-	return 0, withDeadline(ctx, err)
+	return claim, nil
 }

@@ -47,7 +47,7 @@ func (t *setTx[Tx]) commit() (err error) {
 	options := t.txOptions(ctx)
 	options.Set, options.Retry = true, false
 	first := chanceOf(t.members[0].message, t.members[0].pass)
-	err = t.inTurn(ctx, first, options, &t.called, func(ctx context.Context, tx Tx) error {
+	err = t.inTurn(ctx, first, options, func(ctx context.Context, tx Tx) error {
 		defer t.sets.patience.watch(len(t.members), func() { t.giveUp(cancel) })()
 		t.fresh, t.duplicates, t.admitted, t.due, t.called = nil, nil, nil, 0, false
 		claims, err := t.claimAll(ctx, tx)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -20,7 +21,8 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = slots + 1 })
 	s := &suite[pgx.Tx]{T: t, store: events.NewStore(pool), db: db}
 	started, repaired := make(chan struct{}, 2*slots), make(chan struct{})
-	i := consumer(s.store, parking, func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
+	config := inbox.Config{MaxAttempts: 1, CancelSlowAfter: time.Second}
+	i := consumer(s.store, config, func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
 		if m.Key != "healthy" {
 			started <- struct{}{}
 			select {
@@ -30,7 +32,6 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 		}
 		return ctx.Err()
 	})
-	expect(t, i, ofKey("healthy", 0)[0], inbox.OutcomeApplied)
 
 	var running sync.WaitGroup
 	cancelled := make(chan *outbox.Message, slots)

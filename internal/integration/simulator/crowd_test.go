@@ -7,25 +7,34 @@ import (
 	"time"
 )
 
-// crowdFeatures is like features, for the step that ends some plans with events or stores.
-var crowdFeatures = map[string]int{"crowd": 15}
+// crowdFeatures is like features, for slow handlers in plans with events or stores.
+var crowdFeatures = map[string]int{"crowd": 15, "cancel": 60}
 
-// addCrowd may append a step in which more keys hang than a replica has handlers.
+// addCrowd may set cancel_slow_after, and may append a step in which more keys hang than a replica
+// has handlers.
 func (c chooser) addCrowd(p plan) plan {
+	p.CancelSlowAfter = option(c, "cancel", time.Second, 10*time.Second, 10*time.Second)
 	if c.has["crowd"] {
 		p.steps = append(p.steps, step{Do: "crowd", N: pick(c, 4, 8, 16)})
 	}
 	return p
 }
 
-// crowd restarts the replicas with s.N handlers, and fills those with hanging keys. A healthy key
-// must then move well before the hanging handlers time out.
+// crowd restarts the replicas with s.N handlers, and fills those with hanging keys. With
+// cancel_slow_after, a healthy key must then move well before the hanging handlers time out.
+// Without it, the key must move once they have.
 func (w *world) crowd(s step) {
 	if !w.simulated || w.Local { // the simulated local transport has no limit that keys could fill
 		return
 	}
 	w.settle()
-	w.locked(func() { w.concurrency, w.HandleTimeout = s.N, time.Hour })
+	cancels := w.CancelSlowAfter > 0
+	w.locked(func() {
+		w.concurrency, w.HandleTimeout = s.N, 2*time.Minute
+		if cancels {
+			w.HandleTimeout = time.Hour
+		}
+	})
 	for place := range w.replicas {
 		w.do(step{Do: "deploy", N: place, Versions: both})
 	}
@@ -42,8 +51,10 @@ func (w *world) crowd(s step) {
 	}
 	w.pass(tick)
 	w.awaitHealthy(allowed)
-	w.pass(allowed / 2) // until each hanging key has been seen
-	w.awaitHealthy(promptly)
+	if cancels {
+		w.pass(allowed / 2) // until each hanging key has been seen
+		w.awaitHealthy(promptly)
+	}
 	for _, key := range keys {
 		w.repair(key)
 	}

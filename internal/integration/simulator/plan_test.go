@@ -31,6 +31,7 @@ type settings struct {
 	OnFailure, Unknown string // as in a catalogue
 	Retention          time.Duration
 	HandleTimeout      time.Duration
+	CancelSlowAfter    time.Duration
 	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
 	MaxWaiting         int
 	Latency            time.Duration // of each call of a handler

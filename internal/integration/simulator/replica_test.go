@@ -236,6 +236,7 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 		Catalogue: inbox.Catalogue{Service: sqlite.Service, Types: types},
 		Topics:    []string{types[0].Topic}, Batch: w.Batch, Set: w.Set, Retention: w.Retention,
 		MaxAttempts: w.MaxAttempts, OnFailure: policies[w.OnFailure], Unknown: policies[w.Unknown],
+		CancelSlowAfter: w.CancelSlowAfter,
 	}
 	if w.hasSecondTopic() {
 		routes[strayType.String()] = inbox.RouteTo(route)

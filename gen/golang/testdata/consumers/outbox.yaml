@@ -43,6 +43,7 @@ consumers:
     on_failure: park
     unknown: park
     retention: 36h
+    cancel_slow_after: 10s
   totals:
     doc: Handles sets, which may be lifted.
     handles: [order.placed@4, door.opened@2]

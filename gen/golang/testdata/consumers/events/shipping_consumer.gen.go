@@ -46,12 +46,13 @@ func NewShipping(store *Store, c ShippingConsumer) *inbox.Inbox[pgx.Tx] {
 			return c.HandleDoorOpenedV2(ctx, ShippingTx{Tx: tx, Message: m}, v2)
 		}),
 	}).Configure(inbox.Config{
-		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
-		Emits:     []string{},
-		OnFailure: inbox.PolicyPark,
-		Unknown:   inbox.PolicyPark,
-		Retention: 36 * time.Hour,
-		Topics:    []string{"consumers"},
+		Catalogue:       inbox.Catalogue{Service: Service, Types: PayloadTypes()},
+		Emits:           []string{},
+		OnFailure:       inbox.PolicyPark,
+		Unknown:         inbox.PolicyPark,
+		Retention:       36 * time.Hour,
+		CancelSlowAfter: 10 * time.Second,
+		Topics:          []string{"consumers"},
 	})
 }
 
