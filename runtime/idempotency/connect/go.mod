@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261229125241-3493e29a49b2
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229125241-3493e29a49b2
+	github.com/outboxgen/outboxgen v0.0.0-20261229143900-8c32ee353d45
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229143900-8c32ee353d45
 )
 
 require (

@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261229125241-3493e29a49b2
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229125241-3493e29a49b2
+	github.com/outboxgen/outboxgen v0.0.0-20261229143900-8c32ee353d45
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261229143900-8c32ee353d45
 	google.golang.org/grpc v1.81.1
 )
 

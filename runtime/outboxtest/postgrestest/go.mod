@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229125241-3493e29a49b2
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229143900-8c32ee353d45
 )
 
 require (
