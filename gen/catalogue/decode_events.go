@@ -213,7 +213,7 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			d.batchOrSet(p, c)
 		}},
 	{"cancel_slow_after", kindSpan, false,
-		"how long slow handlers may keep other keys waiting, from 1s to 1h; default unlimited",
+		"how long a handler runs before it may be cancelled for other keys, from 1s to 1h",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
 			d.duration(p, time.Second, time.Hour, &c.CancelSlowAfter)
 		}},

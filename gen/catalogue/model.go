@@ -365,7 +365,7 @@ type Consumer struct {
 	Set         int       // the most events per call; 0 unless the handlers take sets
 	Since       time.Time // in UTC; earlier events are skipped
 	Isolation   string    // "" for the database's default
-	// CancelSlowAfter is how long slow handlers may keep other keys from starting.
+	// CancelSlowAfter is how long a handler runs before it may be cancelled for other keys.
 	CancelSlowAfter time.Duration
 	// DerivedSources reports that Sources follows from imports, so external events are exempt.
 	DerivedSources bool

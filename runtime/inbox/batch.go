@@ -92,7 +92,11 @@ func (i *Inbox[Tx]) applyAll(batch []*batchMember) {
 	err := i.inTurn(batch[0].shared, chance{}, i.batchOptions(batch),
 		func(ctx context.Context, tx Tx) error {
 			begun()
-			defer context.AfterFunc(ctx, cancel)()
+			defer context.AfterFunc(ctx, func() {
+				if context.Cause(ctx) == errCrowded {
+					cancel()
+				}
+			})()
 			defer i.batches.patience.watch(len(batch), func() { cancel(); leave() })()
 			writes.Watch(tx)
 			return i.callAll(tx, batch, turns)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
@@ -21,8 +22,13 @@ const (
 	crowdReview = time.Second
 )
 
-// errCrowded matches ErrInFlight, so that it costs no attempt and does not look like an outage.
-var errCrowded = relayed.Mark(delivery.ErrCrowded, ErrInFlight)
+// evicting marks a cause of cancellation for which other work is waiting. It also matches
+// ErrInFlight, so that it costs no attempt and does not look like an outage.
+func evicting(cause error) error {
+	return relayed.Mark(relayed.Mark(cause, handlertx.ErrEvicted), ErrInFlight)
+}
+
+var errCrowded = evicting(delivery.ErrCrowded)
 
 // crowd keeps hanging handlers from taking all of a consumer's connections or concurrency. It does
 // not know those limits, and notices instead that messages wait while none starts. It then cancels
@@ -36,6 +42,7 @@ type crowd struct {
 	cancelAfter time.Duration // see Config.CancelSlowAfter
 
 	blocked atomic.Int32 // stored messages that wait for a semaphore
+	passed  atomic.Bool  // one has got its semaphore since the last review
 
 	mu         sync.Mutex
 	occupants  []*occupant
@@ -60,7 +67,7 @@ type startQueue struct {
 type occupant struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	event   chance // the first, or zero for a batch
+	event   chance // the first, or zero for several keys
 	queue   *startQueue
 	index   int
 	wasSlow bool
@@ -76,12 +83,14 @@ func (o *occupant) hasRun(d time.Duration) bool {
 func (i *Inbox[Tx]) inTurn(
 	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
 ) (err error) {
-	o := &occupant{event: event, queue: &i.crowd.deliveries}
+	o := &occupant{ctx: ctx, event: event, queue: &i.crowd.deliveries}
 	if i.isStored(ctx) {
 		o.queue = &i.crowd.retries
 	}
-	o.ctx, o.cancel = context.WithCancelCause(ctx)
-	defer o.cancel(nil)
+	if i.crowd.cancelAfter > 0 {
+		o.ctx, o.cancel = context.WithCancelCause(ctx)
+		defer o.cancel(nil)
+	}
 	if !i.crowd.enter(o) {
 		return errCrowded
 	}
@@ -102,6 +111,7 @@ func (i *Inbox[Tx]) inTurn(
 func (i *Inbox[Tx]) takeSlot(ctx context.Context, slots chan struct{}) bool {
 	i.crowd.blocked.Add(1)
 	defer i.crowd.blocked.Add(-1)
+	defer i.crowd.passed.Store(true)
 	return take(ctx, slots)
 }
 
@@ -124,10 +134,12 @@ func (c *crowd) enter(o *occupant) bool {
 	return true
 }
 
-// countSlow counts the handlers that are slow or expected to be. The caller holds mu.
+// countSlow counts the slow handlers that were kept, and those that are expected to be slow. It
+// leaves out new events, since a steady stream of slow ones would otherwise keep the cancelled
+// events out for ever. The caller holds mu.
 func (c *crowd) countSlow() (n int) {
 	for _, o := range c.occupants {
-		if o.wasSlow || o.hasRun(c.patience()) {
+		if o.wasSlow || o.hasRun(c.patience()) && o.began.Before(c.limitedAt) {
 			n++
 		}
 	}
@@ -151,6 +163,9 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	switch {
 	case succeeded:
 		delete(c.slow, o.event)
+		if c.limit > 0 && o.hasRun(c.patience()) { // slow work that finishes may have more room
+			c.limit++
+		}
 	case c.cancelAfter > 0 && o.hasRun(c.cancelAfter) && o.event != (chance{}):
 		if c.slow == nil || len(c.slow) >= maxRestricted {
 			c.slow = map[chance]bool{}
@@ -163,7 +178,8 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 func (c *crowd) review() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	waits := map[*startQueue]bool{&c.retries: c.blocked.Load() > 0}
+	passed := c.passed.Swap(false)
+	waits := map[*startQueue]bool{&c.retries: c.blocked.Load() > 0 && !passed}
 	for _, o := range c.occupants {
 		waits[o.queue] = waits[o.queue] || o.began.IsZero()
 		if others := delivery.From(o.ctx).Others; others != nil && !waits[&c.deliveries] {
@@ -193,8 +209,10 @@ func (c *crowd) makeRoom(q *startQueue) {
 	slow := slices.DeleteFunc(slices.Clone(c.occupants),
 		func(o *occupant) bool { return !o.hasRun(c.patience()) || o.ctx.Err() != nil })
 	all := len(slow)
-	if time.Since(c.deliveries.movedAt) < c.patience() { // only the retries' share is full
-		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return o.queue != q })
+	// Retries may be waiting only because their share is full, which no delivery can relieve.
+	own := slices.DeleteFunc(slices.Clone(slow), func(o *occupant) bool { return o.queue != q })
+	if q == &c.retries && (len(own) >= 2 || time.Since(c.deliveries.movedAt) < c.patience()) {
+		slow = own
 	}
 	if len(slow) < 2 {
 		return

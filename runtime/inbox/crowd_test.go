@@ -145,3 +145,38 @@ func TestCrowdCancelsNoDeliveryForRetriesWhoseShareIsFull(t *testing.T) {
 		c.wantCancelled(0, all, 1)
 	})
 }
+
+func TestCrowdCancelsNoDeliveryForRetriesWhileNoMessageArrives(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all := slices.Concat(c.hang(&c.retries, 2), c.hang(&c.deliveries, 4))
+		c.wait(&c.retries)
+		c.wantCancelled(cancelAfter+3*crowdReview, all, 1)
+	})
+}
+
+func TestCrowdReadmitsACancelledEventBesideNewSlowOnes(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all, waiter := c.hang(&c.deliveries, 4), c.wait(&c.deliveries)
+		c.wantCancelled(cancelAfter+2*crowdReview, all, 2, 3)
+		c.finish(waiter)
+		c.wantCancelled(time.Minute, c.hang(&c.deliveries, 6))
+		c.finish(all[0]) // its success also raises the limit
+		for _, o := range all[2:] {
+			if c.join(&c.retries, o.event) == nil {
+				t.Error("an event was refused after a kept handler had succeeded")
+			}
+		}
+	})
+}
+
+func TestCrowdCancelsNothingWhileRetriesGetTheirSlots(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all := c.hang(&c.retries, 4)
+		c.blocked.Add(1)
+		for range 100 {
+			c.passed.Store(true)
+			c.wantCancelled(crowdReview/2, all)
+		}
+		c.wantCancelled(cancelAfter+3*crowdReview, all, 2, 3)
+	})
+}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -47,8 +46,8 @@ func (i *Inbox[Tx]) isStored(ctx context.Context) bool {
 	return p.consumer == i.consumer && p.row != nil
 }
 
-var errRowChanged = relayed.Mark(
-	errors.New("a command or another process has changed the stored message"), ErrInFlight)
+var errRowChanged = evicting(
+	errors.New("a command or another process has changed the stored message"))
 
 // checkRows returns errRowChanged if any of the rows has been parked, withdrawn or deleted since it
 // was read. It skips nil rows. It takes no lock, so that a slow handler cannot delay a command.

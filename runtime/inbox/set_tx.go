@@ -46,7 +46,10 @@ func (t *setTx[Tx]) commit() (err error) {
 	defer func() { writes.End(err == nil) }()
 	options := t.txOptions(ctx)
 	options.Set, options.Retry = true, false
-	first := chanceOf(t.members[0].message, t.members[0].pass)
+	var first chance // stays zero for several keys, any of which may be the slow one
+	if t.hasOneKey() {
+		first = chanceOf(t.members[0].message, t.members[0].pass)
+	}
 	err = t.inTurn(ctx, first, options, func(ctx context.Context, tx Tx) error {
 		defer t.sets.patience.watch(len(t.members), func() { t.giveUp(cancel) })()
 		t.fresh, t.duplicates, t.admitted, t.due, t.called = nil, nil, nil, 0, false
@@ -70,9 +73,11 @@ func (t *setTx[Tx]) commit() (err error) {
 	return withDeadline(ctx, err)
 }
 
+func (t *setTx[Tx]) hasOneKey() bool { return t.members[0].run == t.members[len(t.members)-1].run }
+
 // giveUp stops a slow set from delaying other keys. A set of one key may continue.
 func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
-	if t.members[0].run != t.members[len(t.members)-1].run {
+	if !t.hasOneKey() {
 		t.gaveUp.Store(true)
 		cancel()
 	}

@@ -277,7 +277,10 @@ func (s *Subscriber) failureOf(d *Delivery, err error) failure {
 	case errors.Is(err, inbox.ErrHeld):
 		delay := backoff.Delay(d.Attempt, inFlightDelay/8, min(inbox.UpkeepInterval, most))
 		return failure{&s.counts.retried, slog.LevelDebug, delay}
-	case errors.Is(err, relayed.ErrNoStore), errors.Is(err, delivery.ErrCrowded):
+	case errors.Is(err, delivery.ErrCrowded): // such attempts are not counted
+		delay := backoff.Jitter(min(max(least, maxStoreDelay), most))
+		return failure{&s.counts.retried, slog.LevelWarn, delay}
+	case errors.Is(err, relayed.ErrNoStore):
 		delay := backoff.Delay(d.Attempt, least, min(max(least, maxStoreDelay), most))
 		return failure{&s.counts.retried, slog.LevelWarn, delay}
 	case errors.Is(err, inbox.ErrInFlight):

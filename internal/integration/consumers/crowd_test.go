@@ -50,8 +50,30 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 	expect(t, i, newest, inbox.ErrInFlight)
 	equal(t, "dead messages", len(s.dead(inbox.Filter{})), 0)
 
+	// The message moves to the database, so that its successors do not fill the subscriber.
+	var number int
+	retrier := inbox.NewRetrier(i, inbox.RetryConfig{Attempt: func(
+		ctx context.Context, m *outbox.Message, n int,
+	) (inbox.Outcome, time.Duration, error) {
+		number = n
+		outcome, err := i.Handle(ctx, m)
+		return outcome, 0, err
+	}})
+	_, refusal := i.Handle(t.Context(), newest)
+	stored, err := retrier.Store(t.Context(), newest, refusal, 0)
+	must(t, err)
+	equal(t, "stored messages", stored, 1)
+	waiting := inbox.Filter{State: inbox.StateWaiting}
+	for range 3 {
+		must(t, retrier.RunOnce(t.Context()))
+	}
+	equal(t, "the attempt's number, on which the backoff depends", number, 2)
+	equal(t, "attempts", s.dead(waiting)[0].Attempts, 0)
+
 	close(repaired)
 	running.Wait()
 	equal(t, "further cancelled messages", len(cancelled), 0)
-	expect(t, i, newest, inbox.OutcomeApplied)
+	must(t, retrier.RunOnce(t.Context()))
+	equal(t, "waiting messages", len(s.dead(waiting)), 0)
+	expect(t, i, newest, inbox.OutcomeDuplicate)
 }

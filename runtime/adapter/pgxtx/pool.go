@@ -4,6 +4,7 @@ package pgxtx
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -80,22 +81,22 @@ func (p *Pool) InTx(ctx context.Context, params inboxstore.InTxParams[pgx.Tx]) e
 	}
 	return handlertx.Runner[*tx]{Begin: begin}.Run(ctx, params.Options,
 		handlertx.Work[*tx]{Handle: func(t *tx) error {
-			defer t.abortIfCancelled()()
+			defer t.abortIfEvicted()()
 			return params.Run(t.lend())
 		}})
 }
 
-// cancelGrace is how long a cancelled handler may keep its transaction.
+// cancelGrace is how long an evicted handler may keep its transaction.
 const cancelGrace = time.Second
 
-// abortIfCancelled releases the locks of a handler that ignores its cancellation, as database/sql
-// does. The transaction could no longer commit, and its rollback would close the connection too.
-func (t *tx) abortIfCancelled() (stop func()) {
+// abortIfEvicted releases the locks of a handler that ignores its eviction, as database/sql does.
+// The transaction could no longer commit, and its rollback would close the connection too.
+func (t *tx) abortIfEvicted() (stop func()) {
 	ctx, socket := t.ctx, t.conn.PgConn().Conn() // only the socket is safe for concurrent use
 	var isOver atomic.Bool
 	unwatch := context.AfterFunc(ctx, func() {
 		time.Sleep(cancelGrace)
-		if ctx.Err() == context.Canceled && !isOver.Load() {
+		if errors.Is(context.Cause(ctx), handlertx.ErrEvicted) && !isOver.Load() {
 			_ = socket.Close()
 		}
 	})

@@ -46,8 +46,8 @@ type Config struct {
 	// If the handler fails, the set is halved until the failing event is alone. Set overrides
 	// Batch. Defaults to 1.
 	Set int
-	// CancelSlowAfter is how long slow handlers may keep other keys from starting. Some are then
-	// cancelled, and run again later at no cost in attempts. Defaults to no limit.
+	// CancelSlowAfter is how long a handler runs before it may be cancelled to make room for other
+	// keys. It then runs again later, at no cost in attempts. By default none is cancelled.
 	CancelSlowAfter time.Duration
 	// Isolation is read_committed, repeatable_read or serializable. Defaults to the database's
 	// level, except that MySQL's REPEATABLE READ becomes READ COMMITTED.

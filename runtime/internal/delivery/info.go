@@ -43,7 +43,7 @@ type Info struct {
 // ErrCrowded reports that a slow handler was cancelled, or not started again, for the sake of other
 // keys. The event and its key wait, without using an attempt or delaying the topic.
 var ErrCrowded = errors.New("the handler ran for longer than cancel_slow_after while other " +
-	"keys were waiting, so the message waits until other slow handlers have ended")
+	"keys were waiting, so the message waits for other slow handlers, at no cost in attempts")
 
 // Queue is a set of deliveries that share a limit. It is safe for concurrent use.
 type Queue interface {
