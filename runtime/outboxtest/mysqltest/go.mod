@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229143900-8c32ee353d45
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229145925-3ee879be3af2
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

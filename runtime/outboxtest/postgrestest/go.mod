@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229143900-8c32ee353d45
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229145925-3ee879be3af2
 )
 
 require (
