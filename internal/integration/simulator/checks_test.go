@@ -143,7 +143,7 @@ func (w *world) holdsKey(e *event) bool {
 // checkProgress checks that the first outstanding event of a lane has not waited for too long.
 func (w *world) checkProgress(l *lane) {
 	for _, e := range l.events {
-		if l.unsure || !w.paused.IsZero() || w.holdsKey(e) {
+		if l.unsure || l.held || !w.paused.IsZero() || w.holdsKey(e) {
 			l.excused = latest(l.excused, time.Now())
 			// After an upset, a failing message may be left with the broker. No command shortens
 			// its retry delay there.
