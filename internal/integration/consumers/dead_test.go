@@ -192,6 +192,23 @@ func (s *suite[Tx]) testDeadReplays() {
 	equal(s.T, "listed", s.dead(inbox.Filter{}), "[]")
 }
 
+// The replay takes the row of the parked event, so discarding that row must discard both.
+func (s *suite[Tx]) testDiscardedReplay() {
+	m := message(1)
+	again := *m
+	again.OnlyFor, again.ReplayID = "books", uuid.New()
+	for _, m := range []*outbox.Message{m, &again} {
+		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
+	}
+	r, err := s.store.DiscardDeadMessages(s.Context(),
+		inbox.DiscardDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
+	must(s.T, err)
+	equal(s.T, "discarded", r.Discarded, 1)
+	for _, m := range []*outbox.Message{m, &again} {
+		expect(s.T, consumer(s.store, parking, s.book), m, inbox.OutcomeDuplicate)
+	}
+}
+
 // losingReply is a store that loses its first reply to BeginAttempt.
 type losingReply[Tx any] struct {
 	inbox.Store[Tx]

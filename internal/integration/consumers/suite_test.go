@@ -30,6 +30,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"crash is charged only to its cause":      (*suite[Tx]).testCrashAmongOthers,
 		"lost reply does not pass for a crash":    (*suite[Tx]).testLostReplyIsRefunded,
 		"dead replays of one event are all kept":  (*suite[Tx]).testDeadReplays,
+		"discarded replay counts for its event":   (*suite[Tx]).testDiscardedReplay,
 		"pause outlasts the pruning of attempts":  (*suite[Tx]).testPause,
 		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
 		"crashing message stays blocked":          (*suite[Tx]).testCrashBlocks,

@@ -581,8 +581,11 @@ UPDATE `inbox_dead` SET replaying = sqlc.arg(replaying), last_error = sqlc.arg(l
 WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND version = sqlc.arg(version) AND replaying <> sqlc.arg(replaying) AND (replaying <> 0 OR replays > 0 OR blocking <> 0);
 
 -- name: CountDeadAsHandled :exec
+-- Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
 INSERT INTO `inbox` (consumer, event_id)
-SELECT d.consumer, COALESCE(d.replay_id, d.event_id) FROM `inbox_dead` d WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers)))
+SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
+FROM `inbox_dead` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
+WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers)))
 ON DUPLICATE KEY UPDATE handled_at = handled_at;
 
 -- name: DiscardDeadMessages :execrows

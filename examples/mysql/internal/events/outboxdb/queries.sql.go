@@ -535,7 +535,9 @@ func (q *Queries) CountBacklog(ctx context.Context, arg CountBacklogParams) ([]*
 
 const countDeadAsHandled = `-- name: CountDeadAsHandled :exec
 INSERT INTO ` + "`" + `inbox` + "`" + ` (consumer, event_id)
-SELECT d.consumer, COALESCE(d.replay_id, d.event_id) FROM ` + "`" + `inbox_dead` + "`" + ` d WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?))
+SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
+FROM ` + "`" + `inbox_dead` + "`" + ` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
+WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?))
 ON DUPLICATE KEY UPDATE handled_at = handled_at
 `
 
@@ -545,6 +547,7 @@ type CountDeadAsHandledParams struct {
 	Numbers  []int64
 }
 
+// Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
 func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandledParams) error {
 	query := countDeadAsHandled
 	var queryParams []interface{}

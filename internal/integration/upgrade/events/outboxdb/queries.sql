@@ -1033,7 +1033,7 @@ WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND r
   AND (replaying OR replays > 0 OR blocking);
 
 -- name: DiscardDeadMessages :many
--- Deletes dead messages and records their events as handled.
+-- Deletes dead messages and records their events as handled, and also their replays.
 WITH discarded AS (
     DELETE FROM "inbox_dead" WHERE number = ANY (ARRAY(
     SELECT n.number FROM "inbox_dead" n WHERE n.consumer = @consumer::text AND n.event_id = ANY ((@ids::text[])::uuid[])
@@ -1041,7 +1041,8 @@ WITH discarded AS (
     RETURNING consumer, event_id, replay_id
 ), handled AS (
     INSERT INTO "inbox" (consumer, event_id)
-    SELECT DISTINCT g.consumer, COALESCE(g.replay_id, g.event_id) FROM discarded g ON CONFLICT DO NOTHING
+    SELECT g.consumer, g.replay_id FROM discarded g WHERE g.replay_id IS NOT NULL
+    UNION ALL SELECT e.consumer, e.event_id FROM discarded e ON CONFLICT DO NOTHING
 )
 SELECT discarded.event_id FROM discarded;
 

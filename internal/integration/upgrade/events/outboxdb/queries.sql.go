@@ -1080,7 +1080,8 @@ WITH discarded AS (
     RETURNING consumer, event_id, replay_id
 ), handled AS (
     INSERT INTO "inbox" (consumer, event_id)
-    SELECT DISTINCT g.consumer, COALESCE(g.replay_id, g.event_id) FROM discarded g ON CONFLICT DO NOTHING
+    SELECT g.consumer, g.replay_id FROM discarded g WHERE g.replay_id IS NOT NULL
+    UNION ALL SELECT e.consumer, e.event_id FROM discarded e ON CONFLICT DO NOTHING
 )
 SELECT discarded.event_id FROM discarded
 `
@@ -1091,7 +1092,7 @@ type DiscardDeadMessagesParams struct {
 	Numbers  []int64
 }
 
-// Deletes dead messages and records their events as handled.
+// Deletes dead messages and records their events as handled, and also their replays.
 func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessagesParams) ([]pgtype.UUID, error) {
 	rows, err := q.db.Query(ctx, DiscardDeadMessages, arg.Consumer, arg.Ids, arg.Numbers)
 	if err != nil {

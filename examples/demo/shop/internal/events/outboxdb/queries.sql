@@ -717,8 +717,11 @@ WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND r
   AND (replaying <> 0 OR replays > 0 OR blocking <> 0);
 
 -- name: CountDeadAsHandled :exec
+-- Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
 INSERT INTO "inbox" (consumer, event_id)
-SELECT consumer, coalesce(replay_id, event_id) FROM "inbox_dead" WHERE number IN (
+SELECT consumer, coalesce(CASE WHEN pass.value = 1 THEN replay_id END, event_id)
+FROM "inbox_dead" CROSS JOIN json_each('[1, 2]') AS pass
+WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(@consumer AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
     UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m)

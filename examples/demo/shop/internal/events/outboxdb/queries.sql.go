@@ -533,7 +533,9 @@ func (q *Queries) CountBacklog(ctx context.Context, most int64) ([]*CountBacklog
 
 const countDeadAsHandled = `-- name: CountDeadAsHandled :exec
 INSERT INTO "inbox" (consumer, event_id)
-SELECT consumer, coalesce(replay_id, event_id) FROM "inbox_dead" WHERE number IN (
+SELECT consumer, coalesce(CASE WHEN pass.value = 1 THEN replay_id END, event_id)
+FROM "inbox_dead" CROSS JOIN json_each('[1, 2]') AS pass
+WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(?1 AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i)
     UNION ALL SELECT m.value FROM json_each(CAST(?3 AS TEXT)) AS m)
@@ -546,6 +548,7 @@ type CountDeadAsHandledParams struct {
 	Numbers  string
 }
 
+// Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
 func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandledParams) error {
 	_, err := q.db.ExecContext(ctx, countDeadAsHandled, arg.Consumer, arg.Ids, arg.Numbers)
 	return err
