@@ -138,6 +138,10 @@ func (w *world) command(s step) {
 		line += " --consumer " + consumer
 	}
 	w.prepare(s.Do, scope, selected)
+	isReplayed := func(row inbox.DeadMessage) bool { return row.Replays > 0 }
+	for _, e := range scope { // park also holds the keys whose replays it withdraws
+		e.lane.held = e.lane.held || is("inbox park") && slices.ContainsFunc(e.rows, isReplayed)
+	}
 	for _, e := range selected {
 		e.lane.held = is("inbox park") || is("inbox discard")
 	}
@@ -156,8 +160,10 @@ func (w *world) command(s step) {
 	defer w.mu.Unlock()
 	w.observeAll()
 	now := time.Now()
-	for _, e := range selected {
+	for _, e := range scope {
 		e.lane.held = false
+	}
+	for _, e := range selected {
 		if e.ban != nil && e.ban.ended.IsZero() {
 			e.ban.ended = now
 		}
