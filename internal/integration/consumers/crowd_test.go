@@ -21,7 +21,7 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 	pool, db := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = slots + 1 })
 	s := &suite[pgx.Tx]{T: t, store: events.NewStore(pool), db: db}
 	started, repaired := make(chan struct{}, 2*slots), make(chan struct{})
-	config := inbox.Config{MaxAttempts: 1, CancelSlowAfter: time.Second}
+	config := inbox.Config{MaxAttempts: 1, CancelSlowAfter: 10 * time.Second}
 	i := consumer(s.store, config, func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
 		if m.Key != "healthy" {
 			started <- struct{}{}
