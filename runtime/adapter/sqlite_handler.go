@@ -70,6 +70,9 @@ func (t sqliteTx) Guard(ctx context.Context) error  { return t.exec(ctx, handler
 func (t sqliteTx) Undo(ctx context.Context) error   { return t.exec(ctx, handlertx.Undo) }
 func (t sqliteTx) Commit(ctx context.Context) error { return t.exec(ctx, handlertx.Release) }
 
+// Interrupt does nothing, because SQLite has no session that another connection could end.
+func (t sqliteTx) Interrupt(context.Context) {}
+
 func (t sqliteTx) Leave(ctx context.Context, _ time.Duration) error {
 	return t.exec(ctx, handlertx.Release+"; "+handlertx.Save)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -76,4 +77,4 @@ func (e *HandlerError) Unwrap() error { return e.Err }
 // PanicError records a panic in a handler. Its field Value is the argument of panic, and its field
 // Stack is the stack trace without the functions' arguments. Value may hold personal data, so the
 // message gives only its type, unless it is a Go runtime error.
-type PanicError = handlertx.PanicError
+type PanicError = goexit.PanicError

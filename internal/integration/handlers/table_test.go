@@ -45,6 +45,8 @@ func TestHandlerTransaction(t *testing.T) {
 		{"StricterDefaultIsKept", defaultIsolation, "", servers},
 		{"UnrelatedHandlersDoNotConflict", unrelated, "", "postgresql"},
 		{"StrayGoroutineCommitsNothing", strayGoroutine, "", ""},
+		{"StatementWithoutTheContextIsInterrupted", deafStatement, "", servers},
+		{"BlockedCallbackGivesUpItsConnection", blockedCallback, "", "postgresql"},
 		{"BacklogLeavesAConnectionForOthers", backlog, "", servers},
 		{"FailureAfterAViolatedConstraintEndsTheJob", violatedConstraint, "job", ""},
 		{"HiddenDeadlockCostsNoAttempt", hiddenDeadlock, "", "mysql"},

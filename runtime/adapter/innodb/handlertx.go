@@ -22,6 +22,7 @@ type handlerTx struct {
 	conn   *handlerConn
 	strict bool
 	end    func() bool // see handlertx.Expire
+	kill   func(context.Context)
 }
 
 func (s *Server) begin(
@@ -41,7 +42,7 @@ func (s *Server) begin(
 		defer func() { _ = tx.Rollback() }() // without effect after a commit
 		running.Store(tx, cmp.Or(o.isolation, s.settings.Load().isolation()))
 		defer running.Delete(tx)
-		return f(handlerTx{tx, conn, o.isolation != readCommitted, end})
+		return f(handlerTx{tx: tx, conn: conn, strict: o.isolation != readCommitted, end: end})
 	})
 }
 
@@ -91,7 +92,10 @@ func (s *Server) handleOn(
 	err = s.begin(ctx, conn, session{
 		isolation: s.isolation(o), idle: seconds(o.Idle), after: restoreVariables,
 		before: saveVariables + ", @outboxgen = GET_LOCK(" + lock + ", 0)",
-	}, f)
+	}, func(t handlerTx) error {
+		t.kill = func(ctx context.Context) { s.kill(ctx, lock) }
+		return f(t)
+	})
 	if err != nil && isClosed(conn.Conn) {
 		go s.kill(ctx, lock)
 	}
@@ -162,6 +166,8 @@ func (t handlerTx) Strict() bool                    { return t.strict }
 func (t handlerTx) Guard(ctx context.Context) error { return t.exec(ctx, handlertx.Save) }
 func (t handlerTx) Undo(ctx context.Context) error  { return t.exec(ctx, handlertx.Undo) }
 
+func (t handlerTx) Interrupt(ctx context.Context) { t.kill(ctx) }
+
 func (t handlerTx) Leave(ctx context.Context, idle time.Duration) error {
 	return t.exec(ctx, "SET SESSION wait_timeout = "+seconds(max(idle, time.Second)))
 }
@@ -175,8 +181,11 @@ func (t handlerTx) Commit(ctx context.Context) error {
 	if err := t.exec(ctx, handlertx.Release); err != nil {
 		return err
 	}
-	if err := t.tx.Commit(); err != nil {
-		return commitError{handlertx.Expired(ctx, err)}
+	switch err := t.tx.Commit(); {
+	case err == sql.ErrTxDone && ctx.Err() != nil: // handlertx.Expire has rolled back
+		return commitError{ctx.Err()}
+	case err != nil:
+		return commitError{err}
 	}
 	t.conn.count()
 	return nil

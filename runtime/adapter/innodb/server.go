@@ -39,7 +39,8 @@ type Server struct {
 // NewServer returns a Server for the tables with a prefix.
 func NewServer(pool *sql.DB, prefix string) *Server {
 	s := &Server{pool: pool, prefix: prefix}
-	s.slots = handlertx.SlotsOf(pool, 2) // spare for the job runner, and for handlers' own queries
+	// Two connections are spare: for the job runner, and for handlers' own queries.
+	s.slots = handlertx.NewSlots(func() int { return handlertx.PoolSize(pool) - 2 })
 	return s
 }
 

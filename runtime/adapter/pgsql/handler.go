@@ -59,6 +59,7 @@ func (d *DB) RunJob(ctx context.Context, h jobstore.Handler, j Job) error {
 // handlerTx implements handlertx.Tx. Each step takes one round trip.
 type handlerTx struct {
 	*transaction
+	*marker
 	sql     handlertx.Postgres
 	lazy    bool // the guard waits for BeginRequest
 	guarded bool // the savepoint should exist
@@ -69,7 +70,13 @@ func (d *DB) beginHandler(
 	ctx context.Context, o handlertx.Options, f func(*handlerTx) error,
 ) error {
 	return d.begin(ctx, levels[o.Isolation], func(inner *transaction) (err error) {
-		t := &handlerTx{transaction: inner}
+		t := &handlerTx{transaction: inner, marker: newMarker(d.pool)}
+		defer func() {
+			if t.used.Load() { // the signal must not reach the session's next transaction
+				_ = t.tx.Rollback()
+				discard(t.conn.conn)
+			}
+		}()
 		t.isJob = o.Owner == handlertx.Jobs
 		t.conn.session.settings.MaybePooled = !d.shared.Load()
 		t.sql, err = t.conn.session.settings.Open(o, d.hooks(), func(q string, dest ...any) error {
@@ -112,13 +119,29 @@ func (t *handlerTx) Guard(ctx context.Context) error {
 }
 
 func (t *handlerTx) guard(ctx context.Context, first ...string) error {
+	first = append(first, t.lock()) // ahead of the savepoint, so that Undo keeps it
 	err := t.exec(ctx, slices.Concat(first, t.sql.Arm(), t.sql.Guard(), t.sql.Mark())...)
 	t.guarded = err == nil
 	return err
 }
 
 func (t *handlerTx) Leave(ctx context.Context, idle time.Duration) error {
-	return t.leave(ctx, t.sql.Leave(), t.sql.ResetEarly(), t.sql.Finish(idle))
+	return t.leave(ctx, t.sql.Leave(), t.resetEarly(), t.sql.Finish(idle))
+}
+
+// resetEarly clears the handler's session settings ahead of a COMMIT that needs its own round trip.
+// It keeps the handler's choice of durability.
+func (t *handlerTx) resetEarly() []string {
+	kept, resets := t.sql.Kept()
+	if !resets {
+		return nil
+	}
+	if kept != "" {
+		kept = "PERFORM " + kept + ";"
+	}
+	block := "DECLARE s text := current_setting('synchronous_commit'); " +
+		"BEGIN RESET ALL; " + kept + " s := set_config('synchronous_commit', s, true); END"
+	return []string{"DO " + handlertx.Literal(block)}
 }
 
 func (t *handlerTx) leave(ctx context.Context, statements ...[]string) error {

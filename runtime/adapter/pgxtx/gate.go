@@ -1,9 +1,12 @@
 package pgxtx
 
 import (
+	"context"
 	"sync"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // gate keeps a handler's goroutines off the connection once the handler has returned. An
@@ -12,7 +15,7 @@ type gate struct {
 	mu     sync.Mutex
 	closed bool
 	inside int
-	empty  chan struct{} // set while shut waits
+	empty  chan struct{} // see shut
 }
 
 func (g *gate) enter() bool {
@@ -32,19 +35,53 @@ func (g *gate) exit() {
 	}
 }
 
-// shut refuses further calls. If any is running, it calls interrupt, waits, and reports true.
-func (g *gate) shut(interrupt func()) bool {
+// shut refuses further calls. If any is running, it returns a channel that the last one closes.
+func (g *gate) shut() <-chan struct{} {
 	g.mu.Lock()
-	busy := g.inside > 0
-	if g.closed = true; busy {
+	defer g.mu.Unlock()
+	if g.closed = true; g.inside > 0 && g.empty == nil {
 		g.empty = make(chan struct{})
 	}
-	g.mu.Unlock()
-	if busy {
-		interrupt()
-		<-g.empty
+	return g.empty
+}
+
+// reclaim ends the handler's access. It reports false if another goroutine is still in a call. It
+// then interrupts that call, and only release may use the transaction.
+func (t *tx) reclaim() bool {
+	t.running = t.lent.shut()
+	// The inbox may have abandoned a handler that can reach the connection without the gate.
+	if t.running != nil || t.unchecked && t.ctx.Err() != nil {
+		t.Interrupt(t.ctx)
 	}
-	return busy
+	return t.running == nil
+}
+
+// Interrupt uses only those parts of the connection that goroutines can share. A server does not
+// notice a closed socket until its statement ends, and a pooler then ignores the cancellation.
+func (t *tx) Interrupt(ctx context.Context) {
+	t.interrupt.Do(func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = t.conn.PgConn().CancelRequest(ctx)
+		_ = t.conn.PgConn().Conn().Close()
+	})
+}
+
+// release returns the connection to the pool. If a call is blocked in the handler's own code, such
+// as a pgx.CopyFromSource, the pool gets to replace the connection without waiting for that call.
+func (t *tx) release(pooled *pgxpool.Conn) {
+	defer pooled.Release()
+	if t.running == nil {
+		return
+	}
+	finish := func() { <-t.running; t.finishInherited(); _ = t.conn.Close(t.ctx) }
+	select {
+	case <-t.running:
+		finish()
+	case <-time.After(time.Second):
+		pooled.Hijack()
+		go finish()
+	}
 }
 
 // do calls f, which may use the connection, unless the gate is shut.

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -79,31 +78,7 @@ func (p *Pool) InTx(ctx context.Context, params inboxstore.InTxParams[pgx.Tx]) e
 		return t.run(o, f)
 	}
 	return handlertx.Runner[*tx]{Begin: begin}.Run(ctx, params.Options,
-		handlertx.Work[*tx]{Handle: func(t *tx) error {
-			defer t.abortIfCancelled()()
-			return params.Run(t.lend())
-		}})
-}
-
-// abortIfCancelled releases the locks of a handler that ignores its context, as database/sql does.
-// The transaction could no longer commit, and its rollback would usually close the connection too.
-// The inbox may abandon the handler, so a connection that the handler has seen is never reused.
-func (t *tx) abortIfCancelled() (stop func()) {
-	ctx, socket := t.ctx, t.conn.PgConn().Conn() // only the socket is safe for concurrent use
-	var isOver atomic.Bool
-	unwatch := context.AfterFunc(ctx, func() {
-		time.Sleep(time.Second) // for the handler to return by itself
-		if !isOver.Load() {
-			_ = socket.Close()
-		}
-	})
-	return func() {
-		isOver.Store(true)
-		t.reclaim()
-		if !unwatch() && t.unchecked {
-			_ = socket.Close()
-		}
-	}
+		handlertx.Work[*tx]{Handle: func(t *tx) error { return params.Run(t.lend()) }})
 }
 
 const stateKey = "outboxgen.handlertx"
@@ -152,7 +127,7 @@ func (t *tx) run(o handlertx.Options, f func(*tx) error) (err error) {
 	}
 	defer func() {
 		if !t.passed {
-			t.pooled.Release()
+			t.release(t.pooled)
 		}
 	}()
 	t.conn = t.pooled.Conn()

@@ -24,8 +24,8 @@ func (p *Pool) Transact(ctx context.Context, f func(pgx.Tx) error) (err error) {
 	if err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)
 	}
-	defer conn.Release()
 	t := &tx{pool: p, conn: conn.Conn(), ctx: ctx, defers: true}
+	defer t.release(conn)
 	if t.connState, err = stateOf(ctx, t.conn); err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)
 	}
@@ -45,7 +45,9 @@ func (p *Pool) Transact(ctx context.Context, f func(pgx.Tx) error) (err error) {
 }
 
 func (t *tx) commitBusiness(ctx context.Context) error {
-	if t.reclaim(); t.err == nil && t.status() == statusAborted {
+	if !t.reclaim() {
+		return errStillRunning
+	} else if t.err == nil && t.status() == statusAborted {
 		return pgx.ErrTxCommitRollback
 	}
 	t.add("COMMIT").Exec(func(tag pgconn.CommandTag) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -21,7 +22,10 @@ type tx struct {
 	conn *pgx.Conn
 	sql  handlertx.Postgres
 	ctx  context.Context // for methods without one
-	lent gate            // the handler's access
+
+	lent      gate            // the handler's access
+	running   <-chan struct{} // see reclaim
+	interrupt sync.Once
 
 	// A consumer's transactions can pass their connection on; see handover.
 	owner     string
@@ -67,14 +71,6 @@ func (t *tx) status() byte { return t.conn.PgConn().TxStatus() }
 
 func (t *tx) lend() *handle { return &handle{Tx: t.open, t: t, gate: &t.lent} }
 func (t *tx) own() *handle  { return &handle{Tx: t.open, t: t, gate: new(gate)} }
-
-// reclaim ends the handler's access. It interrupts a statement that another goroutine is running.
-func (t *tx) reclaim() {
-	if t.lent.shut(func() { _ = t.conn.PgConn().Conn().Close() }) {
-		t.err = errStillRunning
-		_ = t.conn.Close(t.ctx)
-	}
-}
 
 // failure returns an error if the transaction has ended, after which statements would autocommit.
 func (t *tx) failure() error {
@@ -127,7 +123,9 @@ func (t *tx) distrust(sql string) {
 }
 
 func (t *tx) Undo(ctx context.Context) error {
-	t.reclaim()
+	if !t.reclaim() {
+		return errStillRunning
+	}
 	if err := t.abortingConflict(); err != nil {
 		return err // the handler's response to it must not be stored
 	}
@@ -155,7 +153,10 @@ func (t *tx) Leave(ctx context.Context, idle time.Duration) error {
 }
 
 func (t *tx) leave(ctx context.Context) error {
-	if t.reclaim(); t.begun || t.err != nil {
+	if !t.reclaim() {
+		return errStillRunning
+	}
+	if t.begun || t.err != nil {
 		if err := t.flush(ctx); err != nil { // a batch's check must pass before COMMIT is sent
 			return err
 		}
@@ -215,11 +216,11 @@ func (t *tx) Diagnose(ctx context.Context, cause error) handlertx.State {
 	if t.passed {
 		return diagnosePassed(cause)
 	}
-	t.reclaim()
+	if !t.reclaim() {
+		return handlertx.Failed
+	}
 	t.finishInherited()
 	switch {
-	case t.err == errStillRunning:
-		return handlertx.Failed
 	case t.failure() == handlertx.ErrEnded:
 		return handlertx.Ended
 	case t.unencodable:
@@ -241,12 +242,16 @@ func (t *tx) Diagnose(ctx context.Context, cause error) handlertx.State {
 
 // close rolls back an open transaction.
 func (t *tx) close() {
-	if t.passed {
+	usable, intact := !t.passed && t.reclaim(), false
+	t.interrupt.Do(func() { intact = true }) // so that no interruption can follow
+	if !usable {
 		return
 	}
-	t.reclaim()
 	t.finishInherited()
 	t.rollBack(t.ctx)
+	if !intact { // the pool cannot tell that the socket is closed
+		_ = t.conn.Close(t.ctx)
+	}
 	if t.current = nil; t.escaped {
 		_ = t.open.Commit(t.ctx)
 		t.open = nil

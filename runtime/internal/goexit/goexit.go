@@ -1,5 +1,5 @@
-// Package goexit turns a handler's call of runtime.Goexit into an error. Such a call, as from
-// testing.T.FailNow, would otherwise end a worker without any result.
+// Package goexit has the errors of handlers that do not return, because they panic or call
+// runtime.Goexit. Such a call, as from testing.T.FailNow, would end a worker without any result.
 package goexit
 
 import "errors"

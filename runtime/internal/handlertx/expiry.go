@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"errors"
 	"sync"
+	"sync/atomic"
+	"time"
 )
 
 // Expire rolls tx back when ctx ends, unless stop is called first. The transaction must not be
@@ -16,10 +18,20 @@ func Expire(ctx context.Context, tx *sql.Tx) (end, stop func() bool) {
 	return end, context.AfterFunc(ctx, func() { end() })
 }
 
-// Expired returns the context's error if err is the result of Expire's rollback, and otherwise err.
-func Expired(ctx context.Context, err error) error {
-	if err == sql.ErrTxDone && ctx.Err() != nil {
-		return ctx.Err()
-	}
-	return err
+// interruptIfLate interrupts tx if it outlasts ctx, because its handler ignores the context. The
+// transaction could no longer commit, but would keep its locks and its connection.
+func interruptIfLate(ctx context.Context, tx Tx) (interrupted *atomic.Bool, stop func()) {
+	interrupted, over := new(atomic.Bool), make(chan struct{})
+	unwatch := context.AfterFunc(ctx, func() {
+		for {
+			select {
+			case <-over:
+				return
+			case <-time.After(time.Second): // for the handler to return by itself
+				interrupted.Store(true)
+				tx.Interrupt(ctx)
+			}
+		}
+	})
+	return interrupted, func() { unwatch(); close(over) }
 }

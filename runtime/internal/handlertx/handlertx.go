@@ -25,6 +25,9 @@ type Tx interface {
 	Commit(ctx context.Context) error
 	// Diagnose returns the state after a failure. It may roll back.
 	Diagnose(ctx context.Context, cause error) State
+	// Interrupt tries to end the session, and with it a running statement and the transaction's
+	// locks. It is called from another goroutine, and possibly again or after the transaction.
+	Interrupt(ctx context.Context)
 }
 
 // State is the condition of a failed transaction.
@@ -82,6 +85,8 @@ func (r Runner[T]) Run(ctx context.Context, o Options, w Work[T]) error {
 
 func (r Runner[T]) try(ctx context.Context, o Options, w Work[T]) (again bool, err error) {
 	err = r.Begin(ctx, o, func(tx T) error {
+		interrupted, stop := interruptIfLate(ctx, tx)
+		defer stop()
 		called, err := w.run(ctx, tx)
 		if err == nil {
 			return nil
@@ -93,7 +98,7 @@ func (r Runner[T]) try(ctx context.Context, o Options, w Work[T]) (again bool, e
 				return ErrConflict
 			}
 			return mark(ErrConflict, err)
-		case state == Lost && !IsCancelled(err):
+		case state == Lost && !IsCancelled(err) && !interrupted.Load():
 			return mark(ErrConnectionLost, err)
 		case state == Ended && called:
 			return mark(ErrEnded, err)

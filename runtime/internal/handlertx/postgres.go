@@ -190,16 +190,5 @@ func (p Postgres) Reset() []string {
 	return statements
 }
 
-// ResetEarly is Reset for use after Leave, if COMMIT needs its own round trip. It keeps the
-// handler's choice of durability.
-func (p Postgres) ResetEarly() []string {
-	if p.opaque {
-		return nil
-	}
-	kept := p.session.kept
-	if kept != "" {
-		kept = "PERFORM " + kept + ";"
-	}
-	return []string{"DO " + literal("DECLARE s text := current_setting('synchronous_commit'); "+
-		"BEGIN RESET ALL; "+kept+" s := set_config('synchronous_commit', s, true); END")}
-}
+// Kept returns the calls that restore a session after RESET ALL, or false if it must not be reset.
+func (p Postgres) Kept() (calls string, resets bool) { return p.session.kept, !p.opaque }

@@ -51,7 +51,7 @@ func (c *Sessions) Open(
 ) (Postgres, error) {
 	var names []string
 	for _, name := range o.Settings {
-		names = append(names, literal(name))
+		names = append(names, Literal(name))
 	}
 	key := strings.Join(names, ", ")
 	s := c.known[key]
@@ -80,7 +80,8 @@ func (c *Sessions) Open(
 
 var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
 
-func literal(text string) string { return "E'" + escapeLiteral.Replace(text) + "'" }
+// Literal quotes text as a PostgreSQL string.
+func Literal(text string) string { return "E'" + escapeLiteral.Replace(text) + "'" }
 
 // PostgreSQL cannot list custom settings, so RESET ALL would lose those of a pool's hooks. On such
 // a pool, settings are saved by name in transaction-local variables, and restored from there.

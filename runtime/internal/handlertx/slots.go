@@ -56,11 +56,6 @@ func NewSlots(size func() int) *Slots {
 	}
 }
 
-// SlotsOf returns Slots that leave some of a pool's connections spare.
-func SlotsOf(pool *sql.DB, spare int) *Slots {
-	return NewSlots(func() int { return PoolSize(pool) - spare })
-}
-
 // PoolSize returns the number of a pool's connections that a store counts on.
 func PoolSize(pool *sql.DB) int {
 	const unlimited = 64 // below the default max_connections of PostgreSQL and MySQL

@@ -40,7 +40,7 @@ func TestOwnerLeavesSlotsForOthers(t *testing.T) {
 		"many idle owners": {slots(9, 6, "a", "b", "c", "d", "e"), 6},
 		"two slots":        {slots(2, 2), 1},
 		"one connection":   {slots(0, 2), 1},
-		"unlimited pool":   {SlotsOf(new(sql.DB), 1), 63},
+		"unlimited pool":   {NewSlots(func() int { return PoolSize(new(sql.DB)) - 1 }), 63},
 	} {
 		if got := fill(c.slots, Jobs); got != c.want {
 			t.Errorf("%s: jobs took %d slots, want %d", name, got, c.want)

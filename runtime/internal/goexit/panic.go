@@ -1,4 +1,4 @@
-package handlertx
+package goexit
 
 import (
 	"fmt"
