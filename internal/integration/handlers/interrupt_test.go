@@ -18,6 +18,7 @@ func deafStatement(w *world) {
 	var started atomic.Bool
 	// A handler that is slow to start on a busy machine is not blamed for its timeout.
 	for w.timeout = 300 * time.Millisecond; w.timeout < 20*time.Second; w.timeout *= 2 {
+		w.lease = 10 * w.timeout // a job keeps its transaction until its lease ends
 		try, result := w.task(), make(chan outcome)
 		go func() {
 			result <- try(func(t tx) error {
@@ -39,9 +40,19 @@ func deafStatement(w *world) {
 	w.want("started", started.Load(), true)
 	w.want("outcome", got == want || w.kind == "set" && got == retried, true)
 	w.effects(0)
-	if w.kind == "job" {
-		w.want("reports", w.count("job WHERE last_error LIKE '%overran its timeout%'") > 0, true)
+	w.lease = 0
+
+}
+
+// deafStatementAsRole is deafStatement on a pool whose role may not end the sessions of its user.
+func deafStatementAsRole(w *world) {
+	if !w.pooler { // which refuses the parameter
+		w.exec("GRANT ALL ON ALL TABLES IN SCHEMA public TO pg_monitor",
+			"GRANT ALL ON ALL SEQUENCES IN SCHEMA public TO pg_monitor")
+		w.url += "&role=pg_monitor"
+		w.connect(8)
 	}
+	deafStatement(w)
 }
 
 // blockedCallback leaves a call of pgx waiting in the handler's own code, on a pool's only

@@ -1,6 +1,7 @@
 package handlers_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -38,6 +39,7 @@ type world struct {
 	kind      string
 	isolation string
 	timeout   time.Duration
+	lease     time.Duration // of jobs; zero for the default
 	emits     []string
 
 	helpers
@@ -182,7 +184,7 @@ func (w *world) newJob() (*jobs.Type, outbox.ID) {
 
 // runJob runs a queue's due jobs, and returns the outcome of one.
 func (w *world) runJob(id outbox.ID, c jobs.Config, route jobs.Route) outcome {
-	c.Logger, c.Timeout = quiet, w.timeout
+	c.Logger, c.Timeout, c.Lease = quiet, w.timeout, cmp.Or(c.Lease, w.lease)
 	runner, err := jobs.NewRunner(w.jobs, c,
 		jobs.Queue{Name: route.Type.Queue, Routes: []jobs.Route{route}})
 	must(w.T, err)

@@ -46,6 +46,7 @@ func TestHandlerTransaction(t *testing.T) {
 		{"UnrelatedHandlersDoNotConflict", unrelated, "", "postgresql"},
 		{"StrayGoroutineCommitsNothing", strayGoroutine, "", ""},
 		{"StatementWithoutTheContextIsInterrupted", deafStatement, "", servers},
+		{"StatementIsInterruptedUnderAnotherRole", deafStatementAsRole, "consumer", "postgresql"},
 		{"BlockedCallbackGivesUpItsConnection", blockedCallback, "", "postgresql"},
 		{"BacklogLeavesAConnectionForOthers", backlog, "", servers},
 		{"FailureAfterAViolatedConstraintEndsTheJob", violatedConstraint, "job", ""},

@@ -94,6 +94,9 @@ func (w *world) handle(
 	}
 	if w.Deaf && fault == "hang" && ctx.Err() != nil {
 		end() // the checks expect the same as from a handler that has returned
+		if w.slowSQL != "" {
+			_ = tx.exec(context.WithoutCancel(ctx), w.slowSQL)
+		}
 		select {
 		case <-repaired:
 		case <-r.alive.Done():

@@ -29,17 +29,22 @@ import (
 	outboxpostgres "github.com/outboxgen/outboxgen/runtime/stores/postgres"
 )
 
-const effectTable = "CREATE TABLE effect (seq SERIAL, invocation INTEGER)"
+const (
+	effectTable      = "CREATE TABLE effect (seq SERIAL, invocation INTEGER)"
+	slowOnPostgreSQL = "SELECT pg_sleep(4)"
+)
 
 func TestServersPostgreSQL(t *testing.T) {
 	inRealTime(t, eventPlans, 3, engine{
 		create:   createPostgreSQL(fixtures.Schema("postgresql/prefixed")),
 		newStore: openPgx,
+		slowSQL:  slowOnPostgreSQL,
 	})
 }
 
 func TestServersDatabaseSQL(t *testing.T) {
 	inRealTime(t, eventPlans, 24, engine{
+		slowSQL: slowOnPostgreSQL,
 		// The fixture reconciles the table charges.
 		create: createPostgreSQL(fixtures.Schema("postgresql/databasesql") +
 			"; CREATE TABLE charges (id uuid, created_at timestamptz)"),
@@ -52,7 +57,8 @@ func TestServersDatabaseSQL(t *testing.T) {
 
 func TestServersMySQL(t *testing.T) {
 	inRealTime(t, eventPlans, 6, engine{
-		create: createMySQL("mysql/personal"),
+		slowSQL: "SELECT SLEEP(4)",
+		create:  createMySQL("mysql/personal"),
 		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 			s := mysql.NewStore(p.db)
 			return mysqlStore{s, p, hooksOf[*sql.Tx](w, s)}

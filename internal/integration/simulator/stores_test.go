@@ -138,6 +138,7 @@ type store interface {
 // engine is a kind of database, with a driver.
 type engine struct {
 	simulated bool
+	slowSQL   string // a statement for the store to interrupt, if the engine allows that
 	// create returns the address of a new database with the tables.
 	create   func(*testing.T) address
 	newStore opener                                            // for plans with events

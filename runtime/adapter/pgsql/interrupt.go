@@ -29,12 +29,14 @@ func (m *marker) lock() string {
 	return fmt.Sprintf("SELECT pg_catalog.pg_try_advisory_xact_lock(%d)", m.key)
 }
 
-// Interrupt implements handlertx.Tx. It uses the connection that handlers leave free.
+// Interrupt implements handlertx.Tx. It uses the connection that handlers leave free. The role that
+// logged in may end its own sessions, but a role that the pool has set may not.
 func (m *marker) Interrupt(ctx context.Context) {
 	m.used.Store(true)
 	ctx, cancel := handlertx.CleanUp(ctx)
 	defer cancel()
-	_, _ = m.pool.ExecContext(ctx, fmt.Sprintf(`SELECT pg_catalog.pg_terminate_backend(pid)
+	_, _ = m.pool.ExecContext(ctx, fmt.Sprintf(`SET LOCAL ROLE NONE;
+		SELECT pg_catalog.pg_terminate_backend(pid)
 		FROM pg_catalog.pg_locks WHERE locktype = 'advisory' AND objsubid = 1
 		AND classid::bigint = %d AND objid::bigint = %d`, m.key>>32, uint32(m.key)))
 }

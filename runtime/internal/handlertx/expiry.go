@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 )
 
 // Expire rolls tx back when ctx ends, unless stop is called first. The transaction must not be
@@ -18,16 +20,16 @@ func Expire(ctx context.Context, tx *sql.Tx) (end, stop func() bool) {
 	return end, context.AfterFunc(ctx, func() { end() })
 }
 
-// interruptIfLate interrupts tx if it outlasts ctx, because its handler ignores the context. The
-// transaction could no longer commit, but would keep its locks and its connection.
+// interruptIfLate interrupts tx if it outlasts ctx by a second, because its handler ignores the
+// context. The transaction could no longer commit, but would keep its locks and its connection.
 func interruptIfLate(ctx context.Context, tx Tx) (interrupted *atomic.Bool, stop func()) {
 	interrupted, over := new(atomic.Bool), make(chan struct{})
 	unwatch := context.AfterFunc(ctx, func() {
-		for {
+		for try := 1; ; try++ {
 			select {
 			case <-over:
 				return
-			case <-time.After(time.Second): // for the handler to return by itself
+			case <-time.After(backoff.Bound(try, time.Second, time.Minute)):
 				interrupted.Store(true)
 				tx.Interrupt(ctx)
 			}
