@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 )
 
@@ -33,6 +34,13 @@ func (e *HandlerError) isTheMessages(ctx context.Context) bool {
 		return true
 	}
 	return !errors.Is(e, ErrConnectionLost)
+}
+
+// lackedRoom reports whether a message gave way to other work, or timed out while it waited for it.
+func lackedRoom(err error) bool {
+	var failed *HandlerError
+	return errors.Is(err, errCrowded) || errors.Is(err, relayed.ErrNoStore) ||
+		errors.As(err, &failed) && !failed.Called && errors.Is(err, context.DeadlineExceeded)
 }
 
 // arrival holds the two contexts of a delivery, so that they take one allocation.

@@ -78,6 +78,43 @@ func TestHangingHandlersLeaveAConnectionToOtherKeys(t *testing.T) {
 	expect(t, i, newest, inbox.OutcomeDuplicate)
 }
 
+// slowStore matches the error with which a service puts off the messages of a slow store.
+type slowStore struct{}
+
+func (slowStore) Error() string          { return "other stores are available" }
+func (e slowStore) Is(target error) bool { return target.Error() == e.Error() }
+
+func TestOnlyFailuresLengthenTheBackoff(t *testing.T) {
+	t.Parallel()
+	s, _ := racingSuite(t)
+	i, m := consumer(s.store, inbox.Config{}, s.refuse), ofKey("key", 1)[0]
+	var number int
+	var next *inbox.HandlerError
+	retrier := inbox.NewRetrier(i, inbox.RetryConfig{Attempt: func(
+		_ context.Context, _ *outbox.Message, n int,
+	) (inbox.Outcome, time.Duration, error) {
+		number = n
+		return inbox.OutcomeFailed, 0, next
+	}})
+	_, refusal := i.Handle(t.Context(), m)
+	_, err := retrier.Store(t.Context(), m, refusal, 0)
+	must(t, err)
+	for _, c := range []struct {
+		err    inbox.HandlerError
+		number int
+	}{
+		{inbox.HandlerError{Err: slowStore{}}, 2},
+		{inbox.HandlerError{Err: context.DeadlineExceeded}, 2},
+		{inbox.HandlerError{Err: context.DeadlineExceeded, Called: true}, 4},
+	} {
+		next = &c.err
+		for range 3 {
+			must(t, retrier.RunOnce(t.Context()))
+		}
+		equal(t, fmt.Sprint("the attempt's number after ", next), number, c.number)
+	}
+}
+
 func (s *suite[Tx]) testDeafHandlerIsAbandoned() {
 	started, gate, late := make(chan struct{}), make(chan struct{}), make(chan error, 1)
 	open := sync.OnceFunc(func() { close(gate) })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +76,9 @@ func (d *DB) beginHandler(
 			if t.used.Load() { // the signal must not reach the session's next transaction
 				_ = t.tx.Rollback()
 				discard(t.conn.conn)
+				if err != nil { // the server's message would blame an administrator
+					err = fmt.Errorf("the store ended the transaction of a late handler: %w", err)
+				}
 			}
 		}()
 		t.isJob = o.Owner == handlertx.Jobs
