@@ -39,7 +39,8 @@ func (g *gate) exit() {
 func (g *gate) shut() <-chan struct{} {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.closed = true; g.inside > 0 && g.empty == nil {
+	g.closed = true
+	if g.inside > 0 && g.empty == nil {
 		g.empty = make(chan struct{})
 	}
 	return g.empty

@@ -18,11 +18,10 @@ import (
 // tx implements handlertx.Tx. It holds its statements back, and sends them ahead of the next one.
 type tx struct {
 	*connState
-	pool *Pool
-	conn *pgx.Conn
-	sql  handlertx.Postgres
-	ctx  context.Context // for methods without one
-
+	pool      *Pool
+	conn      *pgx.Conn
+	sql       handlertx.Postgres
+	ctx       context.Context // for methods without one
 	lent      gate            // the handler's access
 	running   <-chan struct{} // see reclaim
 	interrupt sync.Once
