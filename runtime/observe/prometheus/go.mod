@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261229230124-40a4d4be5d8b
+	github.com/outboxgen/outboxgen v0.0.0-20261230011225-ddf82794b22f
 	github.com/prometheus/client_golang v1.25.0
 )
 

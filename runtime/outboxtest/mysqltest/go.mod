@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229230124-40a4d4be5d8b
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230011225-ddf82794b22f
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261229230124-40a4d4be5d8b
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230011225-ddf82794b22f
 )
 
 require (
