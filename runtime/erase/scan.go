@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -140,7 +140,7 @@ func candidateOf(d *inbox.DeadMessage) candidate {
 	for _, value := range d.Headers {
 		r.originals = append(r.originals, []byte(value))
 	}
-	if o := received.Store(&d.Message); o != nil {
+	if o := incoming.StoredOriginal(&d.Message); o != nil {
 		r.originals = append(append(r.originals, o.Body), o.Texts[:]...)
 		for _, attribute := range o.Attributes {
 			r.originals = append(r.originals, attribute[1])

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -25,7 +26,7 @@ func asDelivered(d DeadMessage) DeadMessage {
 // delivered from the database, so it also keeps the fields that have no column.
 func storable(m outbox.Message, isBlocking bool) outbox.Message {
 	o := received.Replaced{Seconds: m.CreatedAt.Unix(), Nanos: int64(m.CreatedAt.Nanosecond())}
-	o.Received = received.Store(&m)
+	o.Received = incoming.StoredOriginal(&m)
 	key := received.StoredKey(m.Key)
 	fits := key == m.Key && o.Received == nil
 	clean := func(s string) string {

@@ -25,7 +25,7 @@ func arrived(topic string, h headers, body string) (*outbox.Message, error) {
 // parked returns m as a replay finds it.
 func parked(t *testing.T, m *outbox.Message) *outbox.Message {
 	var stored *received.Stored
-	data, _ := json.Marshal(received.Store(m))
+	data, _ := json.Marshal(StoredOriginal(m))
 	if err := json.Unmarshal(data, &stored); err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@
 package received
 
 import (
-	"bytes"
 	"fmt"
 	"hash/crc32"
 
@@ -54,39 +53,9 @@ type Stored struct {
 	SharedID   bool        `json:"shared_id,omitzero"`
 }
 
-// maxStoredBody keeps the encoded original within MySQL's column of 16 MiB.
-const maxStoredBody = 8 << 20
-
 // Texts returns the fields of a message that Stored.Texts holds.
 func Texts(m *storage.Message) [4]*string {
 	return [...]*string{&m.Type, &m.Source, &m.Key, &m.ContentType}
-}
-
-// Store returns the stored form of m's original, or nil.
-func Store(m *storage.Message) *Stored {
-	o := OriginalOf(m)
-	if o == nil {
-		return nil
-	}
-	s := &Stored{
-		ID: o.Message.ID, FormerID: o.Message.FormerID, Version: o.Message.Version,
-		IsPayload: bytes.Equal(o.Body(), m.Payload), Decoded: o.Decoded, Complete: o.Complete,
-		Changed: o.Sum != Checksum(m), SharedID: o.SharedID,
-	}
-	switch {
-	case s.IsPayload:
-	case len(o.Body()) > maxStoredBody:
-		s.Changed = true
-	default:
-		s.Body = o.Body()
-	}
-	for n, text := range Texts(&o.Message) {
-		s.Texts[n] = []byte(*text)
-	}
-	for name, value := range o.Message.Attributes {
-		s.Attributes = append(s.Attributes, [2][]byte{[]byte(name), []byte(value)})
-	}
-	return s
 }
 
 // Restore gives m, which was read from the dead inbox, its original. It accepts a nil receiver.
