@@ -69,6 +69,45 @@ func TestDeafHandlerKeepsNeitherItsPlaceNorOtherKeys(t *testing.T) {
 	}
 }
 
+func TestMiddlewaresTimeoutAbandonsOnlyWithTheSetting(t *testing.T) {
+	for _, config := range []inbox.Config{{}, {Batch: 10}, {Set: 10}} {
+		for setting, want := range map[time.Duration]int64{0: 0, time.Hour: 4} {
+			synctest.Test(t, func(t *testing.T) {
+				config.CancelSlowAfter = setting
+				i := deafInbox(t, config).Use(inbox.Timeout(time.Second))
+				var timedOut atomic.Int64
+				var running sync.WaitGroup
+				t.Cleanup(running.Wait)
+				for range 4 {
+					running.Go(func() {
+						err := deliverWithin(i, time.Hour, "deaf")
+						if errors.Is(err, context.DeadlineExceeded) {
+							timedOut.Add(1)
+						}
+					})
+				}
+				time.Sleep(time.Minute)
+				if got := timedOut.Load(); got != want {
+					t.Errorf("with %+v, %d deliveries have timed out, want %d", config, got, want)
+				}
+			})
+		}
+	}
+}
+
+func TestMiddlewareMayContinueAfterItsTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := deafInbox(t, inbox.Config{CancelSlowAfter: time.Hour}).Use(
+			func(ctx context.Context, _ *outbox.Message, next func(context.Context) error) error {
+				defer time.Sleep(time.Minute)
+				return next(ctx)
+			}, inbox.Timeout(time.Second))
+		if err := deliverWithin(i, time.Hour, "a"); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestAbandonedHandlersAreLimited(t *testing.T) {
 	for setting, want := range map[time.Duration]int64{0: 0, time.Hour: 1000} {
 		synctest.Test(t, func(t *testing.T) {

@@ -99,11 +99,7 @@ func (i *Inbox[Tx]) applyAll(batch []*batchMember) {
 			})()
 			defer time.AfterFunc(minPatience, leave).Stop() // other keys must not wait for it
 			writes.Watch(tx)
-			err := i.callAll(tx, batch, turns, cancel)
-			if errors.Is(err, errAbandoned) { // so that the store closes the handler's connection
-				cancel()
-			}
-			return err
+			return i.callAll(tx, batch, turns, cancel)
 		})
 	committed = err == nil
 	conflicted.Store(errors.Is(err, handlertx.ErrConflict))

@@ -95,7 +95,11 @@ func (i *Inbox[Tx]) inTurn(
 	defer func() { i.crowd.leave(o, succeeded) }() // a handler may end the goroutine
 	_, err = i.store.InTx(o.ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
 		i.crowd.begin(o)
-		return run(o.ctx, tx)
+		err := run(o.ctx, tx)
+		if o.cancel != nil && errors.Is(err, errAbandoned) {
+			o.cancel(err) // so that the store interrupts the handler's statement
+		}
+		return err
 	}})
 	succeeded = err == nil
 	if err != nil && context.Cause(o.ctx) == errCrowded && !errors.Is(err, ErrTxEnded) {

@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"errors"
-
 	"slices"
 	"time"
 
@@ -96,6 +95,36 @@ func (i *Inbox[Tx]) lockRow(ctx context.Context, tx Tx, row *DeadMessage) error 
 // differs reports whether now, the current state of d's row, rules out an attempt at d.
 func differs(d, now *DeadMessage) bool {
 	return now == nil || now.Blocking != d.Blocking || !d.Blocking && now.Replays != d.Replays
+}
+
+// storedClaimer is a store that can claim an event and then read the state of its stored message in
+// one round trip. If the event is not fresh, the result is inconclusive.
+type storedClaimer[Tx any] interface {
+	ClaimStored(
+		ctx context.Context, tx Tx, p ClaimParams, number int64,
+	) (fresh bool, state *DeadMessage, _ error)
+}
+
+// claimAndCheck claims an event and, if it is fresh, makes the checks of checkClaimed.
+func (i *Inbox[Tx]) claimAndCheck(ctx context.Context, tx Tx, m *outbox.Message) (Claim, error) {
+	row := i.passOf(ctx, m).row
+	if store, ok := i.store.(storedClaimer[Tx]); ok && row != nil && i.canShare(m) {
+		fresh, state, err := store.ClaimStored(ctx, tx, i.claimOf(ctx, m), row.Number)
+		if err != nil {
+			return 0, err
+		}
+		i.holds.checksRows.Store(true)
+		if fresh && differs(row, state) {
+			return ClaimFresh, errRowChanged
+		} else if fresh {
+			return ClaimFresh, i.checkHorizon(ctx, tx)
+		}
+	}
+	claim, err := i.claim(ctx, tx, m)
+	if err == nil && claim == ClaimFresh {
+		err = i.checkClaimed(ctx, tx, m)
+	}
+	return claim, err
 }
 
 // checkClaimed makes the checks between a fresh claim and its handler.

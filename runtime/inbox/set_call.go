@@ -102,7 +102,9 @@ func (c *setCall) finish() error {
 }
 
 // callSet passes members through their middleware and routes to one call of the handler.
-func (i *Inbox[Tx]) callSet(ctx context.Context, tx Tx, members []*member) (err error) {
+func (i *Inbox[Tx]) callSet(
+	ctx context.Context, tx Tx, members []*member, watch watcher,
+) (err error) {
 	set := &setCall{size: len(members)}
 	set.ctx = set.joinable.Context(i.withObserver(ctx), i.asHandler(outbox.ID{}))
 	set.joinable.Open(tx)
@@ -115,7 +117,7 @@ func (i *Inbox[Tx]) callSet(ctx context.Context, tx Tx, members []*member) (err 
 	from = func(n int) error {
 		for ; n < len(members); n++ {
 			d, s := members[n], &seat{set: set, rest: func() error { return from(n + 1) }}
-			if err := i.callIn(d.ctx, tx, d.message, s); err != nil || s.taken {
+			if err := i.callIn(d.ctx, tx, d.message, s, watch); err != nil || s.taken {
 				return cmp.Or(s.err, err)
 			}
 		}

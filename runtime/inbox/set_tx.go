@@ -68,7 +68,7 @@ func (t *setTx[Tx]) commit() (err error) {
 		writes.Watch(tx)
 		fresh := t.fresh // an abandoned handler outlives this try
 		return t.callOrAbandon(ctx, fresh[0].message,
-			func() error { return t.callSet(ctx, tx, fresh) })
+			func(w watcher) error { return t.callSet(ctx, tx, fresh, w) })
 	})
 	if context.Cause(ctx) == errRowChanged || err == errCrowded {
 		t.gaveUp.Store(true)

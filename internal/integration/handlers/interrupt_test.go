@@ -3,12 +3,17 @@ package handlers_test
 import (
 	"cmp"
 	"context"
+	"net/url"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // deafStatement runs a statement that would take an hour, without the handler's context.
@@ -41,7 +46,64 @@ func deafStatement(w *world) {
 	w.want("outcome", got == want || w.kind == "set" && got == retried, true)
 	w.effects(0)
 	w.lease = 0
+}
 
+// deafBehindTimeout is deafStatement for a context that ends long before the delivery's.
+func deafBehindTimeout(w *world) {
+	w.timeout, w.cancelSlow = time.Hour, time.Hour
+	w.wrappers = []inbox.Middleware{inbox.Timeout(time.Millisecond)}
+	try, result := w.task(), make(chan outcome)
+	go func() {
+		result <- try(func(t tx) error {
+			t.Context = context.WithoutCancel(t.Context)
+			return cmp.Or(t.write(), t.exec(lockFirst),
+				t.exec(w.either("SELECT pg_sleep(3600)", "SELECT SLEEP(3600)")))
+		})
+	}()
+	w.want("outcome", eventually.Receive(w, "the outcome", result), failed)
+	w.exec(lockFirst) // the server has released the handler's lock
+	w.effects(0)
+	w.wrappers = nil
+}
+
+// killedInStatement closes a handler's socket and lets no cancellation through, which is all that
+// the server sees of a killed process.
+func killedInStatement(w *world) {
+	direct := w.url
+	address, err := url.Parse(direct)
+	must(w.T, err)
+	proxy := tcpproxy.New(w.T, address.Host)
+	address.Host = proxy.Address()
+	w.url = address.String()
+	w.connect(8)
+	const sleep = "SELECT pg_sleep(3600)"
+	isRunning := func() (running bool) {
+		must(w.T, w.db.QueryRow(`SELECT count(*) > 0 FROM pg_stat_activity WHERE query = $1
+			AND datname = current_database() AND wait_event = 'PgSleep'`, sleep).Scan(&running))
+		return running
+	}
+	var once sync.Once
+	try, result := w.task(), make(chan outcome)
+	resume := make(chan struct{})
+	go func() {
+		result <- try(func(t tx) (err error) {
+			once.Do(func() {
+				err = t.exec(lockFirst, sleep)
+				<-resume // so that the store cannot react before the server does
+			})
+			return err
+		})
+	}()
+	eventually.True(w, "the statement to start", isRunning)
+	proxy.Lead("")
+	eventually.True(w, "the statement to end", func() bool { return !isRunning() })
+	w.exec(lockFirst)
+	address, _ = url.Parse(direct) // it was parsed above
+	proxy.Lead(address.Host)
+	close(resume)
+	eventually.Receive(w, "the outcome", result)
+	w.url = direct
+	w.connect(8)
 }
 
 // deafStatementAsRole is deafStatement on a pool whose role may not end the sessions of its user.
@@ -87,4 +149,31 @@ func blockedCallback(w *world) {
 		w.want("done", eventually.Receive(w, "the outcome", result) == done, false)
 	}
 	success(w)
+}
+
+// checksInBatches reads the setting that killedInStatement needs, which an operator can override.
+func checksInBatches(w *world) {
+	const setting = "client_connection_check_interval"
+	direct := w.url
+	for option, want := range map[string]string{"": "1s", "&" + setting + "=0": "0"} {
+		if w.pooler && option != "" { // which refuses the parameter
+			continue
+		}
+		w.url = direct + option
+		w.connect(8)
+		consumer := w.batching(func(t tx) error {
+			var got string
+			err := t.scan("SELECT current_setting('"+setting+"')", &got)
+			w.want(setting, got, want)
+			return err
+		})
+		var all sync.WaitGroup
+		for range 12 {
+			all.Go(func() {
+				m := &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1}
+				w.want("outcome", w.outcomeOf(consumer.Handle(w.Context(), m)), done)
+			})
+		}
+		all.Wait()
+	}
 }

@@ -36,11 +36,13 @@ type task func(handler) outcome
 type world struct {
 	*testing.T
 	database
-	kind      string
-	isolation string
-	timeout   time.Duration
-	lease     time.Duration // of jobs; zero for the default
-	emits     []string
+	kind       string
+	isolation  string
+	timeout    time.Duration
+	lease      time.Duration // of jobs; zero for the default
+	emits      []string
+	cancelSlow time.Duration // of consumers
+	wrappers   []inbox.Middleware
 
 	helpers
 	emit       handler                         // enqueues charge.created@1 through the store
@@ -99,7 +101,9 @@ func message[Tx any](w *world, s store[Tx]) task {
 		m.TypeName(): func(ctx context.Context, raw Tx, _ *outbox.Message) error {
 			return current(tx{ctx, raw})
 		},
-	}).Configure(inbox.Config{MaxAttempts: 1, Isolation: w.isolation, Emits: w.emits})
+	}).Configure(inbox.Config{
+		MaxAttempts: 1, Isolation: w.isolation, Emits: w.emits, CancelSlowAfter: w.cancelSlow,
+	}).Use(w.wrappers...)
 	w.upkeep = i.Upkeep
 	return func(h handler) outcome {
 		ctx, cancel := context.WithTimeout(w.Context(), w.timeout)
@@ -130,7 +134,9 @@ func set[Tx any](w *world, s store[Tx]) task {
 						return h(tx{ctx, raw})
 					})
 			},
-		}).Configure(inbox.Config{MaxAttempts: 1, Isolation: w.isolation, Set: 2})
+		}).Configure(inbox.Config{
+			MaxAttempts: 1, Isolation: w.isolation, Set: 2, CancelSlowAfter: w.cancelSlow,
+		}).Use(w.wrappers...)
 		r := outboxtest.DeliverSet(ctx, i, all...)[0]
 		return w.outcomeOf(r.Outcome, r.Err)
 	}

@@ -8,13 +8,17 @@ import (
 )
 
 // crowdFeatures is like features, for slow handlers in plans with events or stores.
-var crowdFeatures = map[string]int{"crowd": 15, "cancel": 60, "deaf": 35, "wave": 20}
+var crowdFeatures = map[string]int{
+	"crowd": 15, "cancel": 60, "deaf": 35, "wave": 20,
+	"wrapped": 30,
+}
 
 // addCrowd may set cancel_slow_after, start with a wave, and append a step in which more keys hang
 // than a replica has handlers.
 func (c chooser) addCrowd(p plan) plan {
 	p.CancelSlowAfter = option(c, "cancel", time.Second, 10*time.Second, 10*time.Second)
 	p.Deaf = c.has["deaf"] && c.has["cancel"]
+	p.Wrapped = c.has["wrapped"]
 	if c.has["wave"] {
 		p.steps = append(c.wave(), p.steps...)
 	}

@@ -33,6 +33,7 @@ type settings struct {
 	HandleTimeout      time.Duration
 	CancelSlowAfter    time.Duration
 	Deaf               bool          // hanging handlers ignore their context
+	Wrapped            bool          // middleware ends a handler's context early
 	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
 	MaxWaiting         int
 	Latency            time.Duration // of each call of a handler

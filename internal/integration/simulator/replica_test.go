@@ -243,7 +243,11 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 		set.Types = append(slices.Clone(types), strayType)
 		config.Catalogue.Types, config.Topics = set.Types, append(config.Topics, strayType.Topic)
 	}
-	set.AddConsumer(consumer, "Witness", true, inbox.New(consumer, s, routes).Configure(config))
+	witness := inbox.New(consumer, s, routes).Configure(config)
+	if w.Wrapped {
+		witness.Use(inbox.Timeout(cmp.Or(w.HandleTimeout, 5*time.Minute) * 3 / 4))
+	}
+	set.AddConsumer(consumer, "Witness", true, witness)
 	if w.Local && w.Refusals {
 		set.AddConsumer(bystander, "Bystander", true, newBystander(w, s, config))
 	}

@@ -75,7 +75,11 @@ func (t *tx) release(pooled *pgxpool.Conn) {
 	if t.running == nil {
 		return
 	}
-	finish := func() { <-t.running; t.finishInherited(); _ = t.conn.Close(t.ctx) }
+	finish := func() {
+		<-t.running
+		t.finishInherited()
+		_ = t.conn.Close(t.ctx)
+	}
 	select {
 	case <-t.running:
 		finish()

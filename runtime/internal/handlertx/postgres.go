@@ -59,7 +59,11 @@ func (p Postgres) Begin() string {
 	return "BEGIN ISOLATION LEVEL " + strings.ReplaceAll(p.options.Isolation, "_", " ")
 }
 
-func (p Postgres) limitIdle(statements ...string) []string {
+// limit appends the settings that end the transaction of a killed or frozen process.
+func (p Postgres) limit(statements ...string) []string {
+	if p.options.Owner != "" && p.session.watch != "" {
+		statements = append(statements, p.session.watch)
+	}
 	if p.options.Idle > 0 {
 		return append(statements, LimitIdle(p.options.Idle))
 	}
@@ -74,9 +78,9 @@ func (p Postgres) storeFollows() bool {
 // Guard returns the statements of Tx.Guard, apart from those of Arm and Mark.
 func (p Postgres) Guard() []string {
 	if p.opaque && p.storeFollows() {
-		return p.limitIdle(saveBasics)
+		return p.limit(saveBasics)
 	}
-	return p.limitIdle()
+	return p.limit()
 }
 
 // Mark returns the savepoint, or nil after the first call. It follows Arm. A savepoint costs a
@@ -132,7 +136,7 @@ func (p Postgres) Risky(sql string, plain bool) bool {
 }
 
 // BetweenHandlers returns the statements that replace one of a batch's reset, so that the guard and
-// the limit on idleness survive it. Cursors reports whether a handler may have declared any.
+// its limits survive it. Cursors reports whether a handler may have declared any.
 func (p Postgres) BetweenHandlers(statement string, cursors bool) []string {
 	switch {
 	case statement == closeCursors && cursors && p.armed:
@@ -140,9 +144,9 @@ func (p Postgres) BetweenHandlers(statement string, cursors bool) []string {
 	case statement == closeCursors:
 		return nil
 	case statement == "RESET ALL" && p.session.idle > 0:
-		return p.limitIdle(statement, strings.Replace(LimitIdle(p.session.idle), " LOCAL", "", 1))
+		return p.limit(statement, strings.Replace(LimitIdle(p.session.idle), " LOCAL", "", 1))
 	case statement == "RESET ALL":
-		return p.limitIdle(statement)
+		return p.limit(statement)
 	}
 	return []string{statement}
 }

@@ -25,10 +25,19 @@ type session struct {
 	role, path string // statements that restore them
 	kept       string // calls of set_config that restore the settings that RESET ALL clears
 	seqscan    string
-	strict     bool // the default isolation is above READ COMMITTED
+	watch      string // see watchClient; empty if the setting needs no statement
+	strict     bool   // the default isolation is above READ COMMITTED
 	pooler     bool
 	idle       time.Duration
 }
+
+// watchClient selects a statement that makes the server check each second for its client. A killed
+// process's statement would otherwise keep its locks and its connection until it ended. An
+// operator's value is kept. Some platforms other than Linux refuse the setting.
+const watchClient = `concat(max(format('SET LOCAL %s = %s', name,
+		CASE source WHEN 'default' THEN '1000' ELSE setting END))
+	FILTER (WHERE name = 'client_connection_check_interval'
+		AND (source = 'session' OR source = 'default' AND version() LIKE '%linux%')))`
 
 const sessionQuery = `SELECT format('SET role = %L', current_setting('role')),
 	max(CASE WHEN setting = reset_val THEN 'RESET search_path'
@@ -41,7 +50,7 @@ const sessionQuery = `SELECT format('SET role = %L', current_setting('role')),
 			FROM unnest(ARRAY[NAMES]::text[]) AS n)),
 	current_setting('enable_seqscan'), current_setting('default_transaction_isolation'),
 	max(setting) FILTER (WHERE name = 'idle_in_transaction_session_timeout'),
-	pg_backend_pid()::text
+	pg_backend_pid()::text, ` + watchClient + `
 FROM pg_catalog.pg_settings`
 
 // Open returns the statements for a transaction. On a new connection it calls read, which scans a
@@ -59,7 +68,7 @@ func (c *Sessions) Open(
 		s = new(session)
 		var level, idle, pid string
 		if err := read(strings.Replace(sessionQuery, "NAMES", key, 1),
-			&s.role, &s.path, &s.kept, &s.seqscan, &level, &idle, &pid); err != nil {
+			&s.role, &s.path, &s.kept, &s.seqscan, &level, &idle, &pid, &s.watch); err != nil {
 			return Postgres{}, fmt.Errorf("read the session's settings: %w", err)
 		}
 		ms, _ := strconv.Atoi(idle) // always a number
