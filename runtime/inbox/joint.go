@@ -6,14 +6,22 @@ import (
 	"time"
 )
 
-// jointPatience is how long the next group waits for a joint call that is still running.
-const jointPatience = 50 * time.Millisecond
+const (
+	// jointPatience is how long the next group waits for a joint call that is still running.
+	jointPatience = 50 * time.Millisecond
+	// savingSpacing is the spacing of joint calls that save results, for which no handler waits.
+	savingSpacing = 10 * time.Millisecond
+)
 
-// joint merges concurrent calls, so that they share their round trips to the database. No call
-// waits for a group to fill: calls gather while the previous group is running. The zero value is
-// ready to use.
+// joint merges concurrent calls, so that they share their round trips to the database. Calls
+// gather while the previous group is running. The zero value is ready to use.
 type joint[K comparable, V any] struct {
+	// spacing is the least time between the start of a group of several calls and that of the next.
+	// A single caller therefore never waits for it.
+	spacing time.Duration
+
 	mu        sync.Mutex
+	notBefore time.Time
 	gathering *jointGroup[K, V]
 	previous  chan struct{} // the done of the last group that started, if any
 }
@@ -36,10 +44,11 @@ func (j *joint[K, V]) call(
 	if isFirst {
 		j.gathering = &jointGroup[K, V]{done: make(chan struct{})}
 	}
-	g, previous := j.gathering, j.previous
+	g, previous, notBefore := j.gathering, j.previous, j.notBefore
 	g.keys = append(g.keys, key)
 	j.mu.Unlock()
 	if isFirst {
+		time.Sleep(time.Until(notBefore))
 		j.run(ctx, g, previous, f)
 	}
 	<-g.done
@@ -57,6 +66,9 @@ func (j *joint[K, V]) run(
 	}
 	j.mu.Lock()
 	j.gathering, j.previous = nil, g.done
+	if len(g.keys) > 1 {
+		j.notBefore = time.Now().Add(j.spacing)
+	}
 	j.mu.Unlock()
 	if results, err := inTime(ctx, recordTimeout/2, f, g.keys); err == nil {
 		g.results = results

@@ -51,6 +51,36 @@ func TestJointCallsGatherWhileOneRuns(t *testing.T) {
 	})
 }
 
+func TestOnlyGroupsOfSeveralCallsAreSpaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := joint[int, int]{spacing: time.Hour}
+		call := func() {
+			j.call(t.Context(), 0, func(context.Context, []int) (map[int]int, error) {
+				time.Sleep(time.Millisecond)
+				return nil, nil
+			})
+		}
+		waits := func() bool {
+			began := time.Now()
+			call()
+			return time.Since(began) > time.Minute
+		}
+		call()
+		if waits() {
+			t.Error("a call has waited after a single one")
+		}
+		var running sync.WaitGroup
+		for range 3 {
+			running.Go(call)
+			synctest.Wait()
+		}
+		running.Wait()
+		if !waits() {
+			t.Error("a call has not waited after a group")
+		}
+	})
+}
+
 func TestKeyThatWasTakenInAdvanceGivesUpWithoutLosingAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := make(chan struct{}, 1)

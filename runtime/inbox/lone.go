@@ -65,7 +65,9 @@ func newLone[Tx any](i *Inbox[Tx]) *lone[Tx] {
 	if !ok {
 		return nil
 	}
-	return &lone[Tx]{inbox: i, store: store}
+	l := &lone[Tx]{inbox: i, store: store}
+	l.finishing.spacing, l.resolving.spacing = savingSpacing, savingSpacing
+	return l
 }
 
 func (l *lone[Tx]) inTx(ctx context.Context, run func(Tx) error) error {

@@ -79,7 +79,8 @@ func TestJobTransactionOnPgx(t *testing.T) {
 	}
 }
 
-func jobTrips(w *world) {
+// trace gives w a new store, whose round trips it records.
+func (w *world) trace() *trips {
 	config, err := pgxpool.ParseConfig(w.url)
 	must(w.T, err)
 	seen := &trips{sql: map[*pgx.Conn][]string{}}
@@ -89,6 +90,34 @@ func jobTrips(w *world) {
 	w.Cleanup(pool.Close)
 	s := postgres.NewStore(pool)
 	use(w, s, s.EnqueueChargeCreatedV1, postgres.ChargeCreatedV1{})
+	return seen
+}
+
+func TestStoredMessageIsCheckedInTheRoundTripOfItsClaim(t *testing.T) {
+	t.Parallel()
+	engines["pgx"].create(t).run(t, "consumer", func(w *world) {
+		seen := w.trace()
+		handle := func(tx) error { return errRefused }
+		w.want("first try", w.task()(func(t tx) error { return handle(t) }), failed)
+		w.exec("UPDATE inbox_dead SET replaying = true, replays = 1")
+		handle = tx.write
+		must(w.T, w.upkeep(w.Context()))
+		w.effects(1)
+		seen.mu.Lock()
+		defer seen.mu.Unlock()
+		found := false
+		for _, all := range seen.sql {
+			for _, sql := range all {
+				_, rest, _ := strings.Cut(sql, "ClaimFresh")
+				found = found || strings.Contains(rest, "ReadMessageStates")
+			}
+		}
+		w.want("the check follows the claim in one round trip", found, true)
+	})
+}
+
+func jobTrips(w *world) {
+	seen := w.trace()
 	w.runUnretained(inserts(1))
 	w.effects(1)
 	w.want("jobs left", w.count("job WHERE queue = 'unretained'"), 0)

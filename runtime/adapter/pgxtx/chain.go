@@ -83,7 +83,8 @@ func (t *tx) sendBatch(
 ) pgx.BatchResults {
 	h := t.inherited
 	// pgx would prepare a new statement first, inside the previous handler's transaction.
-	if h != nil && len(next) == 1 && t.openers[next[0].SQL] && ctx.Err() == nil &&
+	isNew := func(q *pgx.QueuedQuery) bool { return !t.openers[q.SQL] }
+	if h != nil && len(next) > 0 && !slices.ContainsFunc(next, isNew) && ctx.Err() == nil &&
 		h.ending.failure() == nil {
 		t.inherited = nil
 		ending := h.ending.pending
@@ -106,7 +107,7 @@ func copies(all []*pgx.QueuedQuery) (copied []*pgx.QueuedQuery) {
 	return copied
 }
 
-// prepareOpener lets a consumer's first statement follow an inherited COMMIT from now on.
+// prepareOpener lets a consumer's first statements follow an inherited COMMIT from now on.
 func (t *tx) prepareOpener(ctx context.Context, sql string) {
 	if t.inherited == nil || t.openers[sql] {
 		return

@@ -29,8 +29,8 @@ func (t *tx) send(ctx context.Context, queries ...*pgx.QueuedQuery) (pgx.BatchRe
 	if err := t.failure(); err != nil {
 		return nil, err
 	}
-	if len(queries) == 1 {
-		t.prepareOpener(ctx, queries[0].SQL)
+	for _, q := range queries {
+		t.prepareOpener(ctx, q.SQL)
 	}
 	pending, begun := t.pending, t.begun
 	t.pending, t.begun = nil, true

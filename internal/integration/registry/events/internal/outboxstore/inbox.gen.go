@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/outboxgen/outboxgen/internal/integration/registry/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
@@ -272,6 +273,27 @@ func (s *Store) claimEvents(
 	return db.ClaimEvents(ctx, outboxdb.ClaimEventsParams{
 		Consumer: p.Consumer, EventIds: toIDs(p.Events), Service: service,
 	})
+}
+
+// ClaimStored is for package inbox. It reads a message's state after claiming its event.
+func (s *Store) ClaimStored(
+	ctx context.Context, tx Tx, p inbox.ClaimParams, number int64,
+) (fresh bool, state *inbox.DeadMessage, err error) {
+	if err := s.checkRegularly(ctx, queriesOn(tx)); err != nil {
+		return false, nil, failed("inbox: claim", err)
+	}
+	var batch pgx.Batch
+	batch.Queue(outboxdb.ClaimFresh, p.Consumer, toID(p.Event), service)
+	batch.Queue(outboxdb.ReadMessageStates, []int64{number})
+	results := tx.SendBatch(ctx, &batch)
+	tag, err := results.Exec()
+	state = new(inbox.DeadMessage)
+	unread := results.QueryRow().Scan(&state.Number, &state.Blocking, &state.Replays)
+	if errors.Is(unread, pgx.ErrNoRows) {
+		state, unread = nil, nil
+	}
+	err = cmp.Or(err, unread, results.Close())
+	return tag.RowsAffected() == 1, state, failed("inbox: claim", err)
 }
 
 // ClaimSet implements inbox.Store.
