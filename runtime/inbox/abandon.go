@@ -2,13 +2,13 @@ package inbox
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -19,10 +19,25 @@ const (
 	maxAbandoned = 1000
 )
 
-var errAbandoned = errors.New("the handler ignored the end of its context, and was left running")
-
 // watcher observes the context of a running call, until stop reports that the call has returned.
 type watcher func(ctx context.Context) (stop func())
+
+// below returns next, which it watches if middleware gives it a context that can end before parent.
+// A nil watcher watches nothing.
+func (w watcher) below(
+	parent context.Context, next func(context.Context) error,
+) func(context.Context) error {
+	if w == nil {
+		return next
+	}
+	return func(ctx context.Context) error {
+		if ctx.Done() != parent.Done() {
+			stop := w(ctx)
+			defer stop()
+		}
+		return next(ctx)
+	}
+}
 
 // newWatcher returns a watcher, and a context that ends if a call outlasts its own by abandonAfter.
 func newWatcher() (_ watcher, late context.Context) {
@@ -71,7 +86,7 @@ func (i *Inbox[Tx]) callOrAbandon(
 	case <-ended:
 	case <-late.Done():
 		if i.abandon(ctx, m, ended) {
-			return fmt.Errorf("%w: %w", errAbandoned, context.Cause(late))
+			return fmt.Errorf("%w: %w", handlertx.ErrAbandoned, context.Cause(late))
 		}
 	}
 	if !returned { // the handler has ended its goroutine, which the callers know how to count

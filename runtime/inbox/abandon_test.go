@@ -95,6 +95,21 @@ func TestMiddlewaresTimeoutAbandonsOnlyWithTheSetting(t *testing.T) {
 	}
 }
 
+func TestMiddlewareThatIgnoresAnothersTimeoutIsAbandoned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		i := deafInbox(t, inbox.Config{CancelSlowAfter: time.Hour}).Use(inbox.Timeout(time.Second),
+			func(context.Context, *outbox.Message, func(context.Context) error) error {
+				<-t.Context().Done()
+				return nil
+			})
+		began := time.Now()
+		err := deliverWithin(i, time.Hour, "a")
+		if !errors.Is(err, context.DeadlineExceeded) || time.Since(began) > time.Minute {
+			t.Errorf("got %v after %v", err, time.Since(began))
+		}
+	})
+}
+
 func TestMiddlewareMayContinueAfterItsTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		i := deafInbox(t, inbox.Config{CancelSlowAfter: time.Hour}).Use(

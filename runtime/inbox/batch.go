@@ -164,7 +164,7 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*batchMember, turns []ticket, giveUp 
 		if !fresh {
 			continue
 		}
-		if err := i.checkClaimed(d.shared, tx, d.message); err != nil {
+		if err := i.checkClaimed(d.shared, tx, d.message, nil); err != nil {
 			return err
 		}
 		turns[n].applied = true // if the batch commits

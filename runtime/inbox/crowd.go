@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
@@ -96,7 +97,7 @@ func (i *Inbox[Tx]) inTurn(
 	_, err = i.store.InTx(o.ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
 		i.crowd.begin(o)
 		err := run(o.ctx, tx)
-		if o.cancel != nil && errors.Is(err, errAbandoned) {
+		if o.cancel != nil && errors.Is(err, handlertx.ErrAbandoned) {
 			o.cancel(err) // so that the store interrupts the handler's statement
 		}
 		return err

@@ -123,7 +123,10 @@ var errOnlyAsked = errors.New("inbox: the claim was only a probe")
 
 // isInFlight reports whether another delivery of the event is being handled.
 func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
-	claim, err := i.probe(ctx, func(tx Tx) (Claim, error) { return i.claim(ctx, tx, m) })
+	claim, err := i.probe(ctx, func(tx Tx) (Claim, error) {
+		claimed, err := i.claim(ctx, tx, m)
+		return claimed.Claim, err
+	})
 	return claim == ClaimInFlight, err
 }
 

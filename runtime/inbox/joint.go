@@ -9,7 +9,7 @@ import (
 const (
 	// jointPatience is how long the next group waits for a joint call that is still running.
 	jointPatience = 50 * time.Millisecond
-	// savingSpacing is the spacing of joint calls that save results, for which no handler waits.
+	// savingSpacing is the spacing of joint calls that save results, which need no slot.
 	savingSpacing = 10 * time.Millisecond
 )
 
@@ -17,7 +17,7 @@ const (
 // gather while the previous group is running. The zero value is ready to use.
 type joint[K comparable, V any] struct {
 	// spacing is the least time between the start of a group of several calls and that of the next.
-	// A single caller therefore never waits for it.
+	// Calls that are made one after another are therefore not spaced.
 	spacing time.Duration
 
 	mu        sync.Mutex

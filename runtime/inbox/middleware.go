@@ -26,7 +26,8 @@ func (i *Inbox[Tx]) Use(middleware ...Middleware) *Inbox[Tx] {
 }
 
 // Timeout returns middleware that cancels the handler's context after limit. A resulting error
-// counts as an attempt.
+// counts as an attempt. With Config.CancelSlowAfter, so does a handler that is still running two
+// seconds later, whose transaction is rolled back.
 func Timeout(limit time.Duration) Middleware {
 	return func(ctx context.Context, _ *outbox.Message, next func(context.Context) error) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -49,11 +50,11 @@ func Logging(logger *slog.Logger) Middleware {
 
 // around returns the handler's call with all middleware around it.
 func (i *Inbox[Tx]) around(
-	m *outbox.Message, next func(context.Context) error,
+	m *outbox.Message, watch watcher, next func(context.Context) error,
 ) func(context.Context) error {
 	for n := len(i.middleware) - 1; n >= 0; n-- {
 		outer, inner := i.middleware[n], next
-		next = func(ctx context.Context) error { return outer(ctx, m, inner) }
+		next = func(ctx context.Context) error { return outer(ctx, m, watch.below(ctx, inner)) }
 	}
 	return next
 }

@@ -97,42 +97,23 @@ func differs(d, now *DeadMessage) bool {
 	return now == nil || now.Blocking != d.Blocking || !d.Blocking && now.Replays != d.Replays
 }
 
-// storedClaimer is a store that can claim an event and then read the state of its stored message in
-// one round trip. If the event is not fresh, the result is inconclusive.
-type storedClaimer[Tx any] interface {
-	ClaimStored(
-		ctx context.Context, tx Tx, p ClaimParams, number int64,
-	) (fresh bool, state *DeadMessage, _ error)
-}
-
-// claimAndCheck claims an event and, if it is fresh, makes the checks of checkClaimed.
-func (i *Inbox[Tx]) claimAndCheck(ctx context.Context, tx Tx, m *outbox.Message) (Claim, error) {
-	row := i.passOf(ctx, m).row
-	if store, ok := i.store.(storedClaimer[Tx]); ok && row != nil && i.canShare(m) {
-		fresh, state, err := store.ClaimStored(ctx, tx, i.claimOf(ctx, m), row.Number)
-		if err != nil {
-			return 0, err
-		}
-		i.holds.checksRows.Store(true)
-		if fresh && differs(row, state) {
-			return ClaimFresh, errRowChanged
-		} else if fresh {
-			return ClaimFresh, i.checkHorizon(ctx, tx)
-		}
-	}
-	claim, err := i.claim(ctx, tx, m)
-	if err == nil && claim == ClaimFresh {
-		err = i.checkClaimed(ctx, tx, m)
-	}
-	return claim, err
-}
-
-// checkClaimed makes the checks between a fresh claim and its handler.
-func (i *Inbox[Tx]) checkClaimed(ctx context.Context, tx Tx, m *outbox.Message) error {
+// checkClaimed makes the checks between a fresh claim and its handler. Stored is the field of
+// ClaimResult, and may be nil.
+func (i *Inbox[Tx]) checkClaimed(
+	ctx context.Context, tx Tx, m *outbox.Message, stored *DeadMessage,
+) error {
 	if err := i.checkHorizon(ctx, tx); err != nil {
 		return err
 	}
-	return i.checkRows(ctx, tx, i.passOf(ctx, m).row)
+	row := i.passOf(ctx, m).row
+	if row == nil || stored == nil {
+		return i.checkRows(ctx, tx, row)
+	}
+	i.holds.checksRows.Store(true)
+	if stored.Number != row.Number || differs(row, stored) {
+		return errRowChanged
+	}
+	return nil
 }
 
 // whileUnchanged returns a context that ends, with errRowChanged as its cause, soon after an

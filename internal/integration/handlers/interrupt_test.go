@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -52,12 +53,19 @@ func deafStatement(w *world) {
 func deafBehindTimeout(w *world) {
 	w.timeout, w.cancelSlow = time.Hour, time.Hour
 	w.wrappers = []inbox.Middleware{inbox.Timeout(time.Millisecond)}
+	sleep := w.either("SELECT pg_sleep(3600)", "SELECT SLEEP(3600)")
 	try, result := w.task(), make(chan outcome)
 	go func() {
 		result <- try(func(t tx) error {
 			t.Context = context.WithoutCancel(t.Context)
-			return cmp.Or(t.write(), t.exec(lockFirst),
-				t.exec(w.either("SELECT pg_sleep(3600)", "SELECT SLEEP(3600)")))
+			if err := cmp.Or(t.write(), t.exec(lockFirst)); err != nil {
+				return err
+			}
+			if native, ok := t.raw.(pgx.Tx); ok && w.hooks { // a call that the store cannot see
+				_, err := native.Conn().Exec(t, sleep)
+				return err
+			}
+			return t.exec(sleep)
 		})
 	}()
 	w.want("outcome", eventually.Receive(w, "the outcome", result), failed)
@@ -72,7 +80,8 @@ func killedInStatement(w *world) {
 	direct := w.url
 	address, err := url.Parse(direct)
 	must(w.T, err)
-	proxy := tcpproxy.New(w.T, address.Host)
+	server := address.Host
+	proxy := tcpproxy.New(w.T, server)
 	address.Host = proxy.Address()
 	w.url = address.String()
 	w.connect(8)
@@ -83,25 +92,36 @@ func killedInStatement(w *world) {
 		return running
 	}
 	var once sync.Once
-	try, result := w.task(), make(chan outcome)
-	resume := make(chan struct{})
-	go func() {
-		result <- try(func(t tx) (err error) {
-			once.Do(func() {
-				err = t.exec(lockFirst, sleep)
-				<-resume // so that the store cannot react before the server does
-			})
-			return err
+	resume, ended := make(chan struct{}), make(chan struct{})
+	h := func(t tx) (err error) {
+		once.Do(func() {
+			err = t.exec(lockFirst, sleep)
+			<-resume // so that the store cannot react before the server does
 		})
+		return err
+	}
+	try := w.task()
+	if w.kind == "job" { // the usual task fails the test if the runner meets a closed connection
+		kind, _ := w.newJob()
+		runner, err := jobs.NewRunner(w.jobs, jobs.Config{Logger: quiet},
+			jobs.Queue{Name: kind.Queue, Routes: []jobs.Route{route(kind, h)}})
+		must(w.T, err)
+		try = func(handler) outcome {
+			_, _ = runner.RunOnce(w.Context())
+			return done
+		}
+	}
+	go func() {
+		defer close(ended)
+		try(h)
 	}()
 	eventually.True(w, "the statement to start", isRunning)
 	proxy.Lead("")
 	eventually.True(w, "the statement to end", func() bool { return !isRunning() })
 	w.exec(lockFirst)
-	address, _ = url.Parse(direct) // it was parsed above
-	proxy.Lead(address.Host)
+	proxy.Lead(server)
 	close(resume)
-	eventually.Receive(w, "the outcome", result)
+	eventually.Receive(w, "the end of the try", ended)
 	w.url = direct
 	w.connect(8)
 }

@@ -46,15 +46,15 @@ func (g *gate) shut() <-chan struct{} {
 	return g.empty
 }
 
-// reclaim ends the handler's access. It reports false if another goroutine is still in a call. It
-// then interrupts that call, and only release may use the transaction.
+// reclaim ends the handler's access. It reports false if another goroutine may be using the
+// connection. It then interrupts that call, and only release may use the transaction.
 func (t *tx) reclaim() bool {
 	t.running = t.lent.shut()
-	// The inbox may have abandoned a handler that can reach the connection without the gate.
-	if t.running != nil || t.unchecked && t.ctx.Err() != nil {
+	inUse := t.running != nil || t.abandoned
+	if inUse {
 		t.Interrupt(t.ctx)
 	}
-	return t.running == nil
+	return !inUse
 }
 
 // Interrupt uses only those parts of the connection that goroutines can share. A server does not
@@ -72,7 +72,10 @@ func (t *tx) Interrupt(ctx context.Context) {
 // as a pgx.CopyFromSource, the pool gets to replace the connection without waiting for that call.
 func (t *tx) release(pooled *pgxpool.Conn) {
 	defer pooled.Release()
-	if t.running == nil {
+	if t.abandoned { // reclaim has closed the socket
+		pooled.Hijack()
+	}
+	if t.abandoned || t.running == nil {
 		return
 	}
 	finish := func() {

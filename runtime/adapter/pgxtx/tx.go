@@ -24,6 +24,7 @@ type tx struct {
 	ctx       context.Context // for methods without one
 	lent      gate            // the handler's access
 	running   <-chan struct{} // see reclaim
+	abandoned bool            // the handler is still running, and may bypass the gate
 	interrupt sync.Once
 
 	// A consumer's transactions can pass their connection on; see handover.
@@ -215,6 +216,7 @@ func (t *tx) Diagnose(ctx context.Context, cause error) handlertx.State {
 	if t.passed {
 		return diagnosePassed(cause)
 	}
+	t.abandoned = errors.Is(cause, handlertx.ErrAbandoned)
 	if !t.reclaim() {
 		return handlertx.Failed
 	}

@@ -12,6 +12,7 @@ var (
 	ErrConnectionLost = errors.New("the connection to the database was lost")
 	ErrConflict       = errors.New("the transaction conflicted with another and was rolled back")
 	ErrAborted        = errors.New("the handler ignored a failed statement")
+	ErrAbandoned      = errors.New("the handler ignored its context, and was left running")
 )
 
 // SQLState returns the code of a PostgreSQL error, or "".

@@ -32,6 +32,12 @@ func (s *Store) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxRes
 // Claim implements inbox.Store.
 func (s *Store) Claim(ctx context.Context, tx Tx, p inbox.ClaimParams) (inbox.ClaimResult, error) {
 	db, keyed := queriesOn(tx), p.Hold != outbox.ID{}
+	if p.Stored != 0 && !keyed {
+		if state, err := s.claimStored(ctx, tx, p); err != nil || state != nil {
+			fresh := inbox.ClaimResult{Claim: inbox.ClaimFresh, Stored: state}
+			return fresh, failed("inbox: claim", err)
+		}
+	}
 	if keyed {
 		if fresh, err := s.claimUnheld(ctx, db, p); err != nil || fresh {
 			return inbox.ClaimResult{Claim: inbox.ClaimFresh}, failed("inbox: claim", err)
@@ -275,25 +281,28 @@ func (s *Store) claimEvents(
 	})
 }
 
-// ClaimStored is for package inbox. It reads a message's state after claiming its event.
-func (s *Store) ClaimStored(
-	ctx context.Context, tx Tx, p inbox.ClaimParams, number int64,
-) (fresh bool, state *inbox.DeadMessage, err error) {
+// claimStored claims a new event, and then reads its message's state in the same round trip. It
+// returns no state unless the claim is fresh.
+func (s *Store) claimStored(
+	ctx context.Context, tx Tx, p inbox.ClaimParams,
+) (*inbox.DeadMessage, error) {
 	if err := s.checkRegularly(ctx, queriesOn(tx)); err != nil {
-		return false, nil, failed("inbox: claim", err)
+		return nil, err
 	}
 	var batch pgx.Batch
 	batch.Queue(outboxdb.ClaimFresh, p.Consumer, toID(p.Event), service)
-	batch.Queue(outboxdb.ReadMessageStates, []int64{number})
+	batch.Queue(outboxdb.ReadMessageStates, []int64{p.Stored})
 	results := tx.SendBatch(ctx, &batch)
-	tag, err := results.Exec()
-	state = new(inbox.DeadMessage)
-	unread := results.QueryRow().Scan(&state.Number, &state.Blocking, &state.Replays)
-	if errors.Is(unread, pgx.ErrNoRows) {
-		state, unread = nil, nil
+	tag, claimErr := results.Exec()
+	var state inbox.DeadMessage
+	err := results.QueryRow().Scan(&state.Number, &state.Blocking, &state.Replays)
+	if errors.Is(err, pgx.ErrNoRows) {
+		err = nil
 	}
-	err = cmp.Or(err, unread, results.Close())
-	return tag.RowsAffected() == 1, state, failed("inbox: claim", err)
+	if err := cmp.Or(claimErr, err, results.Close()); err != nil || tag.RowsAffected() == 0 {
+		return nil, err
+	}
+	return &state, nil
 }
 
 // ClaimSet implements inbox.Store.
