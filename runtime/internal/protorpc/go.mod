@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230011225-ddf82794b22f
+	github.com/outboxgen/outboxgen v0.0.0-20261230030339-6e87fb8f63bc
 	google.golang.org/protobuf v1.36.12
 )
 
