@@ -151,7 +151,7 @@ func TestCancelledHandlerCannotWriteThroughItsConnectionLater(t *testing.T) {
 	handle := func(_ context.Context, tx pgx.Tx, _ *outbox.Message) error {
 		conn = tx.Conn()
 		cancel()
-		return nil // to the store, this is like a handler that has been abandoned
+		return nil
 	}
 	_, err := consumer(s.store, inbox.Config{}, handle).Handle(ctx, message(1))
 	equal(t, "the delivery failed", err != nil, true)

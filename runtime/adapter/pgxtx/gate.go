@@ -51,7 +51,8 @@ func (g *gate) shut() <-chan struct{} {
 func (t *tx) reclaim() bool {
 	t.running = t.lent.shut()
 	inUse := t.running != nil || t.abandoned
-	if inUse {
+	// A cancelled handler may have left a goroutine that reaches the connection without the gate.
+	if inUse || t.unchecked && t.ctx.Err() != nil {
 		t.Interrupt(t.ctx)
 	}
 	return !inUse
