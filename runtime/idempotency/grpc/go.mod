@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230030339-6e87fb8f63bc
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230030339-6e87fb8f63bc
+	github.com/outboxgen/outboxgen v0.0.0-20261230032253-c4d7a1770475
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230032253-c4d7a1770475
 	google.golang.org/grpc v1.81.1
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230030339-6e87fb8f63bc
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230032253-c4d7a1770475
 )
 
 require (
