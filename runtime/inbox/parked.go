@@ -2,7 +2,7 @@ package inbox
 
 import (
 	"context"
-	"slices"
+	"errors"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
@@ -23,22 +23,44 @@ type deadView struct {
 	any bool
 }
 
-// staysParked reports whether m repeats a shared delivery that the consumer has parked. A message
-// that an operator has republished for this consumer does not. If a lookup fails, m is handled.
-func (i *Inbox[Tx]) staysParked(ctx context.Context, m *outbox.Message) bool {
-	return m.OnlyFor == "" && delivery.From(ctx).Shared && i.mayHaveDead(ctx) && i.isParked(ctx, m)
+var errStaysBlocked = errors.New("a command is changing the messages of the key")
+
+// checkRepeat looks for a dead message that m repeats. It reports true for a shared delivery that
+// the consumer has parked, unless an operator has republished the message for this consumer. It
+// returns an error for a blocked message whose key a command has reserved, because the command may
+// be about to discard the message. If the search fails, m is handled.
+func (i *Inbox[Tx]) checkRepeat(ctx context.Context, m *outbox.Message) (isParked bool, _ error) {
+	info := delivery.From(ctx)
+	staysParked := m.OnlyFor == "" && info.Shared
+	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
+		!i.isStored(ctx)
+	if !staysParked && !mayBeBlocked || !i.mayHaveDead(ctx) {
+		return false, nil
+	}
+	switch row := i.findRepeated(ctx, m); {
+	case row == nil:
+	case !row.Blocking && staysParked:
+		return true, nil
+	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
+		return false, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
+	}
+	return false, nil
 }
 
-// isParked is a separate function, because its large frame would grow every delivery's stack.
-func (i *Inbox[Tx]) isParked(ctx context.Context, m *outbox.Message) bool {
+// findRepeated returns the dead message that m repeats, or nil. It is a separate function, because
+// its large frame would grow every delivery's stack.
+func (i *Inbox[Tx]) findRepeated(ctx context.Context, m *outbox.Message) *DeadMessage {
 	filter := storage.Filter{IDs: []outbox.ID{m.ID}, Version: m.Version}
 	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{
 		Filter: Filter{Filter: filter, Consumer: i.consumer}, Limit: 1, Payloads: true,
 	})
 	offered := DeadMessage{Message: *m}
-	return slices.ContainsFunc(r.Messages, func(row DeadMessage) bool {
-		return !row.Blocking && row.RecordID() == m.RecordID() && !corrects(&offered, &row)
-	})
+	for _, row := range r.Messages {
+		if row.RecordID() == m.RecordID() && !corrects(&offered, &row) {
+			return &row
+		}
+	}
+	return nil
 }
 
 func (i *Inbox[Tx]) mayHaveDead(ctx context.Context) bool {

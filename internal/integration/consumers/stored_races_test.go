@@ -109,6 +109,23 @@ func TestFailingRetryDoesNotUndoPark(t *testing.T) {
 	s.runUntil(consumer(s.store, blocking, s.refusing("1")), "[2]", 1)
 }
 
+func TestRepeatOfABlockedMessageWaitsForACommand(t *testing.T) {
+	t.Parallel()
+	s, _ := racingSuite(t)
+	m, again := ofKey("k", 1)[0], inbox.ContextWithRedelivery(t.Context())
+	_, err := consumer(s.store, blocking, s.refusing("1")).Handle(t.Context(), m)
+	equal(t, "the message is blocked", errors.Is(err, inbox.ErrBlocked), true)
+	repaired, dead := consumer(s.store, blocking, s.book), s.dead(inbox.Filter{})
+	must(t, repaired.ReserveKeys(t.Context(), dead, true))
+	_, err = repaired.Handle(again, m)
+	equal(t, "the message stays blocked", errors.Is(err, inbox.ErrBlocked), true)
+	equal(t, "effects during the command", s.effects(), "[]")
+	must(t, repaired.ReserveKeys(t.Context(), dead, false))
+	_, err = repaired.Handle(again, m)
+	must(t, err)
+	equal(t, "effects afterwards", s.effects(), "[1]")
+}
+
 func TestCommandsDoNotCountMessagesThatADrainHasApplied(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"park --key k", "discard --waiting --key k"} {

@@ -191,7 +191,8 @@ func (p *Publisher) handle(ctx context.Context, h gated, m *outbox.Message, left
 // isEventsFault reports whether another event might have been applied.
 func isEventsFault(err error) bool {
 	var h *inbox.HandlerError
-	return !errors.As(err, &h) || h.Called || errors.Is(err, inbox.ErrUnknownVersion)
+	return !errors.As(err, &h) || h.Called || errors.Is(err, inbox.ErrUnknownVersion) ||
+		errors.Is(err, inbox.ErrBlocked)
 }
 
 func (p *Publisher) logFailure(ctx context.Context, m *outbox.Message, errs []error) {

@@ -209,6 +209,16 @@ func TestTheEndOfTheRelayIsNotTheEventsFault(t *testing.T) {
 	}
 }
 
+func TestAnEventThatStaysBlockedWithoutACallIsNoOutage(t *testing.T) {
+	t.Parallel()
+	err := newPublisher(func(context.Context, *outbox.Message) error {
+		return &inbox.HandlerError{Err: inbox.ErrBlocked}
+	}).Publish(t.Context(), &outbox.Message{})
+	if err == nil || errors.Is(err, outbox.ErrUnreachable) {
+		t.Errorf("got %v, want an error that holds only the event's key", err)
+	}
+}
+
 func TestOnlyTheEventsFaultCostsAnAttempt(t *testing.T) {
 	t.Parallel()
 	lost := errors.New("connection lost")
