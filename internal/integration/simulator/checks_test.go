@@ -27,6 +27,7 @@ func (w *world) invoke(
 	i := &invocation{event: e, record: m.RecordID()}
 	t := cmp.Or(w.open[tx], &transaction{time.Now(), map[outbox.ID]bool{}})
 	t.claims[i.record], e.published = true, m.ID
+	e.calledIn = versions(m.Version)
 	republished := m.OnlyFor != "" || i.record != m.ID
 	w.invocations = append(w.invocations, i)
 	w.log.Debug("handler", "event", e.n, "key", e.key, "version", m.Version)
@@ -127,7 +128,7 @@ func (w *world) holdsKey(e *event) bool {
 	if e.failures == 0 && !(e.unknown() && w.Unknown == "wait") {
 		return false
 	}
-	if e.running > 0 && !e.waited { // a command cancels only the handlers of stored messages
+	if e.running > 0 && !e.runsStored() { // a command cancels only the handlers of stored messages
 		return true
 	}
 	// The local transport retries an event after its delay, whatever has become of it in the inbox.
@@ -238,10 +239,14 @@ func (w *world) checkRetry(e *event) {
 	}
 }
 
+// runsStored reports whether a handler is running for a stored message of e. Without a key, one
+// version can come from the broker while another is waiting.
+func (e *event) runsStored() bool { return e.running > 0 && e.waited && e.storedIn&e.calledIn != 0 }
+
 // checkCancelled checks that the handler of a stored message ends soon after a command has parked
 // or discarded the message.
 func (w *world) checkCancelled(e *event) {
-	if b := e.ban; w.simulated && b != nil && e.waited && e.running > 0 && !e.repeats &&
+	if b := e.ban; w.simulated && b != nil && e.runsStored() && !e.repeats &&
 		!b.ended.IsZero() && time.Since(b.ended) > 2*tick {
 		w.fail("command", "the handler of %v still runs after %q", e, b.command)
 	}

@@ -71,6 +71,8 @@ type event struct {
 	ranAt    time.Time
 
 	waited    bool                // it has been a waiting or blocked message
+	storedIn  versions            // those that the inbox has listed
+	calledIn  versions            // that of its last invocation
 	left      bool                // it left its key's order, by being parked or a dead letter
 	rows      []inbox.DeadMessage // in the inbox's list
 	state     storage.State       // in the outbox, if inOutbox
@@ -182,6 +184,7 @@ func (w *world) observe(d *database) {
 				e.published = row.ID
 			}
 			e.left, e.waited = e.left || !row.Blocking, e.waited || row.Blocking
+			e.storedIn |= versions(row.Version)
 			w.checkCorrection(e, row)
 			w.noteReplaced(e, mine)
 		}
