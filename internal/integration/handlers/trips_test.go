@@ -109,7 +109,7 @@ func TestStoredMessageIsCheckedInTheRoundTripOfItsClaim(t *testing.T) {
 		for _, all := range seen.sql {
 			for _, sql := range all {
 				_, rest, _ := strings.Cut(sql, "ClaimFresh")
-				found = found || strings.Contains(rest, "ReadMessageStates")
+				found = found || strings.Contains(rest, "ReadMessageState ")
 			}
 		}
 		w.want("the check follows the claim in one round trip", found, true)

@@ -127,7 +127,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 		"ParkHeldMessages", "ReadHold", "ReadHorizon", "SetAttempts", "UpdateHold")
 	want = append(want, "BackdateWaitingMessage", "LockStoredMessage", "ReadMessageStates")
 	want = append(want, "BeginReplays", "DeleteHolds", "LeaseHolds", "ListAttempts",
-		"ListLoneMessages", "LockHolds", "LockReplays")
+		"ListLoneMessages", "LockHolds", "LockReplays", "ReadMessageState")
 	want = append(want, "DeleteProcess", "ExpireRelays", "ListProcesses", "SaveProcess")
 	want = append(want, "ReadStoreList", "SaveStoreList")
 	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")

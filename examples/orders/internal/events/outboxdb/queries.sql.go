@@ -3923,6 +3923,24 @@ func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLa
 	return items, nil
 }
 
+const ReadMessageState = `-- name: ReadMessageState :one
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = $1
+`
+
+type ReadMessageStateRow struct {
+	Number   int64
+	Blocking bool
+	Replays  int32
+}
+
+// PostgreSQL reuses this plan, whereas it plans ReadMessageStates again for each short list.
+func (q *Queries) ReadMessageState(ctx context.Context, number int64) (*ReadMessageStateRow, error) {
+	row := q.db.QueryRow(ctx, ReadMessageState, number)
+	var i ReadMessageStateRow
+	err := row.Scan(&i.Number, &i.Blocking, &i.Replays)
+	return &i, err
+}
+
 const ReadMessageStates = `-- name: ReadMessageStates :many
 SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = ANY ($1::bigint[])
 `

@@ -1042,6 +1042,10 @@ WHERE (consumer = @consumer::text AND (blocking AND replaying AND replays = 0)) 
 -- name: ReadMessageStates :many
 SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = ANY (@numbers::bigint[]);
 
+-- name: ReadMessageState :one
+-- PostgreSQL reuses this plan, whereas it plans ReadMessageStates again for each short list.
+SELECT d.number, d.blocking, d.replays FROM "inbox_dead" d WHERE d.number = @number;
+
 -- name: LockStoredMessage :exec
 UPDATE "inbox_dead" SET attempts = attempts WHERE number = @number;
 

@@ -291,7 +291,7 @@ func (s *Store) claimStored(
 	}
 	var batch pgx.Batch
 	batch.Queue(outboxdb.ClaimFresh, p.Consumer, toID(p.Event), service)
-	batch.Queue(outboxdb.ReadMessageStates, []int64{p.Stored})
+	batch.Queue(outboxdb.ReadMessageState, p.Stored)
 	results := tx.SendBatch(ctx, &batch)
 	tag, claimErr := results.Exec()
 	var state inbox.DeadMessage
