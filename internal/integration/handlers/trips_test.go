@@ -5,11 +5,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // trips is a pgx tracer that records each connection's round trips.
@@ -113,6 +116,36 @@ func TestStoredMessageIsCheckedInTheRoundTripOfItsClaim(t *testing.T) {
 			}
 		}
 		w.want("the check follows the claim in one round trip", found, true)
+	})
+}
+
+func TestStoreLeavesTheConnectionToAnAbandonedHandler(t *testing.T) {
+	t.Parallel()
+	engines["pgx"].create(t).run(t, "consumer", func(w *world) {
+		// After a failure, the store usually asks such a connection whether it reaches a standby.
+		const readOnly = "SET default_transaction_read_only = on"
+		short, cancel := context.WithCancel(w.Context())
+		defer cancel()
+		w.timeout, w.cancelSlow = time.Hour, time.Hour
+		w.wrappers = []inbox.Middleware{
+			func(_ context.Context, _ *outbox.Message, next func(context.Context) error) error {
+				return next(short)
+			},
+		}
+		seen, kept := w.trace(), make(chan *pgx.Conn, 1)
+		w.want("outcome", w.task()(func(t tx) error {
+			conn := t.raw.(pgx.Tx).Conn()
+			_, err := conn.Exec(w.Context(), readOnly)
+			kept <- conn
+			cancel()
+			<-w.Context().Done()
+			return err
+		}), failed)
+		seen.mu.Lock()
+		defer seen.mu.Unlock()
+		sent := seen.sql[<-kept]
+		w.want("the connection's last statement", sent[len(sent)-1], readOnly)
+		w.wrappers = nil
 	})
 }
 

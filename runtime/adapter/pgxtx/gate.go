@@ -50,13 +50,14 @@ func (g *gate) shut() <-chan struct{} {
 // connection. It then interrupts that call, and only release may use the transaction.
 func (t *tx) reclaim() bool {
 	t.running = t.lent.shut()
-	inUse := t.running != nil || t.abandoned
 	// A cancelled handler may have left a goroutine that reaches the connection without the gate.
-	if inUse || t.unchecked && t.ctx.Err() != nil {
+	if t.inUse() || t.unchecked && t.ctx.Err() != nil {
 		t.Interrupt(t.ctx)
 	}
-	return !inUse
+	return !t.inUse()
 }
+
+func (t *tx) inUse() bool { return t.running != nil || t.abandoned }
 
 // Interrupt uses only those parts of the connection that goroutines can share. A server does not
 // notice a closed socket until its statement ends, and a pooler then ignores the cancellation.

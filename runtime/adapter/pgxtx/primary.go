@@ -39,7 +39,7 @@ func (p *Pool) leaveIfReadOnly(ctx context.Context, conn *pgx.Conn) (readOnly bo
 
 // checkFailure follows the rollback. A handler may have replaced the driver's error.
 func (t *tx) checkFailure(err error, isHandler bool) error {
-	if err != nil && !t.passed && t.running == nil &&
+	if err != nil && !t.passed && !t.inUse() &&
 		(handlertx.IsReadOnly(err) || isHandler && announcesReadOnly(t.conn)) &&
 		t.pool.leaveIfReadOnly(t.ctx, t.conn) {
 		return handlertx.MarkReadOnly(err)
