@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/examples/metrics
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230033602-8ba59e81a0e9
+	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
 	github.com/prometheus/client_golang v1.25.0
 	go.opentelemetry.io/otel v1.44.0
 	go.opentelemetry.io/otel/metric v1.44.0

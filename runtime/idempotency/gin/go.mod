@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230033602-8ba59e81a0e9
+	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
 )
 
 require (

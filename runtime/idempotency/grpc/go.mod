@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230033602-8ba59e81a0e9
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230033602-8ba59e81a0e9
+	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230065300-4c5b60b14032
 	google.golang.org/grpc v1.81.1
 )
 

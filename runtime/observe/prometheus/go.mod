@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230033602-8ba59e81a0e9
+	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
 	github.com/prometheus/client_golang v1.25.0
 )
 
