@@ -140,7 +140,7 @@ func (r *request) readMessages(
 			v.State, v.Blocking, v.Actions = "queued", false, l.Actions[1:]
 		case waiting:
 			v.State, v.Blocking = operation.WaitingState(&m), m.Key != ""
-		case m.Replaying:
+		case operation.IsReplaying(&m):
 			v.State = "replaying"
 		}
 		rows = append(rows, v)

@@ -121,7 +121,7 @@ func messageNote(d *inbox.DeadMessage) string {
 	switch {
 	case d.Waiting():
 		return operation.WaitingState(d)
-	case d.Replaying:
+	case operation.IsReplaying(d):
 		return "replaying"
 	case d.Blocking:
 		return "blocks key"

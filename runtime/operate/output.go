@@ -163,7 +163,7 @@ func messageJSONOf(d *inbox.DeadMessage) messageJSON {
 		ID: d.ID, Consumer: d.Consumer, Type: d.TypeName(), Source: d.Source, Topic: d.Topic,
 		Key: d.Key, Number: d.Number, EnqueuedAt: timeJSON(d.CreatedAt),
 		DiedAt: timeJSON(d.DiedAt), Attempts: d.Attempts, Replays: d.Replays, Blocking: d.Blocking,
-		Replaying: d.Replaying && !d.Waiting(), Waiting: d.Waiting(), Error: d.Error,
+		Replaying: operation.IsReplaying(d) && !d.Waiting(), Waiting: d.Waiting(), Error: d.Error,
 	}
 }
 

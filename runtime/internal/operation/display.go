@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -107,4 +108,9 @@ func WaitingState(d *inbox.DeadMessage) string {
 // HasUnknownVersion reports whether the release that last tried d did not handle d's version.
 func HasUnknownVersion(d *inbox.DeadMessage) bool {
 	return strings.Contains(d.Error, inbox.ErrUnknownVersion.Error())
+}
+
+// IsReplaying reports whether d's replay has been requested or is under way.
+func IsReplaying(d *inbox.DeadMessage) bool {
+	return d.Replaying || d.Replays > 0 && replaymark.Parse(d.Error).Resumes()
 }
