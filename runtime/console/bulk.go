@@ -189,7 +189,7 @@ func (h *Handler) claim(a storage.Action, rows int) (bool, error) {
 func (h *Handler) apply(b bulk, c count, a storage.Action, rate int) {
 	a.ID = entryID(a.ID, entryProgress)
 	entry := operation.Entry{Store: h.store, Action: a}
-	next := b.Step(h.store, func(ctx context.Context) ([]operation.Row, error) {
+	next, keys := b.Step(h.store, func(ctx context.Context) ([]operation.Row, error) {
 		rows, err := b.rows(ctx, h.store, c.At)
 		if err != nil {
 			return nil, err
@@ -198,7 +198,7 @@ func (h *Handler) apply(b bulk, c count, a storage.Action, rate int) {
 	})
 	err := entry.Add(h.ctx, 0)
 	if err == nil {
-		err = entry.Run(h.ctx, next, rate, func() {})
+		err = entry.Run(h.ctx, next, keys, rate, func() {})
 	}
 	switch {
 	case err == nil && entry.Events >= c.Rows:

@@ -20,6 +20,7 @@ type change struct {
 	one, many, done string
 	count           func(context.Context) (int, error) // how many rows it concerns
 	next            operation.Step
+	keys            *operation.Keys // nil if next reserves none
 	// explain, if set, may say why the change concerns no row.
 	explain func(context.Context) string
 }
@@ -76,7 +77,7 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 	reported := time.Now()
 	for _, ch := range changes {
 		before := w.action.Events
-		err := w.action.Run(ctx, ch.next, w.rate, func() {
+		err := w.action.Run(ctx, ch.next, ch.keys, w.rate, func() {
 			if time.Since(reported) >= time.Second {
 				reported = time.Now()
 				fmt.Fprintf(c.Stderr, "%s: %d of %d done\n", c.command.name, w.action.Events, total)
@@ -148,8 +149,10 @@ func (c *call) changeOfSelected(ctx context.Context, s operation.Selection) chan
 		rows, err := selectAll()
 		return len(rows), err
 	}
-	next := op.Step(c.Store, func(context.Context) ([]operation.Row, error) { return selectAll() })
-	return change{one: op.Noun, many: op.Noun + "s", done: op.Done, count: count, next: next}
+	ch := change{one: op.Noun, many: op.Noun + "s", done: op.Done, count: count}
+	ch.next, ch.keys = op.Step(c.Store,
+		func(context.Context) ([]operation.Row, error) { return selectAll() })
+	return ch
 }
 
 // changeSize is how many rows are changed in one transaction.

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // The handler recovers, and every key becomes due, while a slow command is under way.
@@ -40,18 +41,18 @@ func TestCommandHoldsItsKeysUntilItEnds(t *testing.T) {
 						return err
 					}))
 				}
-				for n := range 100 {
+				for n := range 200 { // each key takes longer than a reservation lasts
 					post(keys[n%2])
 				}
 				w.Start()
 				eventually.Equal(w, "waiting messages",
-					func() int { return store.Int("SELECT count(*) FROM inbox_dead") }, 100)
+					func() int { return store.Int("SELECT count(*) FROM inbox_dead") }, 200)
 
 				var command sync.WaitGroup
 				command.Go(func() {
 					line := fmt.Sprint("inbox ", verb, " --waiting --all --rate 1")
 					w.Command(operate.ExitOK, line+" --write --reason test").
-						Has("100 .*messages were " + done)
+						Has("200 .*messages were " + done)
 				})
 				simulate.Pass(3 * time.Second)
 				fixed.Store(true)
@@ -65,6 +66,59 @@ func TestCommandHoldsItsKeysUntilItEnds(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestInterruptedParkLeavesKeysWholeAndFree(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store, r := w.Single(), readerOf(1)
+		r.failWith(errRates)
+		keys := []string{"a", "b"}
+		for _, key := range keys {
+			for n := range int64(5) {
+				enqueue(w, store, entry{key: key, N: n + 1}, 1)
+			}
+		}
+		w.Start(reading(r))
+		eventually.Equal(w, "listed messages", func() int { return deadMessages(store) }, 10)
+
+		w.Interrupt(2*time.Second, "inbox park --all --rate 1"+write).Has("stopped after 5 of 10")
+		r.failWith(nil)
+		w.Command(operate.ExitOK, "inbox replay --all"+write)
+		w.Command(operate.ExitOK, "inbox retry-now --all"+write)
+		simulate.Pass(15 * time.Second)
+		for _, key := range keys {
+			w.Want("effects of "+key, order(store, r.name, key), 12345)
+		}
+	})
+}
+
+func TestRunningReplayIsListedAsReplaying(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store := w.Single()
+		var fixed, began atomic.Bool
+		w.Before = func(context.Context, string, string) error {
+			if !fixed.Load() {
+				return outbox.Permanent(errRates)
+			}
+			began.Store(true)
+			simulate.Pass(2 * time.Second)
+			return nil
+		}
+		w.Must(store.Transact(w.Context(), func(tx *sql.Tx) error {
+			_, err := store.EnqueueChargeCreatedV1(w.Context(), tx,
+				events.ChargeCreatedV1{ChargeID: uuid.New()})
+			return err
+		}))
+		w.Start()
+		eventually.Equal(w, "listed messages", func() int { return deadMessages(store) }, 1)
+		fixed.Store(true)
+		w.Command(operate.ExitOK, "inbox replay --all"+write)
+		eventually.True(w, "the replay to begin", began.Load)
+		w.Command(operate.ExitOK, "inbox list --json").Has(`"replaying":true`)
+		w.Command(operate.ExitOK, "inbox list").Has(" replaying ")
+	})
 }
 
 // Discarding a parked version discards its event, so the waiting version must not run first.

@@ -150,12 +150,33 @@ func (w *World) Want(name string, got, want any) {
 // exits with the given code.
 func (w *World) Command(code int, line string, changes ...Change) Output {
 	w.Helper()
+	return w.command(w, code, line, changes)
+}
+
+// Interrupt runs an operator's command, and interrupts it after d as Ctrl-C does.
+func (w *World) Interrupt(d time.Duration, line string) Output {
+	w.Helper()
+	ctx, cancel := context.WithTimeout(w.Context(), d)
+	defer cancel()
+	return w.command(withContext{w, ctx}, operate.ExitFailed, line, nil)
+}
+
+// withContext replaces a test's context.
+type withContext struct {
+	testing.TB
+	ctx context.Context
+}
+
+func (t withContext) Context() context.Context { return t.ctx }
+
+func (w *World) command(t testing.TB, code int, line string, changes []Change) Output {
+	w.Helper()
 	config, closeStore := w.config(changes)
 	defer closeStore()
 	if config.Transport != nil {
 		defer func() { w.Must(config.Transport.Close()) }()
 	}
-	text, got := servicetest.Try(w, operate.Config{Service: config}, line)
+	text, got := servicetest.Try(t, operate.Config{Service: config}, line)
 	if got != code {
 		w.Fatalf("%s: got exit code %d, want %d:\n%s", line, got, code, text)
 	}

@@ -91,61 +91,92 @@ func sortByKey(rows []Row) {
 	})
 }
 
-// keyedChange is a change to messages that is under way.
-type keyedChange struct {
-	Change
+// Keys holds the reservations of a change that is under way. The zero value has none.
+type Keys struct {
+	change   Change
 	store    storage.Operator
 	rest     []Row
-	reserved map[messageKey]bool
+	reserved []messageKey // the first keys of rest
 	renewed  time.Time
 }
 
-// apply changes the next batch of rest.
-func (k *keyedChange) apply(ctx context.Context, batch []Row) (int, error) {
-	isMissing := func(row Row) bool { return row.key != messageKey{} && !k.reserved[row.key] }
-	if time.Since(k.renewed) > reserveInterval || slices.ContainsFunc(batch, isMissing) {
-		k.renewed = time.Now()
-		if err := k.reserve(ctx, k.nextKeys(len(batch)), true); err != nil {
-			return 0, err
-		}
+// apply changes the next batch of rest. If it fails, a handler may still be running for one of the
+// messages, so the batch's keys stay reserved until their reservations expire.
+func (k *Keys) apply(ctx context.Context, batch []Row) (n int, err error) {
+	keys := keysOf(batch, len(batch))
+	if time.Since(k.renewed) > reserveInterval || len(keys) > len(k.reserved) {
+		err = k.renew(ctx, len(keys))
+	} else {
+		err = k.reserve(ctx, keys, true) // another command may have released them
 	}
-	n, err := k.Apply(ctx, k.store, batch)
+	if err != nil {
+		return 0, err
+	}
+	n, err = k.change.Apply(ctx, k.store, batch)
 	k.rest = k.rest[len(batch):]
-	var finished []inbox.DeadMessage
-	for _, row := range batch {
-		if k.reserved[row.key] && (len(k.rest) == 0 || k.rest[0].key != row.key) {
-			finished = append(finished, row.key.message())
-			delete(k.reserved, row.key)
-		}
+	if err == nil && len(keys) > 0 && len(k.rest) > 0 && k.rest[0].key == keys[len(keys)-1] {
+		keys = keys[:len(keys)-1] // the next batch continues that key
 	}
+	k.reserved = k.reserved[len(keys):]
 	if err != nil {
 		return n, err
 	}
-	return n, k.reserve(ctx, finished, false)
+	return n, k.reserve(context.WithoutCancel(ctx), keys, false)
 }
 
-func (k *keyedChange) reserve(ctx context.Context, all []inbox.DeadMessage, reserved bool) error {
-	if len(all) == 0 {
+// renew reserves the first keys of rest: at least the given number, and at least maxReserved.
+func (k *Keys) renew(ctx context.Context, least int) error {
+	k.renewed, k.reserved = time.Now(), keysOf(k.rest, max(least, len(k.reserved), maxReserved))
+	return k.reserve(ctx, k.reserved, true)
+}
+
+// wait lets d pass, and renews the reservations meanwhile. It returns early if ctx ends.
+func (k *Keys) wait(ctx context.Context, d time.Duration) error {
+	for end := time.Now().Add(d); time.Until(end) > 0; {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(min(time.Until(end), time.Second)):
+		}
+		if time.Since(k.renewed) > reserveInterval {
+			if err := k.renew(ctx, 0); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+// release frees the keys that the change has not reached. If that fails, their reservations expire.
+func (k *Keys) release(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	defer cancel()
+	_ = k.reserve(ctx, k.reserved, false)
+}
+
+func (k *Keys) reserve(ctx context.Context, keys []messageKey, reserved bool) error {
+	if len(keys) == 0 {
 		return nil
 	}
-	if keys := keeperOf(k.store); keys != nil {
-		return keys.ReserveKeys(ctx, all, reserved)
+	var messages []inbox.DeadMessage
+	for _, key := range keys {
+		messages = append(messages, key.message())
+	}
+	if keeper := keeperOf(k.store); keeper != nil {
+		return keeper.ReserveKeys(ctx, messages, reserved)
 	}
 	return nil
 }
 
-// nextKeys records the first keys of rest as reserved, including those of a batch of the given
-// size. It returns a message for each.
-func (k *keyedChange) nextKeys(size int) (messages []inbox.DeadMessage) {
-	k.reserved = map[messageKey]bool{}
-	for n, row := range k.rest {
-		if n >= size && len(messages) >= maxReserved {
+// keysOf returns the first keys of rows that have been sorted by key.
+func keysOf(rows []Row, limit int) (keys []messageKey) {
+	for _, row := range rows {
+		if len(keys) == limit {
 			break
 		}
-		if row.key != (messageKey{}) && !k.reserved[row.key] {
-			k.reserved[row.key] = true
-			messages = append(messages, row.key.message())
+		if row.key != (messageKey{}) && (len(keys) == 0 || keys[len(keys)-1] != row.key) {
+			keys = append(keys, row.key)
 		}
 	}
-	return messages
+	return keys
 }

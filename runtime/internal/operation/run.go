@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,33 +66,41 @@ func inBatches[T any](
 	}
 }
 
-// Step returns a Step that applies the change to the rows that selectAll returns.
-func (c Change) Step(o storage.Operator, selectAll func(context.Context) ([]Row, error)) Step {
-	k := &keyedChange{Change: c, store: o}
+// Step returns a Step that applies the change to the rows that selectAll returns, and the keys
+// that it reserves meanwhile.
+func (c Change) Step(
+	o storage.Operator, selectAll func(context.Context) ([]Row, error),
+) (Step, *Keys) {
+	k := &Keys{change: c, store: o}
 	return inBatches(func(ctx context.Context) (_ []Row, err error) {
 		k.rest, err = selectAll(ctx)
 		sortRows(k.rest)
 		sortByKey(k.rest)
 		return k.rest, err
-	}, k.apply, wholeEvents)
+	}, k.apply, wholeUnits), k
 }
 
-// wholeEvents extends a batch of the first rows until it splits no event's versions. Rows of other
+// wholeUnits extends a batch of the first rows until it splits no event's versions, and no key that
+// fits in a batch. A replay of half of a key's messages would overtake the others. Rows of other
 // keys can lie between the versions, so it looks some way ahead.
-func wholeEvents(rows []Row, size int) int {
+func wholeUnits(rows []Row, size int) int {
 	const reach = 64
 	for next := size; next < min(len(rows), size+reach); next++ {
 		isSameEvent := func(r Row) bool { return r.Event == rows[next].Event }
-		if slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
+		isSameKey := rows[next].key != messageKey{} && rows[next].key == rows[size-1].key
+		if isSameKey && size < 2*BatchSize ||
+			slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
 			size = next + 1
 		}
 	}
 	return size
 }
 
-// Run calls next until no rows remain, changing at most rate rows a second unless rate is 0. After
-// each batch it updates the entry and calls progress.
-func (e *Entry) Run(ctx context.Context, next Step, rate int, progress func()) error {
+// Run calls next until no rows remain, changing at most rate rows a second on average unless rate
+// is 0. After each batch it updates the entry and calls progress. Keys may be nil.
+func (e *Entry) Run(ctx context.Context, next Step, keys *Keys, rate int, progress func()) error {
+	keys = cmp.Or(keys, new(Keys))
+	defer keys.release(ctx)
 	limit, began, before := BatchSize, time.Now(), e.Events
 	if rate > 0 {
 		limit = min(BatchSize, max(1, rate/4))
@@ -104,15 +113,17 @@ func (e *Entry) Run(ctx context.Context, next Step, rate int, progress func()) e
 		if err != nil {
 			return err
 		}
-		if progress(); rate > 0 {
+		progress()
+		var delay time.Duration
+		if rate > 0 {
 			due := time.Duration(e.Events-before) * time.Second / time.Duration(rate)
-			select {
-			case <-ctx.Done():
-			case <-time.After(due - time.Since(began)):
-			}
+			delay = due - time.Since(began)
 		}
-		if !more || ctx.Err() != nil {
-			return ctx.Err()
+		if !more { // the delay then only separates this change from the command's next one
+			return keys.wait(ctx, min(delay, time.Second))
+		}
+		if err := keys.wait(ctx, delay); err != nil {
+			return err
 		}
 	}
 }

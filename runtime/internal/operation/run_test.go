@@ -21,7 +21,7 @@ func batchesOf(t *testing.T, lastFirst bool, events ...byte) string {
 		batches = append(batches, column(batch, number))
 		return len(batch), nil
 	}}
-	next := c.Step(nil, func(context.Context) ([]Row, error) { return rows, nil })
+	next, _ := c.Step(nil, func(context.Context) ([]Row, error) { return rows, nil })
 	for more := true; more; {
 		var err error
 		if _, more, err = next(t.Context(), 2); err != nil {
@@ -41,5 +41,24 @@ func TestABatchHoldsAllVersionsOfAnEvent(t *testing.T) {
 func TestJobsAreCancelledFromTheLastToTheFirst(t *testing.T) {
 	if got, want := batchesOf(t, true, 'a', 'b', 'c'), "[[3 2] [1]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestABatchSplitsOnlyAKeyThatIsLargerThanABatch(t *testing.T) {
+	for _, c := range []struct{ first, second, limit, want int }{
+		{3, 3, 1, 3},
+		{3, 3, 3, 3},
+		{3, 3, 4, 6},
+		{BatchSize - 1, BatchSize, BatchSize, 2*BatchSize - 1},
+		{3 * BatchSize, 1, 1, 2 * BatchSize},
+	} {
+		rows := make([]Row, c.first+c.second)
+		for n := range rows {
+			rows[n].Event = outbox.ID{byte(n), byte(n >> 8)}
+			rows[n].key.key = fmt.Sprint(n < c.first)
+		}
+		if got := wholeUnits(rows, c.limit); got != c.want {
+			t.Errorf("%+v: got a batch of %d", c, got)
+		}
 	}
 }
