@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
+	github.com/outboxgen/outboxgen v0.0.0-20261230070651-9a01296b3d7f
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230065300-4c5b60b14032
+	github.com/outboxgen/outboxgen v0.0.0-20261230070651-9a01296b3d7f
 	google.golang.org/protobuf v1.36.12
 )
 
