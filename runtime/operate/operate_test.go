@@ -212,6 +212,19 @@ func TestAnInterruptedReplaySaysHowFarItCame(t *testing.T) {
 	w.contains(out, `"events":1`)
 }
 
+func TestAReplayThatIsInterruptedAfterItsLastBatchSucceeds(t *testing.T) {
+	w := newWorld(t)
+	w.kill(outboxtest.Event{Entity: "a", N: 1})
+	ctx, cancel := context.WithCancel(t.Context())
+	code := operate.Run(ctx, operate.Config{Store: interrupting{w.store, cancel}}, operate.Process{
+		Args:   strings.Fields("dead replay --all --rate 1 --write --reason test"),
+		Stdout: t.Output(), Stderr: t.Output(), User: "ada",
+	})
+	if code != operate.ExitOK {
+		t.Errorf("got exit code %d", code)
+	}
+}
+
 func TestPersonalDataIsShownOnlyIfThatIsRecorded(t *testing.T) {
 	w := newWorld(t)
 	id := w.kill(outboxtest.Event{Entity: "ada", N: 7})[0].String()

@@ -93,6 +93,41 @@ func TestInterruptedParkLeavesKeysWholeAndFree(t *testing.T) {
 	})
 }
 
+func TestSlowDiscardDoesNotCountWhatAReplayHasApplied(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store, key := w.Single(), uuid.New()
+		var fixed atomic.Bool
+		w.Before = func(context.Context, string, string) error {
+			if !fixed.Load() {
+				return outbox.Permanent(errRates)
+			}
+			simulate.Pass(50 * time.Millisecond)
+			return nil
+		}
+		for range 100 {
+			w.Must(store.Transact(w.Context(), func(tx *sql.Tx) error {
+				_, err := store.EnqueueChargeCreatedV1(w.Context(), tx,
+					events.ChargeCreatedV1{ChargeID: key})
+				return err
+			}))
+		}
+		w.Start()
+		eventually.Equal(w, "listed messages", func() int { return deadMessages(store) }, 100)
+
+		var command sync.WaitGroup
+		var output simulate.Output
+		command.Go(func() { output = w.Command(0, "inbox discard --all --rate 4"+write) })
+		simulate.Pass(time.Second)
+		fixed.Store(true)
+		w.Command(operate.ExitOK, "inbox replay --all"+write)
+		command.Wait()
+		simulate.Pass(15 * time.Second)
+		output.Has(fmt.Sprintf("^%d dead messages were discarded",
+			100-store.Int("SELECT count(*) FROM effect")))
+	})
+}
+
 func TestRunningReplayIsListedAsReplaying(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {
 		w.UseKafka()

@@ -42,13 +42,17 @@ func keyOf(m *inbox.DeadMessage) messageKey {
 	}
 }
 
-// discardCandidates selects the messages to discard. Discarding a parked message discards all the
-// versions of its event, so the message gets the key of any version that a consumer may still run.
 func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
 	rows, err := deadMessages(ctx, o, s)
-	if err != nil {
-		return rows, err
+	if err == nil {
+		_, err = addKeys(ctx, o, rows)
 	}
+	return rows, err
+}
+
+// addKeys gives a row without a key the key of any version of its event that a consumer may run,
+// because discarding a message discards all the versions. It returns the keys that it has added.
+func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messageKey, _ error) {
 	for batch := range slices.Chunk(rows, BatchSize) {
 		events, keys := map[int64]messageKey{}, map[messageKey]messageKey{}
 		s := Selection{Filter: storage.Filter{IDs: column(batch, id)}, MessageState: inbox.StateAny}
@@ -61,10 +65,12 @@ func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]
 			return nil, err
 		}
 		for n, row := range batch {
-			batch[n].key = cmp.Or(row.key, keys[events[row.Seq]])
+			if key := cmp.Or(row.key, keys[events[row.Seq]]); key != row.key {
+				batch[n].key, added = key, append(added, key)
+			}
 		}
 	}
-	return rows, nil
+	return slices.Compact(added), nil
 }
 
 func (k messageKey) message() inbox.DeadMessage {

@@ -120,7 +120,8 @@ func (e *Entry) Run(ctx context.Context, next Step, keys *Keys, rate int, progre
 			delay = due - time.Since(began)
 		}
 		if !more { // the delay then only separates this change from the command's next one
-			return keys.wait(ctx, min(delay, time.Second))
+			_ = keys.wait(ctx, min(delay, time.Second))
+			return nil
 		}
 		if err := keys.wait(ctx, delay); err != nil {
 			return err
