@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230070651-9a01296b3d7f
+	github.com/outboxgen/outboxgen v0.0.0-20261230071252-84440631dbce
 	google.golang.org/protobuf v1.36.12
 )
 
