@@ -144,7 +144,7 @@ func (w *world) arguments() map[string]any {
 		"Below": int32(3), "Replaying": true,
 		"WaitedUs": int64(1000), "ReadMessageStates": []int64{1, 2, 3},
 		"ReadMessageState": int64(1),
-		"After": int64(3000), "EventIds": dead, "RetentionUs": int64(1),
+		"After":            int64(3000), "EventIds": dead, "RetentionUs": int64(1),
 		"AddDeadMessage.Attempts": int32(1), "ReplayDeadMessages.Ids": dead,
 		"DiscardDeadMessages.Ids": dead, "EndOfChunk.After": firstHandled,
 		"ForgetEvents.After": firstHandled, "ForgetEvents.UpTo": lastHandled,
