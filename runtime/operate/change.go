@@ -80,7 +80,7 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 		err := w.action.Run(ctx, ch.next, ch.keys, w.rate, func() {
 			if time.Since(reported) >= time.Second {
 				reported = time.Now()
-				fmt.Fprintf(c.Stderr, "%s: %d of %d done\n", c.command.name, w.action.Events, total)
+				fmt.Fprintf(c.Stderr, "%d of %d\n", w.action.Events, total)
 			}
 		})
 		if err != nil {

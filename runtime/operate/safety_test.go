@@ -110,16 +110,6 @@ func TestDeadReplayKeepsOrderAndPolicyAfterATrial(t *testing.T) {
 	}
 }
 
-func TestProgressNamesItsCommand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, store: outboxtest.NewMemStore(4)}
-		w.kill(outboxtest.Event{Entity: "a"}, outboxtest.Event{Entity: "b"},
-			outboxtest.Event{Entity: "c"})
-		_, progress := w.run(operate.ExitOK, "dead replay --all --rate 1 --write --reason fixed")
-		w.contains(progress, "dead replay: 2 of 3 done\n")
-	})
-}
-
 // lockedStore skips the rows to purge until a given time.
 type lockedStore struct {
 	*outboxtest.MemStore

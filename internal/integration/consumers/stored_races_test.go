@@ -212,6 +212,8 @@ func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
 	s.command("retry-now --all")
 	var running sync.WaitGroup
 	started, gate := make(chan struct{}), make(chan struct{})
+	finish := sync.OnceFunc(func() { close(gate) })
+	defer finish()
 	stuck := consumer(s.store, inbox.Config{},
 		func(ctx context.Context, tx pgx.Tx, m *outbox.Message) error {
 			err := s.book(ctx, tx, m)
@@ -225,7 +227,7 @@ func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
 	eventually.Receive(t, "the retry", started)
 	equal(t, "count", s.command("park " + all[0].ID.String())[:1], "1")
 	s.runUntil(consumer(s.store, inbox.Config{}, s.book), "[2]", 1)
-	close(gate)
+	finish()
 	running.Wait()
 	equal(t, "effects", s.effects(), "[2]")
 }
