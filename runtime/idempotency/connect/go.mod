@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230071252-84440631dbce
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230071252-84440631dbce
+	github.com/outboxgen/outboxgen v0.0.0-20261230083859-a512df9361ad
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230083859-a512df9361ad
 )
 
 require (

@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230071252-84440631dbce
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230071252-84440631dbce
+	github.com/outboxgen/outboxgen v0.0.0-20261230083859-a512df9361ad
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230083859-a512df9361ad
 	google.golang.org/grpc v1.81.1
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230071252-84440631dbce
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230083859-a512df9361ad
 )
 
 require (
