@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"regexp"
@@ -36,8 +37,15 @@ type output struct {
 var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)
 
 // operate runs a command in a process of its own.
-func (w *world) operate(command string) (lines []output, err error) {
-	config := w.workload.config(nil)
+func (w *world) operate(command string) ([]output, error) {
+	return w.operateAs(w.t.Context(), nil, command)
+}
+
+// operateAs is operate with the connections of r, or those of the operator if r is nil.
+func (w *world) operateAs(
+	ctx context.Context, r *replica, command string,
+) (lines []output, err error) {
+	config := w.workload.config(r)
 	if config.Transport != nil {
 		defer func() { _ = config.Transport.Close() }()
 	}
@@ -49,7 +57,7 @@ func (w *world) operate(command string) (lines []output, err error) {
 	for _, arg := range shellWord.FindAllString(command+" --json", -1) {
 		p.Args = append(p.Args, strings.Trim(arg, `'"`))
 	}
-	code := operate.Run(w.t.Context(), operate.Config{Service: config}, p)
+	code := operate.Run(ctx, operate.Config{Service: config}, p)
 	w.log.Debug("command", "line", command, "output", stdout.String())
 	if code != operate.ExitOK {
 		return nil, fmt.Errorf("%s: exit code %d: %s", command, code, &stderr)
@@ -72,20 +80,28 @@ func (w *world) problems() []output {
 
 // change runs a command that writes, and returns the number of rows that it reports.
 func (w *world) change(command string) (rows int, ok bool) {
+	rows, err := w.changeAs(w.t.Context(), nil, command)
+	w.locked(func() { w.checkSucceeded(err) })
+	return rows, err == nil
+}
+
+// checkSucceeded checks the error of a command that writes. The caller holds w.mu.
+func (w *world) checkSucceeded(err error) {
+	// On a server, a command can lose a deadlock. After an upset, it can lack a running relay.
+	if err != nil && w.simulated && time.Now().After(w.calm) {
+		w.fail("command", "%v", err)
+	}
+}
+
+func (w *world) changeAs(ctx context.Context, r *replica, command string) (rows int, _ error) {
 	if w.Stores > 1 && !strings.Contains(command, "--store") {
 		command += " --all-stores"
 	}
-	lines, err := w.operate(command + " --write --reason simulation")
-	// On a server, a command can lose a deadlock. After an upset, it can lack a running relay.
-	w.locked(func() {
-		if err != nil && w.simulated && time.Now().After(w.calm) {
-			w.fail("command", "%v", err)
-		}
-	})
+	lines, err := w.operateAs(ctx, r, command+" --write --reason simulation")
 	for _, o := range lines {
 		rows += o.Events
 	}
-	return rows, err == nil
+	return rows, err
 }
 
 // selects reports whether the command can change the event, given where the event is now.
@@ -147,14 +163,18 @@ func (w *world) command(s step) {
 	}
 	began := time.Now()
 	// A command holds the key until it ends, so a slow one is no chance to apply what it selected.
-	if is("inbox discard") && w.simulated {
+	if is("inbox discard") && w.simulated && s.Commit == 0 {
 		for _, e := range selected {
 			e.ban = &ban{command: line, from: began.Add(time.Second)}
 		}
 	}
 	w.mu.Unlock()
 
-	reported, ok := w.change(line)
+	change := w.change
+	if s.Commit > 0 {
+		change = func(line string) (int, bool) { return w.interruptedChange(s, line) }
+	}
+	reported, ok := change(line)
 
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -170,10 +190,10 @@ func (w *world) command(s step) {
 		parked := len(e.rows) > 0 && !slices.ContainsFunc(e.rows,
 			func(row inbox.DeadMessage) bool { return row.Blocking || row.Replaying })
 		switch {
-		case !ok:
-			e.requested = 0
 		case is("inbox discard") && e.lane.unsure && len(e.rows) == 0:
 			e.discarded = !e.applied() // after --again, the inbox records another id
+		case !ok:
+			e.requested = 0
 		case is("inbox park") && parked && !e.repeats && !e.corrected && e.versions != both:
 			e.ban = &ban{line, now, now} // only a redelivery may apply a parked message
 		case is("inbox discard") && e.discarded && e.ban == nil:
@@ -183,6 +203,9 @@ func (w *world) command(s step) {
 			w.fail("command", "%q reported %d rows, but left %v as %v", line, reported, e, e.rows)
 		}
 		w.banRunning(e)
+	}
+	if is("inbox park") || is("inbox discard --waiting") {
+		w.checkWholeKeys(line, selected)
 	}
 	if ok && is("inbox park") {
 		w.checkParked(line, reported, scope)

@@ -60,9 +60,10 @@ type step struct {
 	Do       string
 	Key      string
 	Kind     string // of a job or an endpoint
-	With     string // a variation of a step with jobs, or how the broker refuses an event
+	With     string // a variation of a command or a step with jobs, or of a broker's refusal
 	N        int    // a number of events, or the index of a replica, store or listed message
 	Healthy  int    // the events before the one that has the fault
+	Commit   int    // of a command, before which the command is interrupted
 	Versions versions
 	Mixed    bool // every second event has other versions
 	Fault    string

@@ -38,6 +38,8 @@ type replica struct {
 	alive   context.Context // ends with a crash, after which nothing reaches a database or broker
 	crash   context.CancelFunc
 	gauges  sync.Map // from a metric's name and labels to its last measurement
+	// beforeCommit is set if the process is an operator's command, whose only fault is its crash.
+	beforeCommit func()
 }
 
 func (r *replica) Observe(m metrics.Measurement) {
@@ -157,7 +159,15 @@ func (w *world) config(r *replica) service.Config {
 // link returns the name under which a replica, or the operator if r is nil, opens a database.
 func (w *world) link(d *database, r *replica) (name string) {
 	l := &link{address: d.address}
-	if r != nil {
+	if r != nil && r.beforeCommit != nil {
+		never := func() bool { return false }
+		l.readOnly, l.rejects = never, never
+		l.down = func() bool { return r.alive.Err() != nil }
+		l.losesCommit = func() bool {
+			r.beforeCommit()
+			return false
+		}
+	} else if r != nil {
 		l.readOnly = d.readOnly.active
 		l.down = func() bool { return r.alive.Err() != nil || d.outage.active() && !l.readOnly() }
 		l.rejects = w.databaseRejects.active
