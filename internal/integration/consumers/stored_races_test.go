@@ -32,7 +32,7 @@ func racingSuite(t *testing.T) (*suite[pgx.Tx], *events.Store) {
 // overtaken is a store that lets other work run between a read and the write that depends on it.
 type overtaken struct {
 	*events.Store
-	afterList, beforeAdd func()
+	afterList, beforeAdd, beforeDiscard func()
 }
 
 func (o overtaken) ListDeadMessages(
@@ -51,6 +51,15 @@ func (o overtaken) AddDeadMessage(
 		o.beforeAdd()
 	}
 	return o.Store.AddDeadMessage(ctx, tx, p)
+}
+
+func (o overtaken) DiscardDeadMessages(
+	ctx context.Context, p inbox.DiscardDeadMessagesParams,
+) (inbox.DiscardDeadMessagesResult, error) {
+	if o.beforeDiscard != nil {
+		o.beforeDiscard()
+	}
+	return o.Store.DiscardDeadMessages(ctx, p)
 }
 
 func TestCorrectionThatIsStoredWithItsOriginalIsNotLost(t *testing.T) {
@@ -141,6 +150,23 @@ func TestCommandsDoNotCountMessagesThatADrainHasApplied(t *testing.T) {
 			t.Errorf("%s: got %q, want 3 messages", command, out)
 		}
 	}
+}
+
+func TestDiscardDoesNotCountAReplayThatOvertakesIt(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	all := ofKey("k", 1, 2, 3)
+	s.offer(all...)
+	s.command("park --all")
+	s.store = overtaken{Store: store, beforeDiscard: sync.OnceFunc(func() {
+		s.replay(all[0])
+		s.replay(all[1])
+		_, err := s.db.ExecContext(t.Context(), `INSERT INTO inbox (consumer, event_id)
+			SELECT consumer, event_id FROM inbox_dead WHERE event_id = $1`, all[0].ID)
+		must(t, err) // the first replay has committed, and its page has not ended
+	})}
+	equal(t, "result", s.command("discard --all"), "2 dead messages were discarded.\n")
+	equal(t, "stored messages", len(s.dead(inbox.Filter{State: inbox.StateAny})), 0)
 }
 
 // TestKeyWaitsForTheRetryOfAParkedMessage has a second replica look for work while the first one

@@ -273,6 +273,19 @@ func (s *suite[Tx]) testCommandReservesKeys() {
 	s.runUntil(i, "[1 2 3 4 5]", 0)
 }
 
+func (s *suite[Tx]) testDiscardSkipsReplays() {
+	all := ofKey("k", 1, 2)
+	s.offer(all...)
+	s.command("park --all")
+	s.replay(all[1])
+	r, err := s.store.DiscardDeadMessages(s.Context(), inbox.DiscardDeadMessagesParams{
+		Consumer: "books", IDs: []outbox.ID{all[0].ID, all[1].ID}, SkipReplays: true,
+	})
+	must(s.T, err)
+	equal(s.T, "discarded", r.Discarded, 1)
+	s.runUntil(consumer(s.store, parking, s.book), "[2]", 0)
+}
+
 func TestSlowReplayDelaysNoOtherKeyAndHasTheHandleTimeout(t *testing.T) {
 	t.Parallel()
 	pool, _ := openPostgreSQL(t, func(c *pgxpool.Config) { c.MaxConns = 12 })

@@ -56,6 +56,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"stored messages drain in sets":             (*suite[Tx]).testStoredSets,
 		"claim checks its row":                      (*suite[Tx]).testClaimChecksRow,
 		"command reserves its keys":                 (*suite[Tx]).testCommandReservesKeys,
+		"discard can skip replays":                  (*suite[Tx]).testDiscardSkipsReplays,
 
 		"lone messages share their statements": (*suite[Tx]).testLoneMessagesShareStatements,
 		"lone message gets a successor":        (*suite[Tx]).testLoneMessageGetsASuccessor,

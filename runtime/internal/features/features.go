@@ -13,6 +13,7 @@ import (
 type Store struct {
 	Catalogue Catalogue
 	Claims    Claims
+	Notices   Notices
 	Waiting   Waiting
 	WriteLock WriteLock
 }
@@ -23,6 +24,12 @@ type Catalogue interface{ DeclaredHandlers() binding.Set }
 // Claims reports whether a consumer has applied an event.
 type Claims interface {
 	Handled(context.Context, inboxstore.HandledParams) (inboxstore.HandledResult, error)
+}
+
+// Notices reads the records through which commands and replicas inform each other.
+type Notices interface {
+	ReadAttempts(
+		context.Context, inboxstore.ReadAttemptsParams) (inboxstore.ReadAttemptsResult, error)
 }
 
 // Waiting reads a consumer's waiting messages and replays.
@@ -37,6 +44,7 @@ type WriteLock interface{ IsLockKept(context.Context) bool }
 func Of(store any) (s Store) {
 	s.Catalogue, _ = store.(Catalogue)
 	s.Claims, _ = store.(Claims)
+	s.Notices, _ = store.(Notices)
 	s.Waiting, _ = store.(Waiting)
 	s.WriteLock, _ = store.(WriteLock)
 	return s

@@ -5,11 +5,9 @@ package operation
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/rescheduling"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -159,33 +157,6 @@ func replayMessages(ctx context.Context, o storage.Operator, rows []Row) (int, e
 	r, err := o.(inbox.Operator).ReplayDeadMessages(ctx,
 		inbox.ReplayDeadMessagesParams{Numbers: column(rows, number)})
 	return r.Replaying, err
-}
-
-// discardMessages first parks the messages that a consumer may be running. A discard has to wait
-// for a running handler, and parking cancels one that hangs.
-func discardMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-	// Another command may have replayed a parked message since it was selected.
-	active, keys := slices.Clone(rows), Keys{store: o}
-	replayed, err := addKeys(ctx, o, active)
-	if err == nil {
-		err = keys.reserve(ctx, replayed, true)
-	}
-	if err != nil {
-		return 0, err
-	}
-	active = slices.DeleteFunc(active, func(r Row) bool { return r.key == messageKey{} })
-	if len(active) > 0 {
-		_, err := parkMessages(ctx, o, active)
-		if err != nil && !errors.Is(err, storage.ErrUnsupported) && !handlertx.IsDenied(err) {
-			return 0, err
-		}
-	}
-	r, err := o.(inbox.Operator).DiscardDeadMessages(ctx,
-		inbox.DiscardDeadMessagesParams{Numbers: column(rows, number)})
-	if err != nil {
-		return r.Discarded, err
-	}
-	return r.Discarded, keys.reserve(context.WithoutCancel(ctx), replayed, false)
 }
 
 func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {

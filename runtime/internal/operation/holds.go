@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
@@ -15,6 +16,9 @@ var (
 	discardAndRelease = releasingKeys(discardMessages)
 	parkAndRelease    = releasingKeys(parkMessages)
 )
+
+// finishTimeout is how long a batch may continue after its command has been interrupted.
+const finishTimeout = 30 * time.Second
 
 // applyFunc is the type of Change.Apply.
 type applyFunc = func(context.Context, storage.Operator, []Row) (int, error)
@@ -28,9 +32,12 @@ type keeper interface {
 
 // releasingKeys extends a change that takes messages out of their holds, so that it deletes the
 // holds that it empties. A running consumer would do that too, but the messages' consumer may have
-// been stopped or removed.
+// been stopped or removed. If the command is interrupted, the batch is finished, because its keys
+// would otherwise have to stay reserved.
 func releasingKeys(apply applyFunc) applyFunc {
-	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
+	return func(command context.Context, o storage.Operator, rows []Row) (int, error) {
+		ctx, cancel := outlast(command, finishTimeout)
+		defer cancel()
 		keys := keeperOf(o)
 		if keys == nil {
 			return apply(ctx, o, rows)
@@ -49,6 +56,22 @@ func releasingKeys(apply applyFunc) applyFunc {
 	}
 }
 
+// outlast returns a context that ends some time after its parent.
+func outlast(parent context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
+	stop := context.AfterFunc(parent, func() {
+		select {
+		case <-time.After(d):
+			cancel()
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
 // keeperOf returns any inbox of a generated store, or nil if the store declares none.
 func keeperOf(o storage.Operator) keeper {
 	for _, c := range features.Of(o).Consumers() {
@@ -57,6 +80,52 @@ func keeperOf(o storage.Operator) keeper {
 		}
 	}
 	return nil
+}
+
+// discardMessages first parks the messages that a consumer may be running. A discard has to wait
+// for a running handler, and parking cancels one that hangs.
+//
+// Another command can replay a parked message at any time, and parked messages have no reservation.
+// The first round therefore skips replays, and a second one reserves their keys and parks them.
+func discardMessages(ctx context.Context, o storage.Operator, rows []Row) (discarded int, _ error) {
+	var replayed []messageKey
+	rows, keys := slices.Clone(rows), Keys{store: o}
+	for round := 1; round <= 2 && discarded < len(rows); round++ {
+		added, err := addKeys(ctx, o, rows)
+		if err == nil {
+			replayed = append(replayed, added...)
+			err = keys.reserve(ctx, added, true)
+		}
+		if err == nil {
+			err = parkActive(ctx, o, rows)
+		}
+		if err != nil {
+			return discarded, err
+		}
+		for some := range slices.Chunk(column(rows, number), 2*BatchSize) {
+			r, err := o.(inbox.Operator).DiscardDeadMessages(ctx,
+				inbox.DiscardDeadMessagesParams{Numbers: some, SkipReplays: round == 1})
+			discarded += r.Discarded
+			if err != nil {
+				return discarded, err
+			}
+		}
+	}
+	return discarded, keys.reserve(context.WithoutCancel(ctx), replayed, false)
+}
+
+// parkActive parks the rows that a consumer may run, if the store and the database's role can.
+func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
+	active := slices.DeleteFunc(slices.Clone(rows),
+		func(r Row) bool { return r.key == messageKey{} })
+	if len(active) == 0 {
+		return nil
+	}
+	_, err := parkMessages(ctx, o, active)
+	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
+		return nil
+	}
+	return err
 }
 
 // parkMessages parks messages, and waits for the handlers that were running for them. It deletes
@@ -129,27 +198,27 @@ func awaitHandler(ctx context.Context, o storage.Operator, m inbox.DeadMessage) 
 func messagesOf(
 	ctx context.Context, o inbox.Operator, rows []Row,
 ) (all []inbox.DeadMessage, _ error) {
-	if len(rows) == 0 {
-		return nil, nil
-	}
-	numbers := column(rows, number)
-	slices.Sort(numbers)
-	p := inbox.ListDeadMessagesParams{
-		Filter: inbox.Filter{Filter: storage.Filter{IDs: column(rows, id)}, State: inbox.StateAny},
-		After:  numbers[0] - 1, Limit: len(rows),
-	}
-	for {
-		page, err := o.ListDeadMessages(ctx, p)
-		for _, m := range page.Messages {
-			p.After = m.Number
-			if _, selected := slices.BinarySearch(numbers, m.Number); selected {
-				all = append(all, m)
+	rows = slices.Clone(rows)
+	sortRows(rows)
+	for some := range slices.Chunk(rows, BatchSize) { // MySQL limits the length of a filter
+		numbers := column(some, number)
+		p := inbox.ListDeadMessagesParams{After: numbers[0] - 1, Limit: len(some)}
+		p.Filter.IDs, p.Filter.State = column(some, id), inbox.StateAny
+		for more := true; more; {
+			page, err := o.ListDeadMessages(ctx, p)
+			if err != nil {
+				return nil, err
 			}
-		}
-		if err != nil || len(page.Messages) < p.Limit || p.After >= numbers[len(numbers)-1] {
-			return all, err
+			for _, m := range page.Messages {
+				p.After = m.Number
+				if _, selected := slices.BinarySearch(numbers, m.Number); selected {
+					all = append(all, m)
+				}
+			}
+			more = len(page.Messages) == p.Limit && p.After < numbers[len(numbers)-1]
 		}
 	}
+	return all, nil
 }
 
 // withOtherVersions returns the numbers of the rows, and of those other versions of their events

@@ -13,8 +13,8 @@ import (
 
 // Parking or discarding a message lets its key continue. The key must not continue while a handler
 // can still commit that message, or while the command has yet to change others. A command therefore
-// reserves the keys. It also changes each key's messages from the last to the first, which protects
-// them from releases that know no reservations.
+// reserves the keys. It also parks each key's messages in one transaction, which protects them from
+// releases that know no reservations.
 
 const (
 	// maxReserved is how many keys a command reserves, unless its next batch has more.
@@ -120,9 +120,6 @@ func (k *Keys) apply(ctx context.Context, batch []Row) (n int, err error) {
 	}
 	n, err = k.change.Apply(ctx, k.store, batch)
 	k.rest = k.rest[len(batch):]
-	if err == nil && len(keys) > 0 && len(k.rest) > 0 && k.rest[0].key == keys[len(keys)-1] {
-		keys = keys[:len(keys)-1] // the next batch continues that key
-	}
 	k.reserved = k.reserved[len(keys):]
 	if err != nil {
 		return n, err

@@ -80,16 +80,15 @@ func (c Change) Step(
 	}, k.apply, wholeUnits), k
 }
 
-// wholeUnits extends a batch of the first rows until it splits no event's versions, and no key that
-// fits in a batch. A replay of half of a key's messages would overtake the others. Rows of other
-// keys can lie between the versions, so it looks some way ahead.
+// wholeUnits extends a batch of the first rows until it splits no event's versions and no key. If
+// a command ended after parking half of a key's messages, their replay would overtake the others.
+// Rows of other keys can lie between the versions, so it looks some way ahead.
 func wholeUnits(rows []Row, size int) int {
 	const reach = 64
 	for next := size; next < min(len(rows), size+reach); next++ {
 		isSameEvent := func(r Row) bool { return r.Event == rows[next].Event }
 		isSameKey := rows[next].key != messageKey{} && rows[next].key == rows[size-1].key
-		if isSameKey && size < 2*BatchSize ||
-			slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
+		if isSameKey || slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
 			size = next + 1
 		}
 	}

@@ -44,13 +44,13 @@ func TestJobsAreCancelledFromTheLastToTheFirst(t *testing.T) {
 	}
 }
 
-func TestABatchSplitsOnlyAKeyThatIsLargerThanABatch(t *testing.T) {
+func TestABatchSplitsNoKey(t *testing.T) {
 	for _, c := range []struct{ first, second, limit, want int }{
 		{3, 3, 1, 3},
 		{3, 3, 3, 3},
 		{3, 3, 4, 6},
 		{BatchSize - 1, BatchSize, BatchSize, 2*BatchSize - 1},
-		{3 * BatchSize, 1, 1, 2 * BatchSize},
+		{3 * BatchSize, 1, 1, 3 * BatchSize},
 	} {
 		rows := make([]Row, c.first+c.second)
 		for n := range rows {

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -31,6 +33,7 @@ type Consumer struct {
 
 	refusing     bool // see StoresReport.Refusing
 	lacksVersion bool // the consumer knows no version of the oldest waiting event
+	isReserved   bool // a command has reserved the key of that event
 }
 
 // DeadMessages counts the messages that consumers gave up on.
@@ -140,7 +143,23 @@ func (c *Consumer) readMessages(
 	}
 	first, err := firstMessage(ctx, store, f)
 	c.Waiting.Error, c.lacksVersion = messageError(first), operation.HasUnknownVersion(first)
+	c.isReserved = isReserved(ctx, store, first)
 	return err
+}
+
+// reservedKey explains the wait of a message whose key is reserved.
+const reservedKey = "a key that inbox park or discard is changing, which continues " +
+	"when the command ends, or within a minute if it was killed"
+
+// isReserved reports whether a command has reserved d's key. The answer only explains a wait, so it
+// is false if the database cannot say.
+func isReserved(ctx context.Context, store inbox.Operator, d *inbox.DeadMessage) bool {
+	notices := features.Of(store).Notices
+	if notices == nil {
+		return false
+	}
+	r, err := notices.ReadAttempts(ctx, presence.Reservation(d))
+	return err == nil && presence.IsReserved(r)
 }
 
 // firstMessage returns the oldest message that matches f, or an empty one. Among the versions of an

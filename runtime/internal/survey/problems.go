@@ -200,7 +200,9 @@ func (c Consumer) problems() []Problem {
 	}
 	if c.Waiting.Count > 0 {
 		reason := c.Waiting.describe("waiting messages") + note
-		if c.lacksVersion && !c.removed {
+		if c.isReserved {
+			reason += "; the oldest has " + reservedKey
+		} else if c.lacksVersion && !c.removed {
 			reason += "; first deploy a release that handles its version, or use inbox park"
 		}
 		all = append(all, Problem{

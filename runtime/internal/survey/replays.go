@@ -2,7 +2,6 @@ package survey
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
@@ -17,6 +16,8 @@ type PendingReplay struct {
 	ID    outbox.ID
 	Type  string
 	Cause *inbox.DeadMessage // the earlier replay that holds it back, if any
+
+	isReserved bool
 }
 
 // These bound the messages that are read, with their payloads, and the keys that are reported.
@@ -36,6 +37,7 @@ func pendingReplays(
 				continue
 			}
 			pending := PendingReplay{ID: d.ID, Type: d.TypeName()}
+			pending.isReserved = isReserved(ctx, store, &d)
 			pending.Cause, err = earlierReplay(ctx, store, d)
 			all, seen[d.Key] = append(all, pending), true
 		}
@@ -108,9 +110,12 @@ func (c Consumer) replayProblems() (all []Problem) {
 		return all
 	}
 	next := c.Replays[0]
+	reason := "needs a running release that handles " + next.Type
+	if next.isReserved {
+		reason = "has " + reservedKey
+	}
 	return []Problem{{
-		Reason: fmt.Sprintf("replays are pending; the next needs a running release that handles %s",
-			next.Type),
+		Reason:  "replays are pending; the next " + reason,
 		Command: "inbox show " + next.ID.String(), Page: "event?id=" + next.ID.String(),
 	}}
 }

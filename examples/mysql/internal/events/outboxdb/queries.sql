@@ -582,14 +582,15 @@ WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND versio
 
 -- name: CountDeadAsHandled :exec
 -- Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
+-- The lock makes DiscardDeadMessages find the same rows.
 INSERT INTO `inbox` (consumer, event_id)
 SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
 FROM `inbox_dead` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
-WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers)))
+WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers))) AND (d.replays = 0 OR CAST(sqlc.arg(skip_replays) AS SIGNED) = 0) FOR UPDATE
 ON DUPLICATE KEY UPDATE handled_at = handled_at;
 
 -- name: DiscardDeadMessages :execrows
-DELETE d FROM `inbox_dead` d WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers)));
+DELETE d FROM `inbox_dead` d WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers))) AND (d.replays = 0 OR CAST(sqlc.arg(skip_replays) AS SIGNED) = 0);
 
 -- name: ClaimUnheld :execrows
 -- Claims a new event, unless its key is held. No row is inconclusive.

@@ -562,17 +562,19 @@ const countDeadAsHandled = `-- name: CountDeadAsHandled :exec
 INSERT INTO ` + "`" + `inbox` + "`" + ` (consumer, event_id)
 SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
 FROM ` + "`" + `inbox_dead` + "`" + ` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
-WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?))
+WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?)) AND (d.replays = 0 OR CAST(? AS SIGNED) = 0) FOR UPDATE
 ON DUPLICATE KEY UPDATE handled_at = handled_at
 `
 
 type CountDeadAsHandledParams struct {
-	Consumer string
-	Ids      [][]byte
-	Numbers  []int64
+	Consumer    string
+	Ids         [][]byte
+	Numbers     []int64
+	SkipReplays int64
 }
 
 // Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
+// The lock makes DiscardDeadMessages find the same rows.
 func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandledParams) error {
 	query := countDeadAsHandled
 	var queryParams []interface{}
@@ -593,6 +595,7 @@ func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandled
 	} else {
 		query = strings.Replace(query, "/*SLICE:numbers*/?", "NULL", 1)
 	}
+	queryParams = append(queryParams, arg.SkipReplays)
 	_, err := q.db.ExecContext(ctx, query, queryParams...)
 	return err
 }
@@ -1228,13 +1231,14 @@ func (q *Queries) DiscardDead(ctx context.Context, arg DiscardDeadParams) (int64
 }
 
 const discardDeadMessages = `-- name: DiscardDeadMessages :execrows
-DELETE d FROM ` + "`" + `inbox_dead` + "`" + ` d WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?))
+DELETE d FROM ` + "`" + `inbox_dead` + "`" + ` d WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?)) AND (d.replays = 0 OR CAST(? AS SIGNED) = 0)
 `
 
 type DiscardDeadMessagesParams struct {
-	Consumer string
-	Ids      [][]byte
-	Numbers  []int64
+	Consumer    string
+	Ids         [][]byte
+	Numbers     []int64
+	SkipReplays int64
 }
 
 func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessagesParams) (int64, error) {
@@ -1257,6 +1261,7 @@ func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessag
 	} else {
 		query = strings.Replace(query, "/*SLICE:numbers*/?", "NULL", 1)
 	}
+	queryParams = append(queryParams, arg.SkipReplays)
 	result, err := q.db.ExecContext(ctx, query, queryParams...)
 	if err != nil {
 		return 0, err

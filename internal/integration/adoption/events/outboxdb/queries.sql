@@ -1037,7 +1037,7 @@ WHERE consumer = @consumer AND event_id = @event_id AND version = @version AND r
 WITH discarded AS (
     DELETE FROM "inbox_dead" WHERE number = ANY (ARRAY(
     SELECT n.number FROM "inbox_dead" n WHERE n.consumer = @consumer::text AND n.event_id = ANY ((@ids::text[])::uuid[])
-    UNION ALL SELECT unnest(@numbers::bigint[])))
+    UNION ALL SELECT unnest(@numbers::bigint[]))) AND (replays = 0 OR NOT @skip_replays::boolean)
     RETURNING consumer, event_id, replay_id
 ), handled AS (
     INSERT INTO "inbox" (consumer, event_id)

@@ -1065,7 +1065,7 @@ const DiscardDeadMessages = `-- name: DiscardDeadMessages :many
 WITH discarded AS (
     DELETE FROM "inbox_dead" WHERE number = ANY (ARRAY(
     SELECT n.number FROM "inbox_dead" n WHERE n.consumer = $1::text AND n.event_id = ANY (($2::text[])::uuid[])
-    UNION ALL SELECT unnest($3::bigint[])))
+    UNION ALL SELECT unnest($3::bigint[]))) AND (replays = 0 OR NOT $4::boolean)
     RETURNING consumer, event_id, replay_id
 ), handled AS (
     INSERT INTO "inbox" (consumer, event_id)
@@ -1076,14 +1076,20 @@ SELECT discarded.event_id FROM discarded
 `
 
 type DiscardDeadMessagesParams struct {
-	Consumer string
-	Ids      []string
-	Numbers  []int64
+	Consumer    string
+	Ids         []string
+	Numbers     []int64
+	SkipReplays bool
 }
 
 // Deletes dead messages and records their events as handled, and also their replays.
 func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessagesParams) ([]pgtype.UUID, error) {
-	rows, err := q.db.Query(ctx, DiscardDeadMessages, arg.Consumer, arg.Ids, arg.Numbers)
+	rows, err := q.db.Query(ctx, DiscardDeadMessages,
+		arg.Consumer,
+		arg.Ids,
+		arg.Numbers,
+		arg.SkipReplays,
+	)
 	if err != nil {
 		return nil, err
 	}

@@ -724,14 +724,14 @@ FROM "inbox_dead" CROSS JOIN json_each('[1, 2]') AS pass
 WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(@consumer AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
-    UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m)
+    UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND (replays = 0 OR CAST(@skip_replays AS INTEGER) = 0)
 ON CONFLICT DO NOTHING;
 
 -- name: DiscardDeadMessages :execrows
 DELETE FROM "inbox_dead" WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(@consumer AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
-    UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
+    UNION ALL SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND (replays = 0 OR CAST(@skip_replays AS INTEGER) = 0);
 
 -- name: ClaimUnheld :execrows
 -- Claims a new event, unless its key is held. No row is inconclusive.

@@ -552,19 +552,25 @@ FROM "inbox_dead" CROSS JOIN json_each('[1, 2]') AS pass
 WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(?1 AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i)
-    UNION ALL SELECT m.value FROM json_each(CAST(?3 AS TEXT)) AS m)
+    UNION ALL SELECT m.value FROM json_each(CAST(?3 AS TEXT)) AS m) AND (replays = 0 OR CAST(?4 AS INTEGER) = 0)
 ON CONFLICT DO NOTHING
 `
 
 type CountDeadAsHandledParams struct {
-	Consumer string
-	Ids      string
-	Numbers  string
+	Consumer    string
+	Ids         string
+	Numbers     string
+	SkipReplays int64
 }
 
 // Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
 func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandledParams) error {
-	_, err := q.db.ExecContext(ctx, countDeadAsHandled, arg.Consumer, arg.Ids, arg.Numbers)
+	_, err := q.db.ExecContext(ctx, countDeadAsHandled,
+		arg.Consumer,
+		arg.Ids,
+		arg.Numbers,
+		arg.SkipReplays,
+	)
 	return err
 }
 
@@ -1025,17 +1031,23 @@ const discardDeadMessages = `-- name: DiscardDeadMessages :execrows
 DELETE FROM "inbox_dead" WHERE number IN (
     SELECT n.number FROM "inbox_dead" n
     WHERE n.consumer = CAST(?1 AS TEXT) AND n.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i)
-    UNION ALL SELECT m.value FROM json_each(CAST(?3 AS TEXT)) AS m)
+    UNION ALL SELECT m.value FROM json_each(CAST(?3 AS TEXT)) AS m) AND (replays = 0 OR CAST(?4 AS INTEGER) = 0)
 `
 
 type DiscardDeadMessagesParams struct {
-	Consumer string
-	Ids      string
-	Numbers  string
+	Consumer    string
+	Ids         string
+	Numbers     string
+	SkipReplays int64
 }
 
 func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessagesParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, discardDeadMessages, arg.Consumer, arg.Ids, arg.Numbers)
+	result, err := q.db.ExecContext(ctx, discardDeadMessages,
+		arg.Consumer,
+		arg.Ids,
+		arg.Numbers,
+		arg.SkipReplays,
+	)
 	if err != nil {
 		return 0, err
 	}

@@ -146,6 +146,7 @@ func (s *Store) DiscardDeadMessages(
 ) (inbox.DiscardDeadMessagesResult, error) {
 	n, err := change(ctx, s, discardDeadMessages, outboxdb.DiscardDeadMessagesParams{
 		Consumer: p.Consumer, Ids: toIDs(p.IDs), Numbers: toList(p.Numbers),
+		SkipReplays: toBool(p.SkipReplays),
 	})
 	return inbox.DiscardDeadMessagesResult{Discarded: affected(n)},
 		failed("inbox: discard dead messages", err)

@@ -1,0 +1,91 @@
+package consumers_test
+
+import (
+	"context"
+	"database/sql"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/fixtures"
+	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/operate"
+)
+
+func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	all := ofKey("k", 1, 2)
+	s.offer(all...)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var output strings.Builder
+	operate.Run(ctx, operate.Config{Store: overtaken{Store: store, beforeDiscard: interrupt}},
+		operate.Process{
+			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
+			Stdout: &output, Stderr: io.Discard, User: "test",
+		})
+	equal(t, "result", output.String(), "1 waiting message was discarded.\n")
+	equal(t, "a key is reserved", strings.Contains(s.status(), reservedKey), false)
+	s.runUntil(consumer(store, inbox.Config{}, s.book), "[2]", 0)
+}
+
+const reservedKey = "has a key that inbox park or discard is changing"
+
+func (s *suite[Tx]) status() string {
+	var output strings.Builder
+	operate.Run(s.Context(), operate.Config{Store: s.store.(operate.Store)},
+		operate.Process{Args: []string{"status"}, Stdout: &output, Stderr: &output})
+	return output.String()
+}
+
+func TestStatusNamesTheReservationOfAKilledCommand(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	s.offer(ofKey("replayed", 1)...)
+	s.command("park --all")
+	s.command("replay --all")
+	s.offer(ofKey("waiting", 2)...)
+	all := s.dead(inbox.Filter{State: inbox.StateAny})
+	must(t, consumer(store, parking, s.book).ReserveKeys(t.Context(), all, true))
+	for _, want := range []string{"the oldest " + reservedKey, "the next " + reservedKey} {
+		if got := s.status(); !strings.Contains(got, want) {
+			t.Errorf("status lacks %q:\n%s", want, got)
+		}
+	}
+	execute(t, s.db, "UPDATE inbox_attempt SET failed_at = failed_at - "+s.month)
+	equal(t, "a key is reserved", strings.Contains(s.status(), reservedKey), false)
+}
+
+// parkSpy records how many messages each transaction parks.
+type parkSpy struct {
+	*events.Store
+	parked []int
+}
+
+func (s *parkSpy) ParkWaitingMessages(
+	ctx context.Context, p inbox.WaitingMessagesParams,
+) (inbox.WaitingMessagesResult, error) {
+	r, err := s.Store.ParkWaitingMessages(ctx, p)
+	s.parked = append(s.parked, r.Changed)
+	return r, err
+}
+
+// The key has more messages than a statement can have parameters.
+func TestMySQLParksALargeKeyInOneTransaction(t *testing.T) {
+	t.Parallel()
+	db := mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t)
+	store := &parkSpy{Store: events.NewStore(db)}
+	s := &suite[*sql.Tx]{T: t, store: store, db: db}
+	s.offer(ofKey("k", 1)...)
+	const columns = "consumer, type, version, source, topic, `key`, payload, content_type, " +
+		"headers, created_at, attempts, last_error, blocking, replaying"
+	for range 16 {
+		execute(t, db, "INSERT INTO inbox_dead (event_id, "+columns+") "+
+			"SELECT RANDOM_BYTES(16), "+columns+" FROM inbox_dead")
+	}
+	equal(t, "result", s.command("park --key k"), "65536 messages were parked.\n")
+	equal(t, "transactions", store.parked, "[65536]")
+}
