@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230083859-a512df9361ad
+	github.com/outboxgen/outboxgen v0.0.0-20261230094709-76092e865397
 	google.golang.org/protobuf v1.36.12
 )
 

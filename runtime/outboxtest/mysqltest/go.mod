@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230083859-a512df9361ad
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230094709-76092e865397
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261230083859-a512df9361ad
+require github.com/outboxgen/outboxgen v0.0.0-20261230094709-76092e865397
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
