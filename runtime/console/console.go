@@ -98,7 +98,8 @@ func withoutStore(config Config) (*Handler, error) {
 	return h, nil
 }
 
-// Close stops running queries and bulk actions, and waits until their progress is recorded.
+// Close stops running queries and bulk actions, and waits until their progress is recorded. The
+// current batch of a park or discard may first take up to 20 seconds to finish.
 func (h *Handler) Close() {
 	if h.close(); h.directory != nil {
 		h.directory.close()

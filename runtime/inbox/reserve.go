@@ -34,7 +34,7 @@ func (i *Inbox[Tx]) ReserveKeys(ctx context.Context, messages []DeadMessage, res
 			Options: brief, Run: func(tx Tx) error { return i.reserve(ctx, tx, some, reserved) },
 		})
 		if presence.IsUnavailable(err) {
-			return nil // the command relies on parking each key in one transaction
+			return nil // the command relies on changing each key's first message last
 		} else if err != nil {
 			return fmt.Errorf("inbox: reserve keys: %w", err)
 		}

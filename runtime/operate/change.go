@@ -77,6 +77,9 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 	reported := time.Now()
 	for _, ch := range changes {
 		before := w.action.Events
+		if ch.keys != nil {
+			ch.next = c.explainingDelay(ch.next)
+		}
 		err := w.action.Run(ctx, ch.next, ch.keys, w.rate, func() {
 			if time.Since(reported) >= time.Second {
 				reported = time.Now()
@@ -93,6 +96,27 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 		}
 	}
 	return nil
+}
+
+// explainingDelay extends a step, so that it says why an interrupted command has not ended yet.
+func (c *call) explainingDelay(next operation.Step) operation.Step {
+	return func(ctx context.Context, limit int) (int, bool, error) {
+		done, printed := make(chan struct{}), make(chan struct{})
+		stop := context.AfterFunc(ctx, func() {
+			defer close(printed)
+			select {
+			case <-done:
+			case <-time.After(time.Second):
+				fmt.Fprintln(c.Stderr, "Finishing the current batch, so that its keys continue.")
+			}
+		})
+		n, more, err := next(ctx, limit)
+		close(done)
+		if !stop() {
+			<-printed
+		}
+		return n, more, err
+	}
 }
 
 // windowAdvice warns that a repeated --newer would miss the oldest events.

@@ -29,6 +29,8 @@ type Row struct {
 	key messageKey // set if changing the row could let later messages of its key run
 	// lastFirst is set for a job whose cancellation would let later jobs of its key run.
 	lastFirst bool
+	// isDiscarded is set if the change deletes the row, which leaves nothing for a replay.
+	isDiscarded bool
 }
 
 // sortRows puts rows in the order in which to change them. The store lists dead letters by time

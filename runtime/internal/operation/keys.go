@@ -3,7 +3,10 @@ package operation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"sync"
+
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -13,8 +16,8 @@ import (
 
 // Parking or discarding a message lets its key continue. The key must not continue while a handler
 // can still commit that message, or while the command has yet to change others. A command therefore
-// reserves the keys. It also parks each key's messages in one transaction, which protects them from
-// releases that know no reservations.
+// reserves the keys. It also changes each key's messages together, or else from the last to the
+// first, which protects them from releases that know no reservations.
 
 const (
 	// maxReserved is how many keys a command reserves, unless its next batch has more.
@@ -46,6 +49,9 @@ func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]
 	rows, err := deadMessages(ctx, o, s)
 	if err == nil {
 		_, err = addKeys(ctx, o, rows)
+	}
+	for n := range rows {
+		rows[n].isDiscarded = true
 	}
 	return rows, err
 }
@@ -118,13 +124,37 @@ func (k *Keys) apply(ctx context.Context, batch []Row) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
+	stop := k.keepRenewing(ctx)
 	n, err = k.change.Apply(ctx, k.store, batch)
+	stop()
+	if errors.As(err, new(notBegun)) {
+		return 0, err
+	}
 	k.rest = k.rest[len(batch):]
+	if err == nil && len(keys) > 0 && len(k.rest) > 0 && k.rest[0].key == keys[len(keys)-1] {
+		keys = keys[:len(keys)-1] // the next batch continues that key
+	}
 	k.reserved = k.reserved[len(keys):]
 	if err != nil {
 		return n, err
 	}
 	return n, k.reserve(context.WithoutCancel(ctx), keys, false)
+}
+
+// keepRenewing renews the reservations until stop is called, since a batch can outlast them. Until
+// then, nothing else may use k.
+func (k *Keys) keepRenewing(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	var renewing sync.WaitGroup
+	renewing.Go(func() {
+		for ctx.Err() == nil {
+			_ = k.wait(ctx, reserveInterval) // the next renewal may succeed
+		}
+	})
+	return func() {
+		cancel()
+		renewing.Wait()
+	}
 }
 
 // renew reserves the first keys of rest: at least the given number, and at least maxReserved.
@@ -142,7 +172,8 @@ func (k *Keys) wait(ctx context.Context, d time.Duration) error {
 		case <-time.After(min(time.Until(end), time.Second)):
 		}
 		if time.Since(k.renewed) > reserveInterval {
-			if err := k.renew(ctx, 0); err != nil {
+			// A cancelled renewal could still commit after the keys have been released.
+			if err := k.renew(context.WithoutCancel(ctx), 0); err != nil {
 				return err
 			}
 		}

@@ -82,13 +82,15 @@ func (c Change) Step(
 
 // wholeUnits extends a batch of the first rows until it splits no event's versions and no key. If
 // a command ended after parking half of a key's messages, their replay would overtake the others.
-// Rows of other keys can lie between the versions, so it looks some way ahead.
+// A discard may split a large key, so that its progress is recorded. Rows of other keys can lie
+// between the versions, so it looks some way ahead.
 func wholeUnits(rows []Row, size int) int {
 	const reach = 64
 	for next := size; next < min(len(rows), size+reach); next++ {
 		isSameEvent := func(r Row) bool { return r.Event == rows[next].Event }
 		isSameKey := rows[next].key != messageKey{} && rows[next].key == rows[size-1].key
-		if isSameKey || slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
+		if isSameKey && (size < 2*BatchSize || !rows[next].isDiscarded) ||
+			slices.ContainsFunc(rows[max(0, size-reach):size], isSameEvent) {
 			size = next + 1
 		}
 	}

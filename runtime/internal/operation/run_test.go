@@ -44,7 +44,7 @@ func TestJobsAreCancelledFromTheLastToTheFirst(t *testing.T) {
 	}
 }
 
-func TestABatchSplitsNoKey(t *testing.T) {
+func TestOnlyADiscardSplitsALargeKey(t *testing.T) {
 	for _, c := range []struct{ first, second, limit, want int }{
 		{3, 3, 1, 3},
 		{3, 3, 3, 3},
@@ -59,6 +59,12 @@ func TestABatchSplitsNoKey(t *testing.T) {
 		}
 		if got := wholeUnits(rows, c.limit); got != c.want {
 			t.Errorf("%+v: got a batch of %d", c, got)
+		}
+		for n := range rows {
+			rows[n].isDiscarded = true
+		}
+		if got := wholeUnits(rows, c.limit); got != min(c.want, 2*BatchSize) {
+			t.Errorf("%+v: got a batch of %d to discard", c, got)
 		}
 	}
 }

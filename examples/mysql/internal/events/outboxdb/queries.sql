@@ -582,11 +582,14 @@ WHERE consumer = sqlc.arg(consumer) AND event_id = sqlc.arg(event_id) AND versio
 
 -- name: CountDeadAsHandled :exec
 -- Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
--- The lock makes DiscardDeadMessages find the same rows.
+-- It locks the skipped rows too, so that DiscardDeadMessages skips the same ones.
 INSERT INTO `inbox` (consumer, event_id)
-SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
-FROM `inbox_dead` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
-WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers))) AND (d.replays = 0 OR CAST(sqlc.arg(skip_replays) AS SIGNED) = 0) FOR UPDATE
+SELECT locked.consumer, COALESCE(CASE WHEN pass.n = 1 THEN locked.replay_id END, locked.event_id)
+FROM (
+    SELECT d.consumer, d.event_id, d.replay_id, d.replays FROM `inbox_dead` d WHERE (d.consumer = sqlc.arg(consumer) AND d.event_id IN (sqlc.slice(ids)) OR d.number IN (sqlc.slice(numbers)))
+    LIMIT 1000000000 FOR UPDATE
+) AS locked CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
+WHERE locked.replays = 0 OR CAST(sqlc.arg(skip_replays) AS SIGNED) = 0
 ON DUPLICATE KEY UPDATE handled_at = handled_at;
 
 -- name: DiscardDeadMessages :execrows

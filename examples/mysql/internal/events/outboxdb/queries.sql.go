@@ -560,9 +560,12 @@ func (q *Queries) CountBacklog(ctx context.Context, arg CountBacklogParams) ([]*
 
 const countDeadAsHandled = `-- name: CountDeadAsHandled :exec
 INSERT INTO ` + "`" + `inbox` + "`" + ` (consumer, event_id)
-SELECT d.consumer, COALESCE(CASE WHEN pass.n = 1 THEN d.replay_id END, d.event_id)
-FROM ` + "`" + `inbox_dead` + "`" + ` d CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
-WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?)) AND (d.replays = 0 OR CAST(? AS SIGNED) = 0) FOR UPDATE
+SELECT locked.consumer, COALESCE(CASE WHEN pass.n = 1 THEN locked.replay_id END, locked.event_id)
+FROM (
+    SELECT d.consumer, d.event_id, d.replay_id, d.replays FROM ` + "`" + `inbox_dead` + "`" + ` d WHERE (d.consumer = ? AND d.event_id IN (/*SLICE:ids*/?) OR d.number IN (/*SLICE:numbers*/?))
+    LIMIT 1000000000 FOR UPDATE
+) AS locked CROSS JOIN (SELECT 1 AS n UNION ALL SELECT 2) pass
+WHERE locked.replays = 0 OR CAST(? AS SIGNED) = 0
 ON DUPLICATE KEY UPDATE handled_at = handled_at
 `
 
@@ -574,7 +577,7 @@ type CountDeadAsHandledParams struct {
 }
 
 // Records the id of a replay, and also that of its event, whose own row the replay may have replaced.
-// The lock makes DiscardDeadMessages find the same rows.
+// It locks the skipped rows too, so that DiscardDeadMessages skips the same ones.
 func (q *Queries) CountDeadAsHandled(ctx context.Context, arg CountDeadAsHandledParams) error {
 	query := countDeadAsHandled
 	var queryParams []interface{}
