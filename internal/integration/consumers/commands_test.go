@@ -32,6 +32,29 @@ func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
 	s.runUntil(consumer(store, inbox.Config{}, s.book), "[2]", 0)
 }
 
+// The first command is killed after it has parked a message whose retry is running.
+func TestDiscardAfterAKilledCommandCountsNoAppliedMessage(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	all := ofKey("k", 1, 2, 3, 4)
+	s.offer(all[0])
+	s.command("park --all")
+	s.offer(all[1:3]...)
+	waiting := s.dead(inbox.Filter{State: inbox.StateWaiting})
+	i := consumer(store, inbox.Config{}, s.book)
+	must(t, i.ReserveKeys(t.Context(), waiting, true))
+	_, err := store.ParkWaitingMessages(t.Context(),
+		inbox.WaitingMessagesParams{Numbers: []int64{waiting[0].Number, waiting[1].Number}})
+	must(t, err)
+	_, err = s.db.ExecContext(t.Context(),
+		"INSERT INTO inbox (consumer, event_id) VALUES ('books', $1)", all[1].ID)
+	must(t, err)
+
+	equal(t, "result", s.command("discard --all"), "2 dead messages were discarded.\n")
+	s.offer(all[3])
+	equal(t, "a key is reserved", strings.Contains(s.status(), reservedKey), false)
+}
+
 const reservedKey = "has a key that inbox park or discard is changing"
 
 func (s *suite[Tx]) status() string {

@@ -161,7 +161,11 @@ func (w *world) command(s step) {
 	for _, e := range selected {
 		e.lane.held = is("inbox park") || is("inbox discard")
 	}
-	began := time.Now()
+	began, wasStale := time.Now(), map[*event]bool{}
+	for _, e := range scope {
+		wasStale[e] = e.applied() && len(e.rows) > 0
+	}
+
 	// A command holds the key until it ends, so a slow one is no chance to apply what it selected.
 	if is("inbox discard") && w.simulated && s.Commit == 0 {
 		for _, e := range selected {
@@ -209,6 +213,8 @@ func (w *world) command(s step) {
 	}
 	if ok && is("inbox park") {
 		w.checkParked(line, reported, scope)
+	} else if ok && is("inbox discard") {
+		w.checkDiscarded(line, reported, scope, wasStale)
 	}
 }
 
@@ -233,6 +239,23 @@ func (w *world) checkParked(line string, reported int, scope []*event) {
 	}
 	if reported > listed {
 		w.fail("command", "%q reported %d messages, but only %d are listed", line, reported, listed)
+	}
+}
+
+// checkDiscarded checks that discard has not counted a message that was applied while it ran. The
+// stale events had been applied before, and were still listed. The caller holds w.mu.
+func (w *world) checkDiscarded(line string, reported int, scope []*event, stale map[*event]bool) {
+	most := 0
+	for _, e := range scope {
+		if !w.simulated || e.repeats || e.corrected || e.versions == both {
+			return
+		}
+		if len(e.rows) == 0 && (!e.applied() || stale[e]) {
+			most++
+		}
+	}
+	if reported > most {
+		w.fail("command", "%q reported %d messages, but discarded at most %d", line, reported, most)
 	}
 }
 

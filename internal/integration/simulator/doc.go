@@ -16,8 +16,8 @@
 //   - attempts: a message is charged only for its own failures, and is not parked without a cause.
 //   - deadline: no handler gets more than the configured timeout, and no delay ends early.
 //   - command: no handler starts or commits for a message that was parked or discarded, none starts
-//     during a pause, and park counts no message that was applied. A command that is interrupted or
-//     killed has parked all of a key's selected messages, or none.
+//     during a pause, and park and discard count no message that was applied. A command that is
+//     interrupted or killed has parked all of a key's selected messages, or none.
 //   - visible: stalled work appears in status and raises a shipped alert within 15 minutes.
 //   - quiet: a healthy service reports nothing.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.

@@ -7,15 +7,17 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Store holds a store's optional interfaces. A field is nil if the store lacks the interface.
 type Store struct {
-	Catalogue Catalogue
-	Claims    Claims
-	Notices   Notices
-	Waiting   Waiting
-	WriteLock WriteLock
+	Catalogue   Catalogue
+	Claims      Claims
+	Notices     Notices
+	NoticeLists NoticeLists
+	Waiting     Waiting
+	WriteLock   WriteLock
 }
 
 // Catalogue lists what a store's catalogue declares.
@@ -32,6 +34,13 @@ type Notices interface {
 		context.Context, inboxstore.ReadAttemptsParams) (inboxstore.ReadAttemptsResult, error)
 }
 
+// NoticeLists reads many of a consumer's notices at once.
+type NoticeLists interface {
+	ListAttempts(
+		ctx context.Context, consumer string, events []storage.ID,
+	) (map[storage.ID]inboxstore.ReadAttemptsResult, error)
+}
+
 // Waiting reads a consumer's waiting messages and replays.
 type Waiting interface {
 	ReadWaiting(context.Context, inboxstore.ReadWaitingParams) (inboxstore.ReadWaitingResult, error)
@@ -45,6 +54,7 @@ func Of(store any) (s Store) {
 	s.Catalogue, _ = store.(Catalogue)
 	s.Claims, _ = store.(Claims)
 	s.Notices, _ = store.(Notices)
+	s.NoticeLists, _ = store.(NoticeLists)
 	s.Waiting, _ = store.(Waiting)
 	s.WriteLock, _ = store.(WriteLock)
 	return s

@@ -31,6 +31,8 @@ type Row struct {
 	lastFirst bool
 	// isDiscarded is set if the change deletes the row, which leaves nothing for a replay.
 	isDiscarded bool
+	// isUnsettled is set for a parked message whose handler may still be running.
+	isUnsettled bool
 }
 
 // sortRows puts rows in the order in which to change them. The store lists dead letters by time

@@ -35,48 +35,17 @@ type messageKey struct {
 
 // keyOf returns the zero value for a parked message, which no consumer runs or waits for.
 func keyOf(m *inbox.DeadMessage) messageKey {
-	switch {
-	case !parkable(*m):
+	if !parkable(*m) {
 		return messageKey{}
-	case m.Key == "":
+	}
+	return anyKeyOf(m)
+}
+
+func anyKeyOf(m *inbox.DeadMessage) messageKey {
+	if m.Key == "" {
 		return messageKey{consumer: m.Consumer, event: m.ID}
-	default:
-		return messageKey{consumer: m.Consumer, key: m.Key}
 	}
-}
-
-func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]Row, error) {
-	rows, err := deadMessages(ctx, o, s)
-	if err == nil {
-		_, err = addKeys(ctx, o, rows)
-	}
-	for n := range rows {
-		rows[n].isDiscarded = true
-	}
-	return rows, err
-}
-
-// addKeys gives a row without a key the key of any version of its event that a consumer may run,
-// because discarding a message discards all the versions. It returns the keys that it has added.
-func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messageKey, _ error) {
-	for batch := range slices.Chunk(rows, BatchSize) {
-		events, keys := map[int64]messageKey{}, map[messageKey]messageKey{}
-		s := Selection{Filter: storage.Filter{IDs: column(batch, id)}, MessageState: inbox.StateAny}
-		_, err := messagesWhere(ctx, o, s, func(m inbox.DeadMessage) bool {
-			event := messageKey{consumer: m.Consumer, event: m.ID}
-			events[m.Number], keys[event] = event, cmp.Or(keys[event], keyOf(&m))
-			return false
-		})
-		if err != nil {
-			return nil, err
-		}
-		for n, row := range batch {
-			if key := cmp.Or(row.key, keys[events[row.Seq]]); key != row.key {
-				batch[n].key, added = key, append(added, key)
-			}
-		}
-	}
-	return slices.Compact(added), nil
+	return messageKey{consumer: m.Consumer, key: m.Key}
 }
 
 func (k messageKey) message() inbox.DeadMessage {

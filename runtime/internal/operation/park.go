@@ -3,6 +3,8 @@ package operation
 import (
 	"context"
 	"errors"
+	"fmt"
+
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -10,51 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-// discardMessages first parks the messages that a consumer may be running. A discard has to wait
-// for a running handler, and parking cancels one that hangs.
-//
-// Another command can replay a parked message at any time, and parked messages have no reservation.
-// The first round therefore skips replays, and a second one reserves their keys and parks them.
-func discardMessages(
-	ctx context.Context, o storage.Operator, rows []Row, _ []inbox.DeadMessage,
-) (discarded int, _ error) {
-	var replayed []messageKey
-	rows, keys := slices.Clone(rows), Keys{store: o}
-	for round := 1; round <= 2 && discarded < len(rows); round++ {
-		added, err := addKeys(ctx, o, rows)
-		if err == nil {
-			replayed = append(replayed, added...)
-			err = keys.reserve(ctx, added, true)
-		}
-		if err == nil {
-			err = parkActive(ctx, o, rows)
-		}
-		if err != nil {
-			return discarded, err
-		}
-		r, err := o.(inbox.Operator).DiscardDeadMessages(ctx,
-			inbox.DiscardDeadMessagesParams{Numbers: column(rows, number), SkipReplays: round == 1})
-		discarded += r.Discarded
-		if err != nil {
-			return discarded, err
-		}
-	}
-	return discarded, keys.reserve(context.WithoutCancel(ctx), replayed, false)
-}
-
-// parkActive parks the rows that a consumer may run, if the store and the database's role can.
-func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
-	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.key == messageKey{} })
-	messages, err := messagesOf(ctx, o.(inbox.Operator), rows)
-	if len(messages) > 0 {
-		_, err = parkMessages(ctx, o, rows, messages)
-	}
-	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
-		return nil
-	}
-	return err
-}
 
 // parkMessages parks messages, and waits for the handlers that were running for them. It deletes
 // the messages whose events have been applied, and does not count them. A consumer would delete
@@ -76,13 +33,22 @@ func parkMessages(
 		return parked, err
 	}
 	applied, err := findApplied(ctx, o, messages)
-	if len(applied) > 0 && err == nil {
-		_, err = store.DiscardDeadMessages(ctx, inbox.DiscardDeadMessagesParams{Numbers: applied})
+	if err == nil {
+		err = deleteApplied(ctx, o, applied)
 	}
 	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
 		err = nil // the consumer removes them
 	}
 	return max(0, parked-len(applied)), err
+}
+
+// deleteApplied deletes the messages of events that have been applied.
+func deleteApplied(ctx context.Context, o storage.Operator, numbers []int64) (err error) {
+	if len(numbers) > 0 {
+		_, err = o.(inbox.Operator).DiscardDeadMessages(ctx,
+			inbox.DiscardDeadMessagesParams{Numbers: numbers})
+	}
+	return err
 }
 
 // parkInParts parks size rows in each transaction.
@@ -131,7 +97,12 @@ func findApplied(
 // awaitHandler cannot wait in a store that declares no consumers.
 func awaitHandler(ctx context.Context, o storage.Operator, m inbox.DeadMessage) (bool, error) {
 	if keys := keeperOf(o); keys != nil {
-		return keys.AwaitHandler(ctx, m)
+		isApplied, err := keys.AwaitHandler(ctx, m)
+		if err != nil && ctx.Err() != nil {
+			err = fmt.Errorf("message %s is parked, but a running handler may still apply it, "+
+				"so its key waits for up to a minute: %w", m.ID, ctx.Err())
+		}
+		return isApplied, err
 	}
 	claims := features.Of(o).Claims
 	if claims == nil {
