@@ -141,7 +141,7 @@ func (w *world) arguments() map[string]any {
 		"Channel": "outbox", "Message": "",
 		"InsertRelay.Relay": some, // a relay that has not joined
 		"Source":            "", "CreatedAt": time.Now(), "LastError": "", "Blocking": false,
-		"Below": int32(3), "Replaying": true,
+		"Below": int32(3), "Replaying": true, "SkipReplays": true,
 		"WaitedUs": int64(1000), "ReadMessageStates": []int64{1, 2, 3},
 		"ReadMessageState": int64(1),
 		"After":            int64(3000), "EventIds": dead, "RetentionUs": int64(1),

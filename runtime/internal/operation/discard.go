@@ -107,9 +107,6 @@ func addKeys(ctx context.Context, o storage.Operator, rows []Row) (added []messa
 func discardMessages(
 	ctx context.Context, o storage.Operator, rows []Row, messages []inbox.DeadMessage,
 ) (discarded int, _ error) {
-	if err := settleParked(ctx, o, rows, messages); err != nil {
-		return 0, err
-	}
 	var replayed []messageKey
 	rows, keys := slices.Clone(rows), Keys{store: o}
 	for round := 1; round <= 2 && discarded < len(rows); round++ {
@@ -120,6 +117,9 @@ func discardMessages(
 		}
 		if err == nil {
 			err = parkActive(ctx, o, rows)
+		}
+		if err == nil && round == 1 { // an active version could have kept this waiting
+			err = settleParked(ctx, o, rows, messages)
 		}
 		if err != nil {
 			return discarded, err
@@ -158,7 +158,7 @@ func settleParked(
 	}
 	var applied []int64
 	for _, m := range messages {
-		if !isUnsettled[m.Number] || parkable(m) { // a replay has to be parked first
+		if !isUnsettled[m.Number] || parkable(m) { // parkActive has waited for the others
 			continue
 		}
 		isApplied, err := awaitHandler(ctx, o, m)
