@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230100737-d088fe8eb345
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230102109-99ccaec86f71
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
