@@ -205,6 +205,7 @@ func (l *Ledger) unanswered(a *Attempt, outcomes []Outcome, blame bool, now time
 			e.Delay = backoff.Delay(s.unanswered[e.Seq], l.MinRetryDelay, l.MaxRetryDelay)
 		}
 		if pause == 0 && (!answersOthers || o.Result == Unreachable) {
+			t.hangs = o.Result == Silent
 			pause = l.failed(t, a.probe, o.Err, now)
 		}
 		if !answersOthers || o.Result == Unreachable {

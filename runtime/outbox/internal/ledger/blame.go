@@ -80,6 +80,11 @@ func compareProbes(a, b *lane) int {
 	return cmp.Or(a.shard.failures[x].count-b.shard.failures[y].count, cmp.Compare(y, x))
 }
 
+// offersUntried is offers for an event that has not failed.
+func (t *topic) offersUntried(l *lane) bool {
+	return t.offers(l) && l.shard.failures[l.queue[0].Seq].count == 0
+}
+
 // sortProbes puts the best probe first.
 func (t *topic) sortProbes() {
 	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })

@@ -37,6 +37,7 @@ type topic struct {
 	err      error     // of the last attempt that could not reach it
 	until    time.Time // no attempt begins before
 	probing  bool
+	hangs    bool      // the last failure was a timeout, so untried events still get trials
 	asked    time.Time // when an event was looked for to try it with
 }
 
@@ -69,7 +70,8 @@ func (t *topic) silent(now time.Time) bool {
 func (t *topic) mayStart(now time.Time, share int) bool {
 	switch {
 	case t.isOpen():
-		return t.closed(now)
+		return t.closed(now) || t.hangs && t.out < t.most &&
+			now.Sub(t.lastStart) >= trialInterval && slices.ContainsFunc(t.ready, t.offersUntried)
 	case t.silent(now):
 		return t.out < share || t.out < t.most && t.untilTrial(now) <= 0
 	default:
