@@ -5,10 +5,13 @@ import (
 	"database/sql"
 	"io"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -30,6 +33,37 @@ func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
 	equal(t, "result", output.String(), "1 waiting message was discarded.\n")
 	equal(t, "a key is reserved", strings.Contains(s.status(), reservedKey), false)
 	s.runUntil(consumer(store, inbox.Config{}, s.book), "[2]", 0)
+}
+
+// lineWriter passes on each line that a command prints.
+type lineWriter chan string
+
+func (w lineWriter) Write(p []byte) (int, error) {
+	w <- string(p)
+	return len(p), nil
+}
+
+func TestInterruptedCommandExplainsWhyItHasNotEnded(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	all := ofKey("k", 1)
+	s.offer(all...)
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	stderr, got := make(lineWriter, 100), ""
+	awaitLine := sync.OnceFunc(func() {
+		interrupt()
+		select {
+		case got = <-stderr:
+		case <-time.After(time.Minute):
+		}
+	})
+	operate.Run(ctx, operate.Config{Store: overtaken{Store: store, beforeDiscard: awaitLine}},
+		operate.Process{
+			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
+			Stdout: io.Discard, Stderr: stderr, User: "test",
+		})
+	equal(t, "line", got, "Finishing the current batch, so that its keys continue.\n")
 }
 
 // The first command is killed after it has parked a message whose retry is running.
@@ -111,4 +145,26 @@ func TestMySQLParksALargeKeyInOneTransaction(t *testing.T) {
 	}
 	equal(t, "result", s.command("park --key k"), "65536 messages were parked.\n")
 	equal(t, "transactions", store.parked, "[65536]")
+}
+
+// A discard skips replays in two statements. If a replay could be withdrawn between them, the
+// second statement would delete a message that the first has not recorded as handled.
+func TestMySQLLocksTheReplaysThatADiscardSkips(t *testing.T) {
+	t.Parallel()
+	db := mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t)
+	s := &suite[*sql.Tx]{T: t, store: events.NewStore(db), db: db}
+	s.offer(ofKey("k", 1)...)
+	s.command("park --all")
+	s.command("replay --all")
+	replay := s.dead(inbox.Filter{State: inbox.StateAny})[0]
+
+	tx, err := db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
+	must(t, err)
+	defer tx.Rollback()
+	must(t, outboxdb.New(tx).CountDeadAsHandled(t.Context(),
+		outboxdb.CountDeadAsHandledParams{Numbers: []int64{replay.Number}, SkipReplays: 1}))
+	var number int64
+	err = db.QueryRowContext(t.Context(),
+		"SELECT number FROM inbox_dead FOR UPDATE SKIP LOCKED").Scan(&number)
+	equal(t, "reading an unlocked row", err, sql.ErrNoRows)
 }

@@ -34,7 +34,8 @@ type Notices interface {
 		context.Context, inboxstore.ReadAttemptsParams) (inboxstore.ReadAttemptsResult, error)
 }
 
-// NoticeLists reads many of a consumer's notices at once.
+// NoticeLists reads many of a consumer's notices at once. It is separate from [Notices], because
+// code that an earlier release generated can read only one at a time.
 type NoticeLists interface {
 	ListAttempts(
 		ctx context.Context, consumer string, events []storage.ID,
