@@ -31,13 +31,14 @@
 //   - After three consecutive failures the breaker opens. The relay probes the topic with one event
 //     at a time, and drops most of the others from memory when it needs the room. It prefers the
 //     events that have failed least, and among them the newest, so refused events cannot keep the
-//     breaker open. If single publishes time out, perhaps only some keys hang, so an event that has
-//     not been tried also starts every two seconds.
+//     breaker open. If single publishes fail slowly, perhaps only some keys hang, so an event that
+//     has not been tried also starts every two seconds, up to Concurrency at once.
 //   - An event that fails again after another was acknowledged does not count against the topic. If
 //     its error could mean either a refusal or an outage, as a [Doubtful] one does, only such a
 //     failure costs an attempt.
-//   - A timeout is charged to an event only if the topic answered others meanwhile and no other
-//     publish timed out. Otherwise such an event could hold its key for ever.
+//   - A timeout is charged to an event only if the topic answered others meanwhile, no other
+//     publish timed out, and the breaker was closed. If timeouts were never charged, an event could
+//     hold its key for ever.
 //   - A topic is silent when answers are outstanding for over 500 ms and twice its recent slowest.
 //     It may then use a sixteenth of the workers, and blocked workers are replaced, so running
 //     publishes can exceed Concurrency. A fixed share per topic would slow a relay that has only

@@ -16,6 +16,7 @@ type Attempt struct {
 
 	topic *topic
 	probe bool // it tests whether a topic can be reached again
+	trial bool // it is a probe of an untried event, which the breaker's delay does not apply to
 	began time.Time
 	// Of the topic, when the attempt began.
 	answers, unanswered  uint64
@@ -120,6 +121,9 @@ func (l *Ledger) begin(now time.Time) *Attempt {
 	}
 	t.started(a, now)
 	a.take(lane)
+	if t.left && t.most > 0 && (a.probe && t.hangs || t.silent(now)) {
+		l.sweepSoon = true // the next trials need the events that were dropped from memory
+	}
 	if e.Interrupted {
 		e.isolated, l.isolatedOut = true, true
 		a.Charge = !e.charged
@@ -147,7 +151,7 @@ func (a *Attempt) take(lane *lane) {
 func (l *Ledger) finish(a *Attempt, outcomes []Outcome, now time.Time) {
 	t := a.topic
 	t.out--
-	if a.probe {
+	if a.probe && !a.trial {
 		t.probing = false
 	}
 	mute, silent := 0, 0
@@ -175,7 +179,8 @@ func (l *Ledger) finish(a *Attempt, outcomes []Outcome, now time.Time) {
 	if mute == 0 {
 		return
 	}
-	blame := t.answers != a.answers && t.unanswered == a.unanswered && mute == 1 && silent == 1
+	blame := t.answers != a.answers && t.unanswered == a.unanswered && mute == 1 && silent == 1 &&
+		!a.probe // a probe may have been sent just before an outage ended
 	t.unanswered += uint64(mute)
 	l.unanswered(a, outcomes, blame, now)
 }
@@ -205,8 +210,8 @@ func (l *Ledger) unanswered(a *Attempt, outcomes []Outcome, blame bool, now time
 			e.Delay = backoff.Delay(s.unanswered[e.Seq], l.MinRetryDelay, l.MaxRetryDelay)
 		}
 		if pause == 0 && (!answersOthers || o.Result == Unreachable) {
-			t.hangs = o.Result == Silent
-			pause = l.failed(t, a.probe, o.Err, now)
+			t.hangs = o.Result == Silent || now.Sub(a.began) >= trialInterval
+			pause = l.failed(t, a.probe && !a.trial, o.Err, now)
 		}
 		if !answersOthers || o.Result == Unreachable {
 			e.Delay = max(e.Delay, pause, o.RetryAfter)

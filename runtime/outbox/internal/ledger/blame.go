@@ -75,9 +75,14 @@ func (o *Outcome) postpone(delay time.Duration) {
 
 // compareProbes orders the events of an open breaker. Those that failed least come first, so that
 // probes rotate, and among them the newest, which is least like those that opened the breaker.
-func compareProbes(a, b *lane) int {
+// If calls hang, failed events take turns instead, because trials keep adding newer ones.
+func (t *topic) compareProbes(a, b *lane) int {
 	x, y := a.queue[0].Seq, b.queue[0].Seq
-	return cmp.Or(a.shard.failures[x].count-b.shard.failures[y].count, cmp.Compare(y, x))
+	f, g := a.shard.failures[x], b.shard.failures[y]
+	if t.hangs && f.count == g.count && f.started != g.started {
+		return cmp.Compare(f.started, g.started)
+	}
+	return cmp.Or(f.count-g.count, cmp.Compare(y, x))
 }
 
 // offersUntried is offers for an event that has not failed.
@@ -88,7 +93,7 @@ func (t *topic) offersUntried(l *lane) bool {
 // sortProbes puts the best probe first.
 func (t *topic) sortProbes() {
 	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })
-	slices.SortFunc(t.ready, compareProbes)
+	slices.SortFunc(t.ready, t.compareProbes)
 	t.ready = slices.Compact(t.ready)
 }
 
@@ -99,5 +104,5 @@ func (t *topic) prefers(s *shard, i *storage.Item) bool {
 	}
 	candidate := &lane{shard: s, queue: []*Event{{Item: i}}}
 	return slices.ContainsFunc(t.ready,
-		func(l *lane) bool { return t.offers(l) && compareProbes(candidate, l) < 0 })
+		func(l *lane) bool { return t.offers(l) && t.compareProbes(candidate, l) < 0 })
 }

@@ -37,7 +37,7 @@ type topic struct {
 	err      error     // of the last attempt that could not reach it
 	until    time.Time // no attempt begins before
 	probing  bool
-	hangs    bool      // the last failure was a timeout, so untried events still get trials
+	hangs    bool      // the last failure was slow, so untried events still get trials
 	asked    time.Time // when an event was looked for to try it with
 }
 
@@ -115,7 +115,8 @@ func (t *topic) started(a *Attempt, now time.Time) {
 	a.number, a.acknowledged = t.history.started, t.history.acknowledged
 	a.began, a.answers, a.unanswered = now, t.answers, t.unanswered
 	if t.isOpen() {
-		a.probe, t.probing = true, true
+		a.probe, a.trial = true, !t.closed(now)
+		t.probing = t.probing || !a.trial
 	}
 }
 
