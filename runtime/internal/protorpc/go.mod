@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230102109-99ccaec86f71
+	github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
 	google.golang.org/protobuf v1.36.12
 )
 

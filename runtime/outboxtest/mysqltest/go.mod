@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230102109-99ccaec86f71
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230134731-9e317b9c00bf
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

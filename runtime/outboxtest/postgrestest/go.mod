@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230102109-99ccaec86f71
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230134731-9e317b9c00bf
 )
 
 require (
