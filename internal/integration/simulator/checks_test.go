@@ -135,6 +135,11 @@ func (w *world) holdsKey(e *event) bool {
 	if e.inOutbox && e.state == storage.StatePending {
 		return true
 	}
+	// A relay's last attempt counts as leaving the key's order, but the broker may accept it.
+	if e.charged >= relayAttempts-1 &&
+		slices.ContainsFunc(e.rows, func(row inbox.DeadMessage) bool { return row.Blocking }) {
+		return true
+	}
 	// A consumer may try the second version after it has parked the first.
 	again := e.repeats || e.corrected || e.running > 0 ||
 		e.versions == both && (e.missed == 0 || w.Unknown == "park")
