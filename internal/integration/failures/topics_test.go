@@ -259,7 +259,7 @@ func TestATopicThatDoesNotAnswerDelaysNoOther(t *testing.T) {
 }
 
 // TestATopicThatAnswersMayUseAllWorkers, however slow it is, while a topic that does not answer
-// gets a share of them.
+// gets a share of them, and then only its trials and probes.
 func TestATopicThatAnswersMayUseAllWorkers(t *testing.T) {
 	for _, takes := range []time.Duration{
 		time.Millisecond, 300 * time.Millisecond, 4 * time.Second,
@@ -279,8 +279,11 @@ func TestATopicThatAnswersMayUseAllWorkers(t *testing.T) {
 	b.set("mute", true)
 	simulate(t, b, func(w *world, store *outboxtest.MemStore, relay *outbox.Relay) {
 		commit(w.T, store, abouts(1000, "mute")...)
-		time.Sleep(time.Minute)
+		time.Sleep(9 * time.Second) // less than the first timeout
 		w.equal("publishes at once", b.of(b.most, "mute"), 4)
+		time.Sleep(time.Minute)
+		// The span of a timeout has at most six trials, two seconds apart, and two probes.
+		w.equal("at most eight publishes at once", b.of(b.most, "mute") <= 8, true)
 		w.equal("Open", relay.Stats().Open, true)
 	})
 }
