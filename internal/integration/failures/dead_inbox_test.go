@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -64,6 +65,11 @@ func TestAHandlerThatHangsIsGivenUpOn(t *testing.T) {
 	if _, err := c.Handle(t.Context(), m); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want the end of its time", err)
 	}
+	// The server ends the transaction, which holds the event's claim, after the call has returned.
+	eventually.True(t, "the server to release the claim", func() bool {
+		return query[bool](w, `SELECT count(*) = 0 FROM pg_stat_activity
+			WHERE datname = current_database() AND backend_xid IS NOT NULL`)
+	})
 	outcome, err := c.Handle(t.Context(), m)
 	w.must(err)
 	w.equal("after its last attempt", outcome, inbox.OutcomeParked)
