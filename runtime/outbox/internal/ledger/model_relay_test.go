@@ -270,7 +270,7 @@ func (m *model) checkShare(t *rapid.T, a *Attempt) {
 	for _, other := range m.with {
 		if other.topic == a.topic {
 			others++
-			if other.probe {
+			if other.probe && !other.trial {
 				probes++
 			}
 		}
@@ -287,6 +287,12 @@ func (m *model) checkShare(t *rapid.T, a *Attempt) {
 	if mute && others >= max(m.ledger.share, a.topic.most) && !a.probe {
 		t.Fatalf("%d attempts are under way at topic %s, which does not answer, and another one "+
 			"begins", others, a.topic.name)
+	}
+	if a.trial {
+		if !a.topic.hangs || m.batch > 1 || others >= m.ledger.Workers {
+			t.Fatalf("topic %s gets a trial beside %d attempts", a.topic.name, others)
+		}
+		return
 	}
 	if a.topic.isOpen() && (!a.probe || m.now.Before(a.topic.until)) {
 		t.Fatalf("topic %s is tried although its breaker is open", a.topic.name)
