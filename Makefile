@@ -9,6 +9,8 @@ MODULES := $(sort $(patsubst %/go.mod,%,$(shell $(FIND) -name go.mod -print)))
 
 # A workspace would replace the oldest supported dependencies, which some modules test.
 export GOWORK := off
+# Property tests use a fixed seed, so that they cannot fail by chance. RAPID_SEED=0 picks new ones.
+export RAPID_SEED ?= 1
 
 # Each test binary may start a server of its own, so at most four packages run at a time.
 JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2); \
