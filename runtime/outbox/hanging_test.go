@@ -185,3 +185,48 @@ func TestTopicThatHangsForAllKeysCostsNoAttemptsAndFewCalls(t *testing.T) {
 		}
 	})
 }
+
+// New failing keys keep arriving faster than the breaker tries them, and no new healthy event does.
+func TestOlderHealthyEventIsNotStarvedByNewFailingKeys(t *testing.T) {
+	for name, c := range map[string]struct {
+		hang, interval time.Duration
+		outage         time.Duration // for which the healthy key fails too
+	}{
+		"untried among hanging keys":        {10 * time.Second, time.Second, 0},
+		"untried among refused keys":        {0, time.Second, 0},
+		"often failed among hanging keys":   {10 * time.Second, time.Second, 10 * time.Minute},
+		"often failed among refused keys":   {0, time.Second, 10 * time.Minute},
+		"often failed among a few new keys": {10 * time.Second, 30 * time.Second, 10 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				repaired := time.Now().Add(5*time.Minute + c.outage)
+				r := startRefusing(t, func(key string) error {
+					if key == "healthy" && !time.Now().Before(repaired) {
+						return nil
+					}
+					time.Sleep(c.hang)
+					return outbox.Unreachable(outboxtest.ErrRefused)
+				})
+				r.enqueue("first")
+				time.Sleep(5 * time.Minute)
+				if !r.Stats().Open {
+					t.Fatal("the breaker is closed")
+				}
+				keys := []string{"healthy"}
+				if c.outage == 0 {
+					keys = append(keys, "a", "b", "c", "d", "e", "f", "g", "h")
+				}
+				r.enqueue(keys...)
+				time.Sleep(c.outage)
+				for n := 0; r.Stats().Published == 0; n++ {
+					if time.Since(repaired) > 6*time.Minute {
+						t.Fatalf("the healthy event still waits after %d new keys", n)
+					}
+					r.enqueue(fmt.Sprint(n), fmt.Sprint(n, "b"))
+					time.Sleep(c.interval)
+				}
+			})
+		})
+	}
+}

@@ -119,7 +119,7 @@ func TestAKeyIsNotReadOnWhileItsTopicIsDown(t *testing.T) {
 		t.Fatalf("got %+v, want the key", r.Keys)
 	}
 	l.AcceptResumed(r, []storage.Item{item(22, "a", "t")}, nil, now)
-	if r := l.Resumable(); len(r.Keys) != 0 || l.shards[0].lanes["a"].state() != laneParked {
+	if r := l.Resumable(); len(r.Keys) != 0 || !l.shards[0].lanes["a"].isParked() {
 		t.Errorf("got %+v to read although the topic cannot be reached", r.Keys)
 	}
 }
@@ -216,7 +216,7 @@ func TestAnOpenBreakerLeavesLittleInMemory(t *testing.T) {
 	}
 	parked := 0
 	for _, lane := range l.shards[0].lanes {
-		if lane.state() == laneParked {
+		if lane.isParked() {
 			parked++
 		}
 	}
@@ -383,3 +383,5 @@ func TestAChargedAttemptThatReachesNobodyIsGivenBack(t *testing.T) {
 		}
 	}
 }
+
+func (l *lane) isParked() bool { return l != nil && l.head == 0 && l.parked }

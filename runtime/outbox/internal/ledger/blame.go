@@ -2,11 +2,9 @@ package ledger
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // history compares the results of a topic's events, to tell an outage from a refused event. Unlike
@@ -71,38 +69,4 @@ func (l *Ledger) judge(a *Attempt, e *Event, o *Outcome) {
 // postpone has the event retried without counting against it or its topic.
 func (o *Outcome) postpone(delay time.Duration) {
 	o.Result, o.Held, o.RetryAfter = postponed, true, cmp.Or(o.RetryAfter, max(1, delay))
-}
-
-// compareProbes orders the events of an open breaker. Those that failed least come first, so that
-// probes rotate, and among them the newest, which is least like those that opened the breaker.
-// If calls hang, failed events take turns instead, because trials keep adding newer ones.
-func (t *topic) compareProbes(a, b *lane) int {
-	x, y := a.queue[0].Seq, b.queue[0].Seq
-	f, g := a.shard.failures[x], b.shard.failures[y]
-	if t.hangs && f.count == g.count && f.started != g.started {
-		return cmp.Compare(f.started, g.started)
-	}
-	return cmp.Or(f.count-g.count, cmp.Compare(y, x))
-}
-
-// offersUntried is offers for an event that has not failed.
-func (t *topic) offersUntried(l *lane) bool {
-	return t.offers(l) && l.shard.failures[l.queue[0].Seq].count == 0
-}
-
-// sortProbes puts the best probe first.
-func (t *topic) sortProbes() {
-	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })
-	slices.SortFunc(t.ready, t.compareProbes)
-	t.ready = slices.Compact(t.ready)
-}
-
-// prefers reports whether the breaker is open, and i is a better probe than one in memory.
-func (t *topic) prefers(s *shard, i *storage.Item) bool {
-	if !t.isOpen() || i.Interrupted || s.lanes[i.OrderingKey()] != nil {
-		return false
-	}
-	candidate := &lane{shard: s, queue: []*Event{{Item: i}}}
-	return slices.ContainsFunc(t.ready,
-		func(l *lane) bool { return t.offers(l) && t.compareProbes(candidate, l) < 0 })
 }

@@ -72,50 +72,9 @@ type lane struct {
 	resuming bool     // it is in Ledger.resume or Ledger.rechecks
 }
 
-// laneState says what a lane waits for. It is derived from the lane's fields, the first match
-// first.
-type laneState uint8
-
-const (
-	laneIdle       laneState = iota // no event of it is known
-	laneHeld                        // its head waits for a retry, and later events are skipped
-	laneParked                      // its topic cannot be reached, and later events are skipped
-	laneResuming                    // it is no longer held: its skipped events must be read
-	lanePublishing                  // its first event is with a worker
-	laneReady                       // its first event waits for a worker
-	laneSettling                    // its events in flight have to be settled
-)
-
-func (l *lane) state() laneState {
-	switch {
-	case l == nil:
-		return laneIdle
-	case l.head != 0:
-		return laneHeld
-	case l.parked:
-		return laneParked
-	case l.next != 0:
-		return laneResuming
-	case l.out:
-		return lanePublishing
-	case len(l.queue) > 0:
-		return laneReady
-	case l.inFlight > 0:
-		return laneSettling
-	default:
-		return laneIdle
-	}
-}
-
-// skips reports whether events of the lane are left for later.
-func (l *lane) skips() bool {
-	switch l.state() {
-	case laneHeld, laneParked, laneResuming:
-		return true
-	default:
-		return false
-	}
-}
+// skips reports whether events of the lane are left for later: its head waits for a retry, its
+// topic cannot be reached, or its skipped events must be read first.
+func (l *lane) skips() bool { return l != nil && (l.head != 0 || l.parked || l.next != 0) }
 
 // heads reports whether i is the head that holds the lane, is due, and no event was skipped after
 // it.

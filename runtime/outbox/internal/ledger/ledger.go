@@ -8,9 +8,10 @@
 // later events are skipped, and only the first seq of these is remembered. So a held key needs
 // little memory however many events wait behind its head, and it does not delay other keys.
 //
-// The files, from the bottom up: topic.go (circuit breakers), lane.go and window.go (a shard's keys
-// and positions), poison.go (events that may end the process), ledger.go; then what happens to
-// events, in this order: read.go, staff.go, attempt.go, blame.go, settle.go, resume.go, rewind.go.
+// The files, from the bottom up: topic.go and probe.go (circuit breakers), lane.go and window.go (a
+// shard's keys and positions), poison.go (events that may end the process), ledger.go; then what
+// happens to events, in this order: read.go, staff.go, attempt.go, blame.go, settle.go, resume.go,
+// rewind.go.
 package ledger
 
 import (
@@ -216,7 +217,7 @@ func (l *Ledger) Figures() Figures {
 	}
 	for _, shard := range l.shards {
 		for _, lane := range shard.lanes {
-			if lane.state() == laneHeld || lane.recheck {
+			if lane.head != 0 || lane.recheck {
 				f.Held++
 			}
 		}

@@ -39,6 +39,8 @@ type topic struct {
 	probing  bool
 	hangs    bool      // the last failure was slow, so untried events still get trials
 	asked    time.Time // when an event was looked for to try it with
+
+	passedOver int // attempts since the event that had failed longest ago was probed
 }
 
 const (
@@ -71,7 +73,7 @@ func (t *topic) mayStart(now time.Time, share int) bool {
 	switch {
 	case t.isOpen():
 		return t.closed(now) || t.hangs && t.out < t.most &&
-			now.Sub(t.lastStart) >= trialInterval && slices.ContainsFunc(t.ready, t.offersUntried)
+			now.Sub(t.lastStart) >= trialInterval && t.longestWaiting(false) != nil
 	case t.silent(now):
 		return t.out < share || t.out < t.most && t.untilTrial(now) <= 0
 	default:
@@ -125,7 +127,7 @@ func (t *topic) started(a *Attempt, now time.Time) {
 // worker.
 func (t *topic) answered(a *Attempt, r Result, now time.Time) {
 	t.answers++
-	t.proven, t.failures = true, 0
+	t.proven, t.failures, t.passedOver = true, 0, 0
 	if took := now.Sub(a.began); r == Acknowledged || took < max(silence, 2*t.latency) {
 		t.lastAnswer, t.latency = now, max(took, t.latency-t.latency/16)
 	}
@@ -214,7 +216,7 @@ func (l *Ledger) nextTopic(now time.Time) (*topic, *lane) {
 			}
 			continue
 		}
-		lane := l.popOf(t)
+		lane := l.popOf(t, now)
 		if t.waiting() > 0 {
 			if lane == nil {
 				// What is left must be tried alone, and another such event is being tried.
@@ -234,14 +236,14 @@ func (l *Ledger) nextTopic(now time.Time) (*topic, *lane) {
 
 // popOf takes a lane of a topic that may be tried now: one whose head may end the process if no
 // other such one is being tried, and else any other one.
-func (l *Ledger) popOf(t *topic) *lane {
+func (l *Ledger) popOf(t *topic, now time.Time) *lane {
 	if !l.isolatedOut {
 		if lane := t.isolated.pop(t, true); lane != nil {
 			return lane
 		}
 	}
 	if t.isOpen() {
-		t.sortProbes()
+		t.chooseProbe(now)
 	}
 	return t.ready.pop(t, false)
 }
@@ -266,7 +268,7 @@ func (l *Ledger) unstall(now time.Time) {
 // trim drops what waits for a topic that does not answer, except a few lanes to try it with.
 func (l *Ledger) trim(t *topic) {
 	if t.isOpen() {
-		t.sortProbes()
+		t.sortProbes(t.longestWaiting(true), t.longestWaiting(false))
 	}
 	room := breakerWaiting
 	for _, q := range []*fifo{&t.isolated, &t.ready} {
