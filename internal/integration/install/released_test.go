@@ -145,7 +145,7 @@ func runFrozenScaffold(t *testing.T, m shell, broker string) {
 func frozenModule(t *testing.T, checkout string) shell {
 	from, err := filepath.Abs(checkout + "/internal/integration")
 	check(t, err)
-	m := shell{builddir.New(t), []string{"GOWORK=off", "GOFLAGS=-mod=mod -buildvcs=false"}}
+	m := shell{builddir.New(t), []string{"GOWORK=off", goFlags("-mod=mod -buildvcs=false")}}
 	goMod := regexp.MustCompile(`\.\./\S+`).ReplaceAllStringFunc(shell{dir: from}.read(t, "go.mod"),
 		func(dir string) string { return filepath.Join(from, dir) })
 	goMod = regexp.MustCompile(`(?m)^module .*`).

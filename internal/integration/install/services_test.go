@@ -109,6 +109,9 @@ func (m module) scratchModFile(t *testing.T) string {
 	return filepath.Join(scratch.dir, "go.mod")
 }
 
+// goFlags adds to GOFLAGS. Dropping the test's own flags would compile every dependency again.
+func goFlags(flags string) string { return "GOFLAGS=" + os.Getenv("GOFLAGS") + " " + flags }
+
 func (s shell) with(env ...string) shell { return shell{s.dir, slices.Concat(s.env, env)} }
 
 func (s shell) read(t *testing.T, name string) string {

@@ -60,7 +60,7 @@ func TestServersReadmeQuickStartWorks(t *testing.T) {
 	}
 	// With -trimpath, the build cache applies although the module cache is new.
 	user := shell{repo.dir, fromProxy(t, t.TempDir()).env}.
-		with("GONOPROXY=", "GOFLAGS=-trimpath -buildvcs=false")
+		with("GONOPROXY=", goFlags("-trimpath -buildvcs=false"))
 	user.run(t, "sh", "-ec", strings.ReplaceAll(block[1], "&&", ";")+"go build -o program .")
 	user.dir = filepath.Join(repo.dir, "../orders")
 	if goMod := user.read(t, "go.mod"); strings.Contains(goMod, "replace") {
