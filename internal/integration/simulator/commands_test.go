@@ -309,14 +309,12 @@ func (w *world) pause(d time.Duration) {
 // follow does what the status command suggests for a problem.
 func (w *world) follow(p output) {
 	command := p.Command
-	if rest, ok := strings.CutPrefix(command, "events list"); ok { // it shows the refused events
+	switch words := strings.Fields(command); {
+	case len(words) < 2:
+	case words[0] == "events" && words[1] == "list":
 		if _, err := w.operate(command); err != nil {
 			w.locked(func() { w.fail("resolved", "status suggests a command that fails: %v", err) })
 		}
-		command = "events retry-now" + rest
-	}
-	switch words := strings.Fields(command); {
-	case len(words) < 2:
 	case words[1] == "retry-now" && w.MaxRetryDelay > 0: // the retry must come by itself
 	case words[0] == "dead" && words[1] == "replay":
 		w.command(step{Do: "dead replay"})

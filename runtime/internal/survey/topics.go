@@ -69,7 +69,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			Page: list + "?topic=" + url.QueryEscape(t.Name),
 		})
 	}
-	switch list := "events list --topic " + shellWord(t.Name); {
+	topic := " --topic " + shellWord(t.Name)
+	switch {
 	case t.Pending == 0:
 	case t.NoRelay && relayStarted:
 		add("no relay publishes it; one has started, and may be waiting for the broker", "verify",
@@ -79,13 +80,14 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.Unreachable:
 		add("the relay cannot reach it", "verify", "pending", true)
 	case t.Refused > 0:
-		add(fmt.Sprint("keys held by a refused event: ", t.Refused), list, "pending", false)
+		add(fmt.Sprint("keys held by a refused event: ", t.Refused), "events retry-now"+topic,
+			"pending", false)
 	case t.Oldest > patience:
-		add("events have been pending for up to "+operation.Age(t.Oldest), list, "pending", true)
+		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
+			"pending", true)
 	}
 	if t.Dead > 0 {
-		replay := "dead replay --topic " + shellWord(t.Name)
-		add(fmt.Sprint("dead letters: ", t.Dead), replay, "dead", false)
+		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay"+topic, "dead", false)
 	}
 	return all
 }
