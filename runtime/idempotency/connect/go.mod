@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230134731-9e317b9c00bf
+	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230224454-fb5e5afd9cc7
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
+	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
 )
 
 require (

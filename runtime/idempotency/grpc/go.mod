@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230134731-9e317b9c00bf
+	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230224454-fb5e5afd9cc7
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
+	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230134731-9e317b9c00bf
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230224454-fb5e5afd9cc7
 )
 
 require (

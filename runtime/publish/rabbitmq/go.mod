@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261230134731-9e317b9c00bf
+require github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
