@@ -31,9 +31,10 @@
 //   - After three consecutive failures the breaker opens. The relay probes the topic with one event
 //     at a time, and drops most of the others from memory when it needs the room. It prefers the
 //     events that have failed least, and among them the newest, so refused events cannot keep the
-//     breaker open. The events that have waited longest get turns too, so new ones cannot starve
-//     them. If single publishes fail slowly, perhaps only some keys hang, so an event that has not
-//     been tried also starts every two seconds, up to Concurrency at once.
+//     breaker open. If single publishes fail slowly, perhaps only some keys hang, so an event that
+//     has not been tried also starts every two seconds, up to Concurrency at once.
+//   - The oldest untried event and the one that failed longest ago each get an extra probe about
+//     once a minute, so new events cannot starve them. A silent topic also keeps those in memory.
 //   - An event that fails again after another was acknowledged does not count against the topic. If
 //     its error could mean either a refusal or an outage, as a [Doubtful] one does, only such a
 //     failure costs an attempt.

@@ -141,6 +141,9 @@ func TestARewindReadsBehindAHeadThatIsTriedAgain(t *testing.T) {
 	}
 }
 
+// keptProbes counts the untried events that an open breaker keeps: the newest ones and the oldest.
+const keptProbes = breakerWaiting + 1
+
 // TestARewindDoesNotForgetWhatGoesBack: a charged event was dropped for its topic, and is on its
 // way back to the outbox when everything is read again.
 func TestARewindDoesNotForgetWhatGoesBack(t *testing.T) {
@@ -161,7 +164,7 @@ func TestARewindDoesNotForgetWhatGoesBack(t *testing.T) {
 	l.rewind(now)
 	l.mu.Unlock()
 	l.settledAll()
-	if got, want := len(l.Resumable().Keys), 20-breakerThreshold-breakerWaiting; got != want {
+	if got, want := len(l.Resumable().Keys), 20-breakerThreshold-keptProbes; got != want {
 		t.Errorf("%d keys are read, want the %d that were dropped", got, want)
 	}
 }
@@ -211,8 +214,8 @@ func TestAnOpenBreakerLeavesLittleInMemory(t *testing.T) {
 		l.ended(now, a, results(Unreachable))
 	}
 	l.settledAll()
-	if n := l.Figures().InFlight; n != breakerWaiting {
-		t.Errorf("%d events are in memory, want %d to try the topic with", n, breakerWaiting)
+	if n := l.Figures().InFlight; n != keptProbes {
+		t.Errorf("%d events are in memory, want %d to try the topic with", n, keptProbes)
 	}
 	parked := 0
 	for _, lane := range l.shards[0].lanes {
@@ -220,7 +223,7 @@ func TestAnOpenBreakerLeavesLittleInMemory(t *testing.T) {
 			parked++
 		}
 	}
-	if want := 99 - 3*c.BatchSize - breakerWaiting; parked != want {
+	if want := 99 - 3*c.BatchSize - keptProbes; parked != want {
 		t.Errorf("%d keys are parked, want %d", parked, want)
 	}
 	if l.wanted() {

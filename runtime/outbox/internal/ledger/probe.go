@@ -8,11 +8,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// maxPassedOver is how many attempts may overtake the event that failed longest ago.
-const maxPassedOver = 4
+// extraInterval separates extra probes. Their two kinds take turns, and a sweep finds one of each.
+const extraInterval = sweepPeriod / 2
 
 // failure returns the failures of the lane's first event.
 func (l *lane) failure() failure { return l.shard.failures[l.queue[0].Seq] }
+
+// hasFailed also counts refusals, which failure does not.
+func (l *lane) hasFailed() bool { return l.failure().count > 0 || l.queue[0].Attempts > 0 }
 
 // compareProbes orders the events of an open breaker. Those that failed least come first, so that
 // probes rotate, and among them the newest, which is least like those that opened the breaker.
@@ -25,57 +28,58 @@ func (t *topic) compareProbes(a, b *lane) int {
 	return cmp.Or(f.count-g.count, cmp.Compare(b.queue[0].Seq, a.queue[0].Seq))
 }
 
+// offersUntried is offers for an event without an unexplained failure.
+func (t *topic) offersUntried(l *lane) bool { return t.offers(l) && l.failure().count == 0 }
+
+// sortProbes puts the best probe first.
+func (t *topic) sortProbes() {
+	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })
+	slices.SortFunc(t.ready, t.compareProbes)
+	t.ready = slices.Compact(t.ready)
+}
+
 // waitedLonger compares two events by their last failures, and then by their age.
 func waitedLonger(a, b *lane) bool {
 	return cmp.Or(cmp.Compare(a.failure().started, b.failure().started),
 		cmp.Compare(a.queue[0].Seq, b.queue[0].Seq)) < 0
 }
 
-// longestWaiting returns the lane that has waited longest of the failed or the untried, or nil.
+// longestWaiting returns the lane that has waited longest of the failed or the others, or nil.
 func (t *topic) longestWaiting(failed bool) (first *lane) {
 	for _, l := range t.ready {
-		if t.offers(l) && (l.failure().count > 0) == failed &&
-			(first == nil || waitedLonger(l, first)) {
+		if t.offers(l) && l.hasFailed() == failed && (first == nil || waitedLonger(l, first)) {
 			first = l
 		}
 	}
 	return first
 }
 
-// sortProbes puts the given lanes first, and then the best probes. It ignores nil.
-func (t *topic) sortProbes(first ...*lane) {
-	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })
-	slices.SortFunc(t.ready, func(a, b *lane) int {
-		return cmp.Or(slices.Index(first, b)-slices.Index(first, a), t.compareProbes(a, b))
-	})
-	t.ready = slices.Compact(t.ready)
-}
-
-// chooseProbe puts the next event of an open breaker first. A stream of new events that fail must
-// not starve the others, so the oldest untried and the longest failed event get turns too.
+// chooseProbe puts the next event of an open breaker first. At intervals, one that has waited
+// longest gets an extra probe, because a stream of new events that fail would starve it.
 func (t *topic) chooseProbe(now time.Time) {
-	failed := t.longestWaiting(true)
-	switch {
-	case t.passedOver >= maxPassedOver && failed != nil && t.closed(now):
-		t.sortProbes(failed)
-	case t.passedOver%2 == 1:
-		t.sortProbes(t.longestWaiting(false))
-	default:
-		t.sortProbes()
+	t.sortProbes()
+	if !t.closed(now) || now.Before(t.nextExtra) {
+		return
 	}
-	t.passedOver++
-	if len(t.ready) > 0 && t.ready[0] == failed {
-		t.passedOver = 0
+	t.extraFailed = !t.extraFailed
+	if i := slices.Index(t.ready, t.longestWaiting(t.extraFailed)); i > 0 {
+		t.ready[0], t.ready[i] = t.ready[i], t.ready[0]
+		t.extra = true
 	}
 }
 
-// prefers reports whether the breaker is open, and chooseProbe would take i before one in memory.
+// prefers reports whether i should be kept although the topic is full: it has waited longer than
+// the events in memory, or is a better probe. A silent topic first works off a long queue.
 func (t *topic) prefers(s *shard, i *storage.Item) bool {
-	if !t.isOpen() || i.Interrupted || s.lanes[i.OrderingKey()] != nil {
+	if i.Interrupted || s.lanes[i.OrderingKey()] != nil ||
+		!t.isOpen() && len(t.ready) > 2*breakerWaiting {
 		return false
 	}
 	candidate := &lane{shard: s, queue: []*Event{{Item: i}}}
-	longest := t.longestWaiting(candidate.failure().count > 0)
-	return longest == nil || waitedLonger(candidate, longest) || slices.ContainsFunc(t.ready,
+	longest := t.longestWaiting(candidate.hasFailed())
+	if longest == nil || waitedLonger(candidate, longest) {
+		return true
+	}
+	return t.isOpen() && slices.ContainsFunc(t.ready,
 		func(l *lane) bool { return t.offers(l) && t.compareProbes(candidate, l) < 0 })
 }

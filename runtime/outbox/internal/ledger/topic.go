@@ -40,7 +40,9 @@ type topic struct {
 	hangs    bool      // the last failure was slow, so untried events still get trials
 	asked    time.Time // when an event was looked for to try it with
 
-	passedOver int // attempts since the event that had failed longest ago was probed
+	nextExtra   time.Time // no extra probe begins before; see chooseProbe
+	extra       bool      // the attempt that is about to start is one
+	extraFailed bool      // the last one was for an event that had failed
 }
 
 const (
@@ -73,7 +75,7 @@ func (t *topic) mayStart(now time.Time, share int) bool {
 	switch {
 	case t.isOpen():
 		return t.closed(now) || t.hangs && t.out < t.most &&
-			now.Sub(t.lastStart) >= trialInterval && t.longestWaiting(false) != nil
+			now.Sub(t.lastStart) >= trialInterval && slices.ContainsFunc(t.ready, t.offersUntried)
 	case t.silent(now):
 		return t.out < share || t.out < t.most && t.untilTrial(now) <= 0
 	default:
@@ -119,6 +121,7 @@ func (t *topic) started(a *Attempt, now time.Time) {
 	if t.isOpen() {
 		a.probe, a.trial = true, !t.closed(now)
 		t.probing = t.probing || !a.trial
+		a.extra, t.extra = t.extra, false
 	}
 }
 
@@ -127,7 +130,7 @@ func (t *topic) started(a *Attempt, now time.Time) {
 // worker.
 func (t *topic) answered(a *Attempt, r Result, now time.Time) {
 	t.answers++
-	t.proven, t.failures, t.passedOver = true, 0, 0
+	t.proven, t.failures = true, 0
 	if took := now.Sub(a.began); r == Acknowledged || took < max(silence, 2*t.latency) {
 		t.lastAnswer, t.latency = now, max(took, t.latency-t.latency/16)
 	}
@@ -144,7 +147,7 @@ func (t *topic) failed(now time.Time, probe bool) time.Duration {
 	delay := max(breakerMin, bound/2+backoff.Jitter(bound/2))
 	t.until, t.asked = now.Add(delay), time.Time{}
 	if t.failures == breakerThreshold {
-		t.opened, t.proven = now, false
+		t.opened, t.proven, t.nextExtra = now, false, now.Add(extraInterval)
 	}
 	return delay
 }
@@ -265,22 +268,22 @@ func (l *Ledger) unstall(now time.Time) {
 	l.stalled = still
 }
 
-// trim drops what waits for a topic that does not answer, except a few lanes to try it with.
+// trim drops what waits for a topic that does not answer, except a few lanes to try it with and
+// those that have waited longest.
 func (l *Ledger) trim(t *topic) {
 	if t.isOpen() {
-		t.sortProbes(t.longestWaiting(true), t.longestWaiting(false))
+		t.sortProbes()
 	}
-	room := breakerWaiting
+	room, longest := breakerWaiting, []*lane{t.longestWaiting(false), t.longestWaiting(true)}
 	for _, q := range []*fifo{&t.isolated, &t.ready} {
-		keep := min(len(*q), room)
-		room -= keep
-		for _, lane := range (*q)[keep:] {
-			if t.offers(lane) {
+		*q = slices.DeleteFunc(*q, func(lane *lane) bool {
+			room--
+			drop := room < 0 && !slices.Contains(longest, lane)
+			if drop && t.offers(lane) {
 				l.park(t, lane)
 			}
-		}
-		clear((*q)[keep:])
-		*q = (*q)[:keep]
+			return drop
+		})
 	}
 }
 

@@ -1,0 +1,114 @@
+package outbox_test
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+)
+
+// enqueueFailing enqueues an event for each of n new keys.
+func (r *refusingTopic) enqueueFailing(n int) {
+	var keys []string
+	for i := range n {
+		keys = append(keys, fmt.Sprint(time.Now().UnixNano(), i))
+	}
+	r.enqueue(keys...)
+}
+
+// awaitAmongFailing enqueues two failing keys at each interval until an event has been published.
+func (r *refusingTopic) awaitAmongFailing(interval time.Duration) {
+	r.t.Helper()
+	for end := time.Now().Add(30 * time.Minute); r.Stats().Published == 0; {
+		if time.Now().After(end) {
+			r.t.Fatal("the healthy event still waits")
+		}
+		time.Sleep(interval)
+		r.enqueueFailing(2)
+	}
+}
+
+// New failing keys arrive faster than the breaker tries them, and no new healthy event arrives.
+func TestOpenBreakerDoesNotStarveAnOlderHealthyEvent(t *testing.T) {
+	for name, c := range map[string]struct {
+		hang   time.Duration
+		outage time.Duration // for which the healthy key fails too
+	}{
+		"untried among hanging keys":      {10 * time.Second, 0},
+		"untried among refused keys":      {0, 0},
+		"often failed among hanging keys": {10 * time.Second, 10 * time.Minute},
+		"often failed among refused keys": {0, 10 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				repaired := time.Now().Add(5*time.Minute + c.outage)
+				r := startRefusing(t, func(key string) error {
+					if key == "healthy" && !time.Now().Before(repaired) {
+						return nil
+					}
+					time.Sleep(c.hang)
+					return outbox.Unreachable(outboxtest.ErrRefused)
+				})
+				r.enqueue("first")
+				time.Sleep(5 * time.Minute)
+				if !r.Stats().Open {
+					t.Fatal("the breaker is closed")
+				}
+				if c.outage == 0 {
+					r.enqueue("healthy", "a", "b", "c", "d", "e", "f", "g", "h")
+				} else {
+					r.enqueue("healthy")
+					time.Sleep(c.outage - 10*time.Second)
+					r.enqueueFailing(20)
+				}
+				r.awaitAmongFailing(2 * time.Second)
+			})
+		})
+	}
+}
+
+// A refusal is an answer, so the breaker stays closed, but slow refusals make the topic silent.
+func TestSilentTopicDoesNotStarveAnOlderHealthyEvent(t *testing.T) {
+	for _, healthy := range []string{"healthy", "h1", "h2"} { // the key decides the shard
+		t.Run(healthy, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := startRefusing(t, func(key string) error {
+					if key == healthy {
+						return nil
+					}
+					time.Sleep(10 * time.Second)
+					return outboxtest.ErrRefused
+				})
+				for range 30 {
+					r.enqueueFailing(1)
+					time.Sleep(time.Second)
+				}
+				r.enqueue(healthy)
+				r.awaitAmongFailing(2 * time.Second)
+			})
+		})
+	}
+}
+
+func TestExtraProbesDoNotDelayANewHealthyEvent(t *testing.T) {
+	for offset := time.Duration(0); offset < time.Minute; offset += 3 * time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			r := startRefusing(t, func(key string) error {
+				if key == "healthy" {
+					return nil
+				}
+				return outbox.Unreachable(outboxtest.ErrRefused)
+			})
+			r.enqueueFailing(40)
+			time.Sleep(2*time.Minute + offset)
+			r.enqueue("healthy")
+			time.Sleep(16 * time.Second) // the breaker's longest delay is 15 seconds
+			if r.Stats().Published != 1 {
+				t.Errorf("offset %v: the next probe did not take the new event", offset)
+			}
+		})
+	}
+}
