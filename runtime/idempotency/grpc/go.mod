@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230224454-fb5e5afd9cc7
+	github.com/outboxgen/outboxgen v0.0.0-20261230225129-fc893e6b094e
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230225129-fc893e6b094e
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230224454-fb5e5afd9cc7
+	github.com/outboxgen/outboxgen v0.0.0-20261230225129-fc893e6b094e
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230224454-fb5e5afd9cc7
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230225129-fc893e6b094e
 )
 
 require (
