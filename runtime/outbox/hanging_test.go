@@ -146,7 +146,8 @@ func TestTrialsDoNotLetFailedEventsBeProbedTogether(t *testing.T) {
 				h.enqueue(now.String())
 			case key := <-h.hanging:
 				if tried[key] {
-					if gap := time.Since(lastProbe); gap < timeout {
+					// An extra probe starts together with a regular one.
+					if gap := time.Since(lastProbe); gap > 0 && gap < timeout {
 						t.Fatalf("a probe began %v after another, which was still running", gap)
 					}
 					lastProbe = time.Now()
@@ -179,8 +180,9 @@ func TestTopicThatHangsForAllKeysCostsNoAttemptsAndFewCalls(t *testing.T) {
 		if s := r.Stats(); s.Dead != 0 || s.Published != 100 {
 			t.Errorf("got %+v, want 100 published events", s)
 		}
-		// Each event gets one trial, and a probe takes over 15 seconds with its delay.
-		if got := calls.Load(); got > 100+3600/15 {
+		// Each event gets one trial, and a probe takes over 15 seconds with its delay. Extra
+		// probes are at least 30 seconds apart.
+		if got := calls.Load(); got > 100+3600/15+3600/30 {
 			t.Errorf("got %d calls during the outage", got)
 		}
 	})

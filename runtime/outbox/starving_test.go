@@ -93,22 +93,36 @@ func TestSilentTopicDoesNotStarveAnOlderHealthyEvent(t *testing.T) {
 	}
 }
 
-func TestExtraProbesDoNotDelayANewHealthyEvent(t *testing.T) {
-	for offset := time.Duration(0); offset < time.Minute; offset += 3 * time.Second {
-		synctest.Test(t, func(t *testing.T) {
-			r := startRefusing(t, func(key string) error {
-				if key == "healthy" {
-					return nil
-				}
-				return outbox.Unreachable(outboxtest.ErrRefused)
-			})
-			r.enqueueFailing(40)
-			time.Sleep(2*time.Minute + offset)
-			r.enqueue("healthy")
-			time.Sleep(16 * time.Second) // the breaker's longest delay is 15 seconds
-			if r.Stats().Published != 1 {
-				t.Errorf("offset %v: the next probe did not take the new event", offset)
+func TestExtraProbeThatHangsDoesNotDelayTheRegularProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		probed := make(chan string, 1000)
+		r := startRefusing(t, func(key string) error {
+			probed <- key
+			if key == "oldest" {
+				time.Sleep(10 * time.Second)
 			}
+			return outbox.Unreachable(outboxtest.ErrRefused)
 		})
-	}
+		r.enqueueFailing(3)
+		time.Sleep(5 * time.Second)
+		r.enqueue("oldest", "a", "b", "c", "d")
+		last, hasHung := time.Now(), false
+		for end, tick := last.Add(4*time.Minute), time.Tick(time.Second); last.Before(end); {
+			select {
+			case <-tick: // the regular probes therefore always find a newer event
+				r.enqueueFailing(1)
+			case key := <-probed:
+				hasHung = hasHung || key == "oldest"
+				if key != "oldest" {
+					last = time.Now()
+				}
+			}
+			if gap := time.Since(last); gap > 16*time.Second { // the longest delay is 15 seconds
+				t.Fatalf("no regular probe has begun for %v", gap)
+			}
+		}
+		if !hasHung {
+			t.Error("the oldest event got no extra probe")
+		}
+	})
 }

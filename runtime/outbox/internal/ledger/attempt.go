@@ -16,8 +16,7 @@ type Attempt struct {
 
 	topic *topic
 	probe bool // it tests whether a topic can be reached again
-	trial bool // it is a probe of an untried event, which the breaker's delay does not apply to
-	extra bool // it is a probe of an event that has waited long, and starts no new delay
+	trial bool // it is a probe of an untried or long-waiting event, beside the regular probes
 	began time.Time
 	// Of the topic, when the attempt began.
 	answers, unanswered  uint64
@@ -155,9 +154,6 @@ func (l *Ledger) finish(a *Attempt, outcomes []Outcome, now time.Time) {
 	if a.probe && !a.trial {
 		t.probing = false
 	}
-	if a.extra {
-		t.nextExtra = now.Add(extraInterval)
-	}
 	mute, silent := 0, 0
 	for i, e := range a.Events {
 		e.lane.out = false
@@ -215,7 +211,7 @@ func (l *Ledger) unanswered(a *Attempt, outcomes []Outcome, blame bool, now time
 		}
 		if pause == 0 && (!answersOthers || o.Result == Unreachable) {
 			t.hangs = o.Result == Silent || now.Sub(a.began) >= trialInterval
-			pause = l.failed(t, a.probe && !a.trial && !a.extra, o.Err, now)
+			pause = l.failed(t, a.probe && !a.trial, o.Err, now)
 		}
 		if !answersOthers || o.Result == Unreachable {
 			e.Delay = max(e.Delay, pause, o.RetryAfter)

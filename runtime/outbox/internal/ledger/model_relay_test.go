@@ -289,6 +289,9 @@ func (m *model) checkShare(t *rapid.T, a *Attempt) {
 			"begins", others, a.topic.name)
 	}
 	if a.trial {
+		if a.topic.closed(m.now) && a.topic.nextExtra.Equal(m.now.Add(extraInterval)) {
+			return // an extra probe
+		}
 		if !a.topic.hangs || m.batch > 1 || others >= m.ledger.Workers {
 			t.Fatalf("topic %s gets a trial beside %d attempts", a.topic.name, others)
 		}

@@ -55,7 +55,8 @@ func (t *topic) longestWaiting(failed bool) (first *lane) {
 }
 
 // chooseProbe puts the next event of an open breaker first. At intervals, one that has waited
-// longest gets an extra probe, because a stream of new events that fail would starve it.
+// longest gets an extra probe, because a stream of new events that fail would starve it. The extra
+// probe is a trial, so the regular probe that is due starts too.
 func (t *topic) chooseProbe(now time.Time) {
 	t.sortProbes()
 	if !t.closed(now) || now.Before(t.nextExtra) {
@@ -64,7 +65,7 @@ func (t *topic) chooseProbe(now time.Time) {
 	t.extraFailed = !t.extraFailed
 	if i := slices.Index(t.ready, t.longestWaiting(t.extraFailed)); i > 0 {
 		t.ready[0], t.ready[i] = t.ready[i], t.ready[0]
-		t.extra = true
+		t.extra, t.nextExtra = true, now.Add(extraInterval)
 	}
 }
 

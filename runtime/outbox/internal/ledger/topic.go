@@ -15,6 +15,7 @@ import (
 //
 // Its breaker opens after a few attempts in a row that could not reach it. From then on one event
 // at a time is tried, another one each time and ever more rarely, until there is an answer.
+// Trials run beside those probes.
 type topic struct {
 	name     string
 	history  *history
@@ -119,9 +120,8 @@ func (t *topic) started(a *Attempt, now time.Time) {
 	a.number, a.acknowledged = t.history.started, t.history.acknowledged
 	a.began, a.answers, a.unanswered = now, t.answers, t.unanswered
 	if t.isOpen() {
-		a.probe, a.trial = true, !t.closed(now)
-		t.probing = t.probing || !a.trial
-		a.extra, t.extra = t.extra, false
+		a.probe, a.trial = true, t.extra || !t.closed(now)
+		t.probing, t.extra = t.probing || !a.trial, false
 	}
 }
 
