@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20261230225129-fc893e6b094e
+	github.com/outboxgen/outboxgen v0.0.0-20261230230213-83a6e4e974cc
 )
 
 require (

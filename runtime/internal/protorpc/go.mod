@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230225129-fc893e6b094e
+	github.com/outboxgen/outboxgen v0.0.0-20261230230213-83a6e4e974cc
 	google.golang.org/protobuf v1.36.12
 )
 

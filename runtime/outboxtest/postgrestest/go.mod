@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230225129-fc893e6b094e
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230230213-83a6e4e974cc
 )
 
 require (
