@@ -1,12 +1,16 @@
 package outbox_test
 
 import (
+	"errors"
 	"fmt"
+	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -68,6 +72,35 @@ func TestOpenBreakerDoesNotStarveAnOlderHealthyEvent(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The successor counts an attempt in advance, and then has no room for the event.
+func TestOpenBreakerDoesNotStarveTheEventsOfAVanishedRelay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &refusingTopic{t: t, store: outboxtest.NewMemStore(16)}
+		r.answer = func(key string) error {
+			if key == "healthy" {
+				return nil
+			}
+			return outbox.Unreachable(outboxtest.ErrRefused)
+		}
+		r.enqueue("healthy")
+		take := storage.TakeParams{Relay: storage.ID{1}, Max: 1}
+		for shard := range r.store.Pending()[0].Shard { // so the next is that of the healthy key
+			take.Held = append(take.Held, storage.Ownership{Shard: shard})
+		}
+		_, joinErr := r.store.Join(t.Context(),
+			storage.JoinParams{Relay: take.Relay, Lease: 2 * time.Minute})
+		_, takeErr := r.store.Take(t.Context(), take)
+		var err error
+		r.Relay, err = outbox.NewRelay(r.store, r,
+			outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+		if err := errors.Join(joinErr, takeErr, err); err != nil {
+			t.Fatal(err)
+		}
+		servicetest.Go(t, r.Run)
+		r.awaitAmongFailing(time.Second)
+	})
 }
 
 // A refusal is an answer, so the breaker stays closed, but slow refusals make the topic silent.

@@ -72,9 +72,11 @@ func (t *topic) chooseProbe(now time.Time) {
 // prefers reports whether i should be kept although the topic is full: it has waited longer than
 // the events in memory, or is a better probe. A silent topic first works off a long queue.
 func (t *topic) prefers(s *shard, i *storage.Item) bool {
-	if i.Interrupted || s.lanes[i.OrderingKey()] != nil ||
-		!t.isOpen() && len(t.ready) > 2*breakerWaiting {
+	if s.lanes[i.OrderingKey()] != nil || !t.isOpen() && len(t.ready) > 2*breakerWaiting {
 		return false
+	}
+	if i.Interrupted { // these go first, so one at a time leaves most probes to the others
+		return len(t.isolated) == 0
 	}
 	candidate := &lane{shard: s, queue: []*Event{{Item: i}}}
 	longest := t.longestWaiting(candidate.hasFailed())
