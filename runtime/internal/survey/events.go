@@ -13,7 +13,8 @@ import (
 // keys that these events hold.
 type EventCount struct {
 	storage.EventCount
-	Refused int // the held keys whose event has failed, and is not merely delayed
+	Refused int    // the held keys whose event has failed, and is not merely delayed
+	Refusal string // the error of one of those events, masked unless it has been cleaned
 }
 
 // countEvents counts the events in one state. The limit is as for census.Count.
@@ -35,7 +36,7 @@ func (r *Reader) countEvents(
 func eventCounts(stored []storage.EventCount) []EventCount {
 	counts := make([]EventCount, len(stored))
 	for i, c := range stored {
-		counts[i] = EventCount{c, c.Holding}
+		counts[i] = EventCount{EventCount: c, Refused: c.Holding}
 	}
 	return counts
 }
@@ -82,6 +83,7 @@ func countHeldKeys(
 			c.Holding++
 			if operation.AwaitsRetry(&e) {
 				c.Refused++
+				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
 			}
 		}
 		read += len(page)

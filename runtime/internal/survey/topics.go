@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -25,6 +26,7 @@ type Totals struct {
 	Pending, Delayed, Dead int
 	Held                   int           // the keys whose later events wait
 	Refused                int           // the keys that a refused event holds
+	Refusal                string        // the error of one of those events
 	Oldest                 time.Duration // of the pending events
 }
 
@@ -32,6 +34,7 @@ type Totals struct {
 func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Held += e.Holding
 	t.Refused += e.Refused
+	t.Refusal = cmp.Or(t.Refusal, e.Refusal)
 	switch e.State {
 	case storage.StatePending:
 		t.Pending += e.Events
@@ -82,6 +85,7 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.Refused > 0:
 		add(fmt.Sprint("keys held by a refused event: ", t.Refused), "events retry-now"+topic,
 			"pending", false)
+		all[0].Error = t.Refusal
 	case t.Oldest > patience:
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
