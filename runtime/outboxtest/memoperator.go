@@ -24,6 +24,22 @@ func (r *memRow) moved() memLetter {
 	return d
 }
 
+// addLetter stores a dead letter. Like the generated stores, it keeps one for an event that dies
+// twice, with the later content, which may be a correction.
+func (s *MemStore) addLetter(d memLetter) {
+	for i, old := range s.dead {
+		if old.ID == d.ID && old.TypeName() == d.TypeName() && old.policy == d.policy {
+			if !d.CreatedAt.After(old.CreatedAt) {
+				d.Message, d.Shard = old.Message, old.Shard
+			}
+			d.Seq = old.Seq
+			s.dead[i] = d
+			return
+		}
+	}
+	s.dead = append(s.dead, d)
+}
+
 // status returns where a row stands that is no dead letter.
 func (r *memRow) status(state storage.State) storage.EventStatus {
 	e := storage.EventStatus{

@@ -370,7 +370,7 @@ func (s *MemStore) Settle(
 	for _, d := range p.DeadLetters {
 		if r := settled(d.Position); r != nil {
 			r.die(d)
-			s.dead = append(s.dead, r.moved())
+			s.addLetter(r.moved())
 			s.remove(r.Position)
 			result.DeadLetters++
 		}

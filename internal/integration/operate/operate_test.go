@@ -46,7 +46,7 @@ type service struct {
 // TestScripts plays every script on a database of its own.
 func TestScripts(t *testing.T) {
 	for _, script := range []string{
-		"minute", "edit", "verify", "inbox", "purge", "order", "clock", "park",
+		"minute", "edit", "verify", "inbox", "purge", "order", "clock", "park", "correction",
 	} {
 		// A connection pooler needs one of the later modes.
 		for _, mode := range []pgx.QueryExecMode{
@@ -155,6 +155,7 @@ func play(t *testing.T, script string, s *service) {
 		Files: []string{"testdata/" + script + ".txtar"},
 		Setup: func(env *testscript.Env) error {
 			env.Values[testKey{}] = env.T()
+			env.Setenv("HOUR", s.hour)
 			return nil
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){

@@ -237,6 +237,7 @@ func (w *world) readOutbox(d *database, state storage.State) {
 			e.inOutbox, e.state = true, state
 			if state == storage.StateDead {
 				e.letter, e.left = row.ID, e.left || e.freed
+				w.noteReplaced(e, w.events)
 			}
 			// After the last attempt, a relay goes on before it has stored the dead letter.
 			if !w.isStrict(e) && (state == storage.StateDead || row.Attempts >= relayAttempts-1) {

@@ -1,0 +1,40 @@
+package outboxtest_test
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+)
+
+func TestCorrectionReplacesTheDeadLetterWithItsID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := outboxtest.NewMemStore(1)
+		relay, err := outbox.NewRelay(store, &outboxtest.FaultyPublisher{
+			Decide: func(*outbox.Message) outboxtest.Fault { return outboxtest.RefuseForGood },
+		}, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, key := range []string{"original", "corrected"} {
+			time.Sleep(time.Second)
+			tx := store.Begin()
+			_, err := tx.Enqueue(t.Context(), []outbox.Event{outboxtest.Event{Entity: key}},
+				outbox.WithID(outbox.ID{1}))
+			commitErr := tx.Commit()
+			_, runErr := relay.RunOnce(t.Context())
+			if err := errors.Join(err, commitErr, runErr); err != nil {
+				t.Fatal(err)
+			}
+		}
+		got, err := store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 9})
+		if err != nil || len(got.DeadLetters) != 1 || got.DeadLetters[0].Key != "corrected" {
+			t.Errorf("got %+v, %v, want only the correction", got.DeadLetters, err)
+		}
+	})
+}
