@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230230213-83a6e4e974cc
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230231914-8681077d8e74
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230230213-83a6e4e974cc
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230231914-8681077d8e74
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261230230213-83a6e4e974cc
+	github.com/outboxgen/outboxgen v0.0.0-20261230231914-8681077d8e74
 )
 
 require (

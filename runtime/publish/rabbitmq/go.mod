@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261230230213-83a6e4e974cc
+require github.com/outboxgen/outboxgen v0.0.0-20261230231914-8681077d8e74
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
