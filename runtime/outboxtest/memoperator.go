@@ -29,10 +29,12 @@ func (r *memRow) moved() memLetter {
 func (s *MemStore) addLetter(d memLetter) {
 	for i, old := range s.dead {
 		if old.ID == d.ID && old.TypeName() == d.TypeName() && old.policy == d.policy {
-			if !d.CreatedAt.After(old.CreatedAt) {
+			if d.CreatedAt.Before(old.CreatedAt) {
 				d.Message, d.Shard = old.Message, old.Shard
 			}
-			d.Seq = old.Seq
+			if d.Key == old.Key {
+				d.Seq = old.Seq
+			}
 			s.dead[i] = d
 			return
 		}

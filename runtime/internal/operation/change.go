@@ -82,7 +82,9 @@ func id(r Row) outbox.ID              { return r.Event }
 
 func deadLetters(ctx context.Context, o storage.Operator, s Selection) (rows []Row, err error) {
 	err = EachEvent(ctx, o, storage.StateDead, s.Filter, func(e *storage.EventStatus) {
-		rows = append(rows, Row{Position: e.Position, Revision: int64(e.Replays)})
+		// The time of death also changes if a correction replaces the dead letter.
+		revision := e.At.UnixMicro() + int64(e.Replays)
+		rows = append(rows, Row{Position: e.Position, Revision: revision})
 	})
 	return rows, err
 }

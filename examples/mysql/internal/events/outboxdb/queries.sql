@@ -155,20 +155,22 @@ WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg
 
 -- name: CopyToDead :exec
 -- If an id occurs twice, the dead letter has the later content, which may be a correction.
--- Assignments see the results of those before them, so created_at comes after the content.
+-- Assignments see the results of those before them, so seq comes before the key.
 INSERT INTO `outbox_dead` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
 SELECT shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, COALESCE(origin, seq),
        CAST(sqlc.arg(attempts) AS SIGNED), CAST(sqlc.arg(last_error) AS BINARY)
 FROM `outbox` o WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
 ON DUPLICATE KEY UPDATE attempts = CAST(sqlc.arg(attempts) AS SIGNED), last_error = CAST(sqlc.arg(last_error) AS BINARY),
-    shard = IF(o.created_at > `outbox_dead`.created_at, o.shard, `outbox_dead`.shard),
-    topic = IF(o.created_at > `outbox_dead`.created_at, o.topic, `outbox_dead`.topic),
-    `key` = IF(o.created_at > `outbox_dead`.created_at, o.`key`, `outbox_dead`.`key`),
-    payload = IF(o.created_at > `outbox_dead`.created_at, o.payload, `outbox_dead`.payload),
-    content_type = IF(o.created_at > `outbox_dead`.created_at, o.content_type, `outbox_dead`.content_type),
-    headers = IF(o.created_at > `outbox_dead`.created_at, o.headers, `outbox_dead`.headers),
-    causation_id = IF(o.created_at > `outbox_dead`.created_at, o.causation_id, `outbox_dead`.causation_id),
-    created_at = IF(o.created_at > `outbox_dead`.created_at, o.created_at, `outbox_dead`.created_at),
+    seq = IF(o.created_at >= `outbox_dead`.created_at AND o.`key` <> `outbox_dead`.`key`,
+        COALESCE(o.origin, o.seq), `outbox_dead`.seq),
+    shard = IF(o.created_at >= `outbox_dead`.created_at, o.shard, `outbox_dead`.shard),
+    topic = IF(o.created_at >= `outbox_dead`.created_at, o.topic, `outbox_dead`.topic),
+    `key` = IF(o.created_at >= `outbox_dead`.created_at, o.`key`, `outbox_dead`.`key`),
+    payload = IF(o.created_at >= `outbox_dead`.created_at, o.payload, `outbox_dead`.payload),
+    content_type = IF(o.created_at >= `outbox_dead`.created_at, o.content_type, `outbox_dead`.content_type),
+    headers = IF(o.created_at >= `outbox_dead`.created_at, o.headers, `outbox_dead`.headers),
+    causation_id = IF(o.created_at >= `outbox_dead`.created_at, o.causation_id, `outbox_dead`.causation_id),
+    created_at = IF(o.created_at >= `outbox_dead`.created_at, o.created_at, `outbox_dead`.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)));
 
 -- name: BlockKey :execrows

@@ -444,14 +444,16 @@ SELECT shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, cont
        CAST(? AS SIGNED), CAST(? AS BINARY)
 FROM ` + "`" + `outbox` + "`" + ` o WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
 ON DUPLICATE KEY UPDATE attempts = CAST(? AS SIGNED), last_error = CAST(? AS BINARY),
-    shard = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.shard, ` + "`" + `outbox_dead` + "`" + `.shard),
-    topic = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.topic, ` + "`" + `outbox_dead` + "`" + `.topic),
-    ` + "`" + `key` + "`" + ` = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.` + "`" + `key` + "`" + `, ` + "`" + `outbox_dead` + "`" + `.` + "`" + `key` + "`" + `),
-    payload = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.payload, ` + "`" + `outbox_dead` + "`" + `.payload),
-    content_type = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.content_type, ` + "`" + `outbox_dead` + "`" + `.content_type),
-    headers = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.headers, ` + "`" + `outbox_dead` + "`" + `.headers),
-    causation_id = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.causation_id, ` + "`" + `outbox_dead` + "`" + `.causation_id),
-    created_at = IF(o.created_at > ` + "`" + `outbox_dead` + "`" + `.created_at, o.created_at, ` + "`" + `outbox_dead` + "`" + `.created_at),
+    seq = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at AND o.` + "`" + `key` + "`" + ` <> ` + "`" + `outbox_dead` + "`" + `.` + "`" + `key` + "`" + `,
+        COALESCE(o.origin, o.seq), ` + "`" + `outbox_dead` + "`" + `.seq),
+    shard = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.shard, ` + "`" + `outbox_dead` + "`" + `.shard),
+    topic = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.topic, ` + "`" + `outbox_dead` + "`" + `.topic),
+    ` + "`" + `key` + "`" + ` = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.` + "`" + `key` + "`" + `, ` + "`" + `outbox_dead` + "`" + `.` + "`" + `key` + "`" + `),
+    payload = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.payload, ` + "`" + `outbox_dead` + "`" + `.payload),
+    content_type = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.content_type, ` + "`" + `outbox_dead` + "`" + `.content_type),
+    headers = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.headers, ` + "`" + `outbox_dead` + "`" + `.headers),
+    causation_id = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.causation_id, ` + "`" + `outbox_dead` + "`" + `.causation_id),
+    created_at = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.created_at, ` + "`" + `outbox_dead` + "`" + `.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
 `
 
@@ -463,7 +465,7 @@ type CopyToDeadParams struct {
 }
 
 // If an id occurs twice, the dead letter has the later content, which may be a correction.
-// Assignments see the results of those before them, so created_at comes after the content.
+// Assignments see the results of those before them, so seq comes before the key.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
 		arg.Attempts,
