@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230231914-8681077d8e74
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230231914-8681077d8e74
+	github.com/outboxgen/outboxgen v0.0.0-20261230233009-88161f705f6e
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230233009-88161f705f6e
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230231914-8681077d8e74
+	github.com/outboxgen/outboxgen v0.0.0-20261230233009-88161f705f6e
 	google.golang.org/protobuf v1.36.12
 )
 

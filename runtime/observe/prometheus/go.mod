@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230231914-8681077d8e74
+	github.com/outboxgen/outboxgen v0.0.0-20261230233009-88161f705f6e
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230231914-8681077d8e74
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230233009-88161f705f6e
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230231914-8681077d8e74
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230233009-88161f705f6e
 )
 
 require (
