@@ -85,10 +85,8 @@ func TestOpenBreakerDoesNotStarveTheEventsOfAVanishedRelay(t *testing.T) {
 			return outbox.Unreachable(outboxtest.ErrRefused)
 		}
 		r.enqueue("healthy")
-		take := storage.TakeParams{Relay: storage.ID{1}, Max: 1}
-		for shard := range r.store.Pending()[0].Shard { // so the next is that of the healthy key
-			take.Held = append(take.Held, storage.Ownership{Shard: shard})
-		}
+		// The healthy key is in the last of the relay's shards, so it is read after newer events.
+		take := storage.TakeParams{Relay: storage.ID{1}, Max: int(r.store.Pending()[0].Shard) + 1}
 		_, joinErr := r.store.Join(t.Context(),
 			storage.JoinParams{Relay: take.Relay, Lease: 2 * time.Minute})
 		_, takeErr := r.store.Take(t.Context(), take)

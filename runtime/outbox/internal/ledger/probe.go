@@ -31,11 +31,16 @@ func (t *topic) compareProbes(a, b *lane) int {
 // offersUntried is offers for an event without an unexplained failure.
 func (t *topic) offersUntried(l *lane) bool { return t.offers(l) && l.failure().count == 0 }
 
-// sortProbes puts the best probe first.
+// sortProbes puts the best probe first, and the oldest of the events that may end the process.
 func (t *topic) sortProbes() {
-	t.ready = slices.DeleteFunc(t.ready, func(l *lane) bool { return !t.offers(l) })
-	slices.SortFunc(t.ready, t.compareProbes)
-	t.ready = slices.Compact(t.ready)
+	sort := func(q fifo, compare func(a, b *lane) int) fifo {
+		q = slices.DeleteFunc(q, func(l *lane) bool { return !t.offers(l) })
+		slices.SortFunc(q, compare)
+		return slices.Compact(q)
+	}
+	t.ready = sort(t.ready, t.compareProbes)
+	t.isolated = sort(t.isolated,
+		func(a, b *lane) int { return cmp.Compare(a.queue[0].Seq, b.queue[0].Seq) })
 }
 
 // waitedLonger compares two events by their last failures, and then by their age.
@@ -75,8 +80,9 @@ func (t *topic) prefers(s *shard, i *storage.Item) bool {
 	if s.lanes[i.OrderingKey()] != nil || !t.isOpen() && len(t.ready) > 2*breakerWaiting {
 		return false
 	}
-	if i.Interrupted { // these go first, so one at a time leaves most probes to the others
-		return len(t.isolated) == 0
+	if i.Interrupted {
+		return !slices.ContainsFunc(t.isolated,
+			func(l *lane) bool { return t.offers(l) && l.queue[0].Seq < i.Seq })
 	}
 	candidate := &lane{shard: s, queue: []*Event{{Item: i}}}
 	longest := t.longestWaiting(candidate.hasFailed())
