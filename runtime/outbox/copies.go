@@ -32,7 +32,7 @@ type copyStore interface {
 // checkingCopyStore copies only an event that is still in the outbox, so that a copy cannot restore
 // erased data. Stores that earlier releases generated lack this method.
 type checkingCopyStore interface {
-	CopyEvent(ctx context.Context, of storage.Position, rows []Row) error
+	CopyEvent(ctx context.Context, of *storage.Item, rows []Row) error
 }
 
 // IsCopy implements relayed.Event.
@@ -67,8 +67,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 	}
 	defer p.store.Doorbell().Ring()
 	if checking, ok := store.(checkingCopyStore); ok {
-		at := storage.Position{Shard: p.item.Shard, Seq: p.item.Seq, Event: p.item.ID}
-		return Unreachable(checking.CopyEvent(ctx, at, rows))
+		return Unreachable(checking.CopyEvent(ctx, p.item, rows))
 	}
 	return Unreachable(store.InsertCopies(ctx, rows))
 }

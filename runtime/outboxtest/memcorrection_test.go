@@ -12,6 +12,18 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
+// limited is an event with its own number of attempts.
+type limited struct {
+	outboxtest.Event
+	attempts int
+}
+
+func (e limited) EventType() outbox.EventType {
+	t := e.Event.EventType()
+	t.Retry.MaxAttempts = e.attempts
+	return t
+}
+
 func TestCorrectionReplacesTheDeadLetterWithItsID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := outboxtest.NewMemStore(1)
@@ -21,11 +33,12 @@ func TestCorrectionReplacesTheDeadLetterWithItsID(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, key := range []string{"original", "corrected"} {
-			time.Sleep(time.Second)
+		// The correction has other settings, and an earlier time because it was due in the past.
+		for i, key := range []string{"original", "corrected"} {
+			event := limited{outboxtest.Event{Entity: key}, i + 1}
 			tx := store.Begin()
-			_, err := tx.Enqueue(t.Context(), []outbox.Event{outboxtest.Event{Entity: key}},
-				outbox.WithID(outbox.ID{1}))
+			_, err := tx.Enqueue(t.Context(), []outbox.Event{event}, outbox.WithID(outbox.ID{1}),
+				outbox.At(time.Now().Add(time.Duration(-i)*time.Hour)))
 			commitErr := tx.Commit()
 			_, runErr := relay.RunOnce(t.Context())
 			if err := errors.Join(err, commitErr, runErr); err != nil {

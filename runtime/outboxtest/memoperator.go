@@ -25,14 +25,17 @@ func (r *memRow) moved() memLetter {
 }
 
 // addLetter stores a dead letter. Like the generated stores, it keeps one for an event that dies
-// twice, with the later content, which may be a correction.
+// twice, with the content of the later event, which may be a correction. A republished event is old
+// despite its new seq, so only its time counts.
 func (s *MemStore) addLetter(d memLetter) {
 	for i, old := range s.dead {
-		if old.ID == d.ID && old.TypeName() == d.TypeName() && old.policy == d.policy {
-			if d.CreatedAt.Before(old.CreatedAt) {
-				d.Message, d.Shard = old.Message, old.Shard
+		if old.ID == d.ID && old.TypeName() == d.TypeName() &&
+			old.policy.OnlyFor == d.policy.OnlyFor && old.policy.ReplayID == d.policy.ReplayID {
+			isLater := d.CreatedAt.After(old.CreatedAt) || d.Seq > old.Seq && d.policy.OnlyFor == ""
+			if !isLater {
+				d.Message, d.Position, d.policy = old.Message, old.Position, old.policy
 			}
-			if d.Key == old.Key {
+			if d.Key == old.Key && d.Key != "" && !d.policy.Unordered {
 				d.Seq = old.Seq
 			}
 			s.dead[i] = d

@@ -160,6 +160,39 @@ func (s *suite[Tx]) testIndependentDeadLetters() {
 	m.untilRows(6, "effect")
 }
 
+func (s *suite[Tx]) testCorrectedCopy() {
+	m := s.modules()
+	m.broken.Store("mail", true)
+	m.relay(m.outbox, true)
+	r := outbox.Row{
+		ID: uuid.New(), Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
+		Headers: []byte(`{"a":"b"}`),
+	}
+	m.rows.Store(r.ID, r)
+	send := func(n int, policy string) {
+		r.Payload, r.Policy = fmt.Append(nil, n), policy
+		must(m.T, m.outbox.InsertCopies(m.Context(), []outbox.Row{r}))
+	}
+	send(1, "attempts=1")
+	m.untilRows(0, "outbox")
+	send(2, "attempts=2")
+	m.untilRows(0, "outbox")
+
+	// The original is republished with a time before the correction's.
+	r.Due = outbox.Due{After: time.Hour, Holds: true}
+	send(1, "attempts=1 onlyfor=mail")
+	_, err := m.db.ExecContext(m.Context(), `UPDATE outbox SET available_at = created_at,
+		created_at = (SELECT min(created_at) FROM outbox_dead)`)
+	must(m.T, err)
+	m.untilRows(0, "outbox")
+	m.untilRows(1, "outbox_dead")
+
+	m.broken.Clear()
+	m.replayDead("mail")
+	m.untilRows(0, "outbox")
+	equal(s.T, "effects of mail", m.applied("mail"), "[2]")
+}
+
 type publisherFunc func(context.Context, *outbox.Message) error
 
 func (f publisherFunc) Publish(ctx context.Context, m *outbox.Message) error { return f(ctx, m) }

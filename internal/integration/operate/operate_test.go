@@ -158,9 +158,6 @@ func play(t *testing.T, script string, s *service) {
 			env.Setenv("HOUR", s.hour)
 			return nil
 		},
-		Condition: func(engine string) (bool, error) {
-			return strings.HasSuffix(strings.ToLower(t.Name()), engine), nil
-		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"outbox":    s.outbox,
 			"enqueue":   s.enqueues,

@@ -268,8 +268,8 @@ func (l *Ledger) unstall(now time.Time) {
 	l.stalled = still
 }
 
-// trim drops what waits for a topic that does not answer, except a few lanes to try it with and
-// those that have waited longest.
+// trim drops the queued lanes of a topic that does not answer. It keeps a few lanes with which to
+// probe the topic, and the lanes that have waited longest.
 func (l *Ledger) trim(t *topic) {
 	if t.isOpen() {
 		t.sortProbes()

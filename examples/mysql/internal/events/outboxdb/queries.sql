@@ -154,23 +154,32 @@ UPDATE `outbox` o SET attempts = sqlc.arg(attempts), interrupted = sqlc.arg(inte
 WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id));
 
 -- name: CopyToDead :exec
--- If an id occurs twice, the dead letter has the later content, which may be a correction.
--- Assignments see the results of those before them, so seq comes before the key.
+-- If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
+-- ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
+-- The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
 INSERT INTO `outbox_dead` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
-SELECT shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, COALESCE(origin, seq),
+SELECT o.shard, o.id, o.type, o.version, o.topic, o.`key`, o.payload, o.content_type, o.headers, o.causation_id,
+       COALESCE(d.policy, o.policy), o.created_at, o.replays, COALESCE(o.origin, o.seq),
        CAST(sqlc.arg(attempts) AS SIGNED), CAST(sqlc.arg(last_error) AS BINARY)
-FROM `outbox` o WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
+FROM `outbox` o LEFT JOIN `outbox_dead` d FORCE INDEX (PRIMARY) ON d.id = o.id AND d.type = o.type AND d.version = o.version
+  AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', d.policy), 'onlyfor=', -1), ' ', 1)
+      = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', o.policy), 'onlyfor=', -1), ' ', 1)
+  AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
+      = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
+WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
+ORDER BY d.policy = o.policy DESC LIMIT 1
 ON DUPLICATE KEY UPDATE attempts = CAST(sqlc.arg(attempts) AS SIGNED), last_error = CAST(sqlc.arg(last_error) AS BINARY),
-    seq = IF(o.created_at >= `outbox_dead`.created_at AND o.`key` <> `outbox_dead`.`key`,
-        COALESCE(o.origin, o.seq), `outbox_dead`.seq),
-    shard = IF(o.created_at >= `outbox_dead`.created_at, o.shard, `outbox_dead`.shard),
-    topic = IF(o.created_at >= `outbox_dead`.created_at, o.topic, `outbox_dead`.topic),
-    `key` = IF(o.created_at >= `outbox_dead`.created_at, o.`key`, `outbox_dead`.`key`),
-    payload = IF(o.created_at >= `outbox_dead`.created_at, o.payload, `outbox_dead`.payload),
-    content_type = IF(o.created_at >= `outbox_dead`.created_at, o.content_type, `outbox_dead`.content_type),
-    headers = IF(o.created_at >= `outbox_dead`.created_at, o.headers, `outbox_dead`.headers),
-    causation_id = IF(o.created_at >= `outbox_dead`.created_at, o.causation_id, `outbox_dead`.causation_id),
-    created_at = IF(o.created_at >= `outbox_dead`.created_at, o.created_at, `outbox_dead`.created_at),
+    seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
+        AND (d.seq IS NULL OR o.`key` <> d.`key` OR o.`key` = '' OR LOCATE('unordered', o.policy) > 0), COALESCE(o.origin, o.seq), d.seq),
+    policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
+    shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
+    topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),
+    `key` = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.`key`, d.`key`),
+    payload = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.payload, d.payload),
+    content_type = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.content_type, d.content_type),
+    headers = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.headers, d.headers),
+    causation_id = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.causation_id, d.causation_id),
+    created_at = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.created_at, d.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)));
 
 -- name: BlockKey :execrows
@@ -527,6 +536,12 @@ DELETE a FROM (
     LIMIT 1000 FOR UPDATE SKIP LOCKED
 ) AS old STRAIGHT_JOIN `inbox_attempt` a FORCE INDEX (PRIMARY)
     ON a.consumer = old.consumer AND a.event_id = old.event_id AND a.version = old.version;
+
+-- name: InsertRepublishedCopy :exec
+-- Enqueues a copy of a republished event with the event's time, so that it cannot replace a later dead letter.
+INSERT INTO `outbox` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at)
+VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload),
+        sqlc.arg(content_type), sqlc.arg(headers), sqlc.arg(causation_id), sqlc.arg(policy), sqlc.arg(created_at));
 
 -- name: KeepCopiedEvent :many
 -- Prevents the deletion of an event until its copies have been committed.

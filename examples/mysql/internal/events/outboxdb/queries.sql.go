@@ -440,20 +440,28 @@ func (q *Queries) CopyFromDelayed(ctx context.Context, numbers []int64) error {
 
 const copyToDead = `-- name: CopyToDead :exec
 INSERT INTO ` + "`" + `outbox_dead` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
-SELECT shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, created_at, replays, COALESCE(origin, seq),
+SELECT o.shard, o.id, o.type, o.version, o.topic, o.` + "`" + `key` + "`" + `, o.payload, o.content_type, o.headers, o.causation_id,
+       COALESCE(d.policy, o.policy), o.created_at, o.replays, COALESCE(o.origin, o.seq),
        CAST(? AS SIGNED), CAST(? AS BINARY)
-FROM ` + "`" + `outbox` + "`" + ` o WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
+FROM ` + "`" + `outbox` + "`" + ` o LEFT JOIN ` + "`" + `outbox_dead` + "`" + ` d FORCE INDEX (PRIMARY) ON d.id = o.id AND d.type = o.type AND d.version = o.version
+  AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', d.policy), 'onlyfor=', -1), ' ', 1)
+      = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', o.policy), 'onlyfor=', -1), ' ', 1)
+  AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
+      = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
+WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
+ORDER BY d.policy = o.policy DESC LIMIT 1
 ON DUPLICATE KEY UPDATE attempts = CAST(? AS SIGNED), last_error = CAST(? AS BINARY),
-    seq = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at AND o.` + "`" + `key` + "`" + ` <> ` + "`" + `outbox_dead` + "`" + `.` + "`" + `key` + "`" + `,
-        COALESCE(o.origin, o.seq), ` + "`" + `outbox_dead` + "`" + `.seq),
-    shard = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.shard, ` + "`" + `outbox_dead` + "`" + `.shard),
-    topic = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.topic, ` + "`" + `outbox_dead` + "`" + `.topic),
-    ` + "`" + `key` + "`" + ` = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.` + "`" + `key` + "`" + `, ` + "`" + `outbox_dead` + "`" + `.` + "`" + `key` + "`" + `),
-    payload = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.payload, ` + "`" + `outbox_dead` + "`" + `.payload),
-    content_type = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.content_type, ` + "`" + `outbox_dead` + "`" + `.content_type),
-    headers = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.headers, ` + "`" + `outbox_dead` + "`" + `.headers),
-    causation_id = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.causation_id, ` + "`" + `outbox_dead` + "`" + `.causation_id),
-    created_at = IF(o.created_at >= ` + "`" + `outbox_dead` + "`" + `.created_at, o.created_at, ` + "`" + `outbox_dead` + "`" + `.created_at),
+    seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
+        AND (d.seq IS NULL OR o.` + "`" + `key` + "`" + ` <> d.` + "`" + `key` + "`" + ` OR o.` + "`" + `key` + "`" + ` = '' OR LOCATE('unordered', o.policy) > 0), COALESCE(o.origin, o.seq), d.seq),
+    policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
+    shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
+    topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),
+    ` + "`" + `key` + "`" + ` = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.` + "`" + `key` + "`" + `, d.` + "`" + `key` + "`" + `),
+    payload = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.payload, d.payload),
+    content_type = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.content_type, d.content_type),
+    headers = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.headers, d.headers),
+    causation_id = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.causation_id, d.causation_id),
+    created_at = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.created_at, d.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
 `
 
@@ -464,8 +472,9 @@ type CopyToDeadParams struct {
 	ID        []byte
 }
 
-// If an id occurs twice, the dead letter has the later content, which may be a correction.
-// Assignments see the results of those before them, so seq comes before the key.
+// If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
+// ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
+// The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
 		arg.Attempts,
@@ -2233,6 +2242,46 @@ type InsertRelayParams struct {
 
 func (q *Queries) InsertRelay(ctx context.Context, arg InsertRelayParams) error {
 	_, err := q.db.ExecContext(ctx, insertRelay, arg.Relay, arg.LeaseUs, arg.LeaseUs)
+	return err
+}
+
+const insertRepublishedCopy = `-- name: InsertRepublishedCopy :exec
+INSERT INTO ` + "`" + `outbox` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, created_at)
+VALUES (?, ?, ?, ?, ?, ?, ?,
+        ?, ?, ?, ?, ?)
+`
+
+type InsertRepublishedCopyParams struct {
+	Shard       int64
+	ID          []byte
+	Type        string
+	Version     int64
+	Topic       string
+	Key         string
+	Payload     []byte
+	ContentType string
+	Headers     *string
+	CausationID []byte
+	Policy      string
+	CreatedAt   int64
+}
+
+// Enqueues a copy of a republished event with the event's time, so that it cannot replace a later dead letter.
+func (q *Queries) InsertRepublishedCopy(ctx context.Context, arg InsertRepublishedCopyParams) error {
+	_, err := q.db.ExecContext(ctx, insertRepublishedCopy,
+		arg.Shard,
+		arg.ID,
+		arg.Type,
+		arg.Version,
+		arg.Topic,
+		arg.Key,
+		arg.Payload,
+		arg.ContentType,
+		arg.Headers,
+		arg.CausationID,
+		arg.Policy,
+		arg.CreatedAt,
+	)
 	return err
 }
 

@@ -326,28 +326,33 @@ WITH owned AS MATERIALIZED (
 INSERT INTO "outbox_dead" AS l
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
 -- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
--- The dead letter then has the later content, which may be a correction, and keeps its place in its key.
+-- The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
+-- An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
 -- It combines the policies if one of them names a consumer.
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
-       first_value(d.origin) OVER (PARTITION BY d.id, d.type, d.version, d.key ORDER BY d.seq), d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
+       CASE WHEN d.key = '' OR strpos(d.policy, 'unordered') > 0 THEN d.origin
+            ELSE first_value(d.origin) OVER (PARTITION BY d.id, d.type, d.version, d.key ORDER BY d.seq) END,
+       d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
        d.causation_id, r.attempts, r.error, d.created_at, d.replays,
        CASE WHEN min(COALESCE(d.policy, '')) OVER same = max(COALESCE(d.policy, '')) OVER same THEN d.policy
             WHEN strpos(string_agg(COALESCE(d.policy, ''), ' ') OVER same, 'onlyfor=') = 0 THEN d.policy
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
-FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version) ORDER BY d.id, d.type, d.version, d.created_at DESC, d.origin DESC
+FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
+ORDER BY d.id, d.type, d.version, strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
 ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
-    shard = CASE WHEN excluded.created_at >= l.created_at THEN excluded.shard ELSE l.shard END,
-    topic = CASE WHEN excluded.created_at >= l.created_at THEN excluded.topic ELSE l.topic END,
-    key = CASE WHEN excluded.created_at >= l.created_at THEN excluded.key ELSE l.key END,
-    payload = CASE WHEN excluded.created_at >= l.created_at THEN excluded.payload ELSE l.payload END,
-    content_type = CASE WHEN excluded.created_at >= l.created_at THEN excluded.content_type ELSE l.content_type END,
-    headers = CASE WHEN excluded.created_at >= l.created_at THEN excluded.headers ELSE l.headers END,
-    causation_id = CASE WHEN excluded.created_at >= l.created_at THEN excluded.causation_id ELSE l.causation_id END,
-    created_at = CASE WHEN excluded.created_at >= l.created_at THEN excluded.created_at ELSE l.created_at END,
-    seq = CASE WHEN excluded.created_at >= l.created_at AND excluded.key <> l.key THEN excluded.seq ELSE l.seq END,
+    shard = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.shard ELSE l.shard END,
+    topic = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.topic ELSE l.topic END,
+    key = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.key ELSE l.key END,
+    payload = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.payload ELSE l.payload END,
+    content_type = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.content_type ELSE l.content_type END,
+    headers = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.headers ELSE l.headers END,
+    causation_id = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.causation_id ELSE l.causation_id END,
+    created_at = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.created_at ELSE l.created_at END,
+    seq = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0)
+        AND (excluded.key <> l.key OR l.key = '' OR strpos(excluded.policy, 'unordered') > 0) THEN excluded.seq ELSE l.seq END,
     replays = excluded.replays, policy = CASE
         WHEN strpos(concat(l.policy, excluded.policy), 'onlyfor=') = 0
-            THEN CASE WHEN excluded.created_at >= l.created_at THEN excluded.policy ELSE l.policy END
+            THEN CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.policy ELSE l.policy END
         WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
         ELSE concat(l.policy, ' | ', excluded.policy) END;
 

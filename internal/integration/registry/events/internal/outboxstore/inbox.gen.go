@@ -209,14 +209,14 @@ func (s *Store) SetAttempts(
 
 // CopyEvent enqueues the relay's copies of an event for independent in-process consumers. It does
 // nothing if the event has left the outbox since the relay read it, as after an erasure.
-func (s *Store) CopyEvent(ctx context.Context, of storage.Position, rows []outbox.Row) error {
+func (s *Store) CopyEvent(ctx context.Context, of *storage.Item, rows []outbox.Row) error {
 	_, err := s.InTx(ctx, inbox.InTxParams[Tx]{Run: func(tx Tx) error {
 		// The insert comes first, because SQLite may refuse a write that follows a read.
-		if err := s.insert(ctx, tx, rows); err != nil {
+		if err := s.insertCopiesOf(ctx, tx, of, rows); err != nil {
 			return err
 		}
 		found, err := queriesOn(tx).KeepCopiedEvent(ctx,
-			outboxdb.KeepCopiedEventParams{Seq: of.Seq, ID: toID(of.Event)})
+			outboxdb.KeepCopiedEventParams{Seq: of.Seq, ID: toID(of.ID)})
 		if err == nil && len(found) == 0 {
 			return errEventGone
 		}
@@ -226,6 +226,28 @@ func (s *Store) CopyEvent(ctx context.Context, of storage.Position, rows []outbo
 		return nil
 	}
 	return failed("outbox: copy an event", err)
+}
+
+// insertCopiesOf inserts the copies of an event. Those of a republished event keep its time.
+func (s *Store) insertCopiesOf(
+	ctx context.Context, tx Tx, of *storage.Item, rows []outbox.Row,
+) error {
+	if of.OnlyFor == "" {
+		return s.insert(ctx, tx, rows)
+	}
+	for _, r := range rows {
+		p := insertParams(r)
+		err := queriesOn(tx).InsertRepublishedCopy(ctx, outboxdb.InsertRepublishedCopyParams{
+			Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
+			Payload: p.Payload, ContentType: p.ContentType, Headers: p.Headers,
+			CausationID: p.CausationID, Policy: toNullText(r.Policy),
+			CreatedAt: toTime(of.CreatedAt),
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 var errEventGone = errors.New("the event has left the outbox")
