@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230234508-879188d9156d
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230234508-879188d9156d
+	github.com/outboxgen/outboxgen v0.0.0-20261231022543-592beda4816a
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231022543-592beda4816a
 )
 
 require (

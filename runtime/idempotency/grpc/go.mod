@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261230234508-879188d9156d
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261230234508-879188d9156d
+	github.com/outboxgen/outboxgen v0.0.0-20261231022543-592beda4816a
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231022543-592beda4816a
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261230234508-879188d9156d
+	github.com/outboxgen/outboxgen v0.0.0-20261231022543-592beda4816a
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261230234508-879188d9156d
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231022543-592beda4816a
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

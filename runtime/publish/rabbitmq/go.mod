@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261230234508-879188d9156d
+require github.com/outboxgen/outboxgen v0.0.0-20261231022543-592beda4816a
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
