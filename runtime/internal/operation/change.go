@@ -23,7 +23,7 @@ type JobStore interface {
 // Row identifies a selected event, dead message or job. Seq is a dead message's number.
 type Row struct {
 	storage.Position
-	// Revision changes if the row is replayed and fails again.
+	// Revision changes if the row is replayed and fails again, or if a correction replaces it.
 	Revision int64
 
 	key messageKey // set if changing the row could let later messages of its key run
