@@ -59,3 +59,18 @@ func TestDelayedEventThatHoldsItsKeyIsNotCalledRefused(t *testing.T) {
 		w.Status().Has(`^charges charge.created@1 1 \S+ 1 `).Lacks(`refused event`)
 	})
 }
+
+func TestDeadLetterThatHoldsItsKeyIsNotCalledRefused(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		store := w.Single()
+		store.Event()
+		store.Event()
+		store.Exec("UPDATE outbox SET shard = 0, key = 'k', policy = 'strict'")
+		store.Exec("UPDATE outbox SET died_at = created_at, last_error = 'refused', " +
+			"available_at = 9223372036854775807 WHERE seq = 1")
+		w.Start()
+		simulate.Pass(5 * time.Second)
+		w.Status().Has(`^charges charge.created@1 1 \S+ 1 `, `dead replay --topic charges`).
+			Lacks(`retry-now`)
+	})
+}

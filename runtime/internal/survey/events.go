@@ -13,7 +13,7 @@ import (
 // keys that these events hold.
 type EventCount struct {
 	storage.EventCount
-	Refused int    // the held keys whose event has failed, and is not merely delayed
+	Refused int    // the held keys whose event awaits a retry, and is not delayed or dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
 }
 
@@ -36,7 +36,7 @@ func (r *Reader) countEvents(
 func eventCounts(stored []storage.EventCount) []EventCount {
 	counts := make([]EventCount, len(stored))
 	for i, c := range stored {
-		counts[i] = EventCount{EventCount: c, Refused: c.Holding}
+		counts[i] = EventCount{EventCount: c}
 	}
 	return counts
 }
@@ -60,7 +60,7 @@ func countHeldKeys(
 		if c.Holding > 0 {
 			groups[group{c.Shard, c.Version, c.Topic, c.Type}] = &counts[i]
 			notDue += c.Holding
-			counts[i].Holding, counts[i].Refused = 0, 0
+			counts[i].Holding = 0
 		}
 	}
 	if notDue == 0 {
