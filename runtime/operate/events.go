@@ -87,13 +87,21 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 // retained identifies a published event. It is small because a replay holds one for every event.
 type retained struct {
 	storage.Position
-	at     time.Time
-	policy *storage.Policy
-	key    uint64 // a hash, or 0 without a key
+	at      time.Time // of publication
+	created int64     // the event's own time, in microseconds
+	kind    *retainedKind
+	key     uint64 // a hash, or 0 without a key
+}
+
+// retainedKind holds what many retained events have in common.
+type retainedKind struct {
+	name    string
+	version int32
+	policy  storage.Policy
 }
 
 func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
-	shared := map[storage.Policy]*storage.Policy{}
+	shared := map[retainedKind]*retainedKind{}
 	visit := func(e *storage.EventStatus) {
 		if e.ContentType == erasestore.Cleared {
 			return
@@ -107,13 +115,16 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay, Wire: t.Wire,
 			Schema: t.Schema,
 		}
-		if shared[policy] == nil {
-			shared[policy] = &policy
+		kind := retainedKind{e.Type, e.Version, policy}
+		if shared[kind] == nil {
+			shared[kind] = &kind
 		}
-		events = append(events, retained{e.Position, e.At, shared[policy], hashKey(e.Key)})
+		events = append(events,
+			retained{e.Position, e.At, e.CreatedAt.UnixMicro(), shared[kind], hashKey(e.Key)})
 	}
 	err = operation.EachEvent(ctx, r.Store, storage.StatePublished, r.filter, visit)
 	restoreKeyOrder(events)
+	applyCorrections(events)
 	return events, err
 }
 
@@ -132,7 +143,7 @@ func (r *replay) republish(ctx context.Context, events []retained) (int, error) 
 	p := storage.RepublishEventsParams{Consumer: r.consumer}
 	for _, e := range events {
 		p.Events = append(p.Events, storage.RepublishedEvent{
-			Position: e.Position, At: e.at, Base: *e.policy, ReplayID: r.id(e.Event),
+			Position: e.Position, At: e.at, Base: e.kind.policy, ReplayID: r.id(e.Event),
 		})
 	}
 	result, err := r.Store.RepublishEvents(ctx, p)

@@ -107,3 +107,24 @@ func TestEventsReplayKeepsKeyOrderAfterClockOrSequenceWentBack(t *testing.T) {
 	w.equal("order", query[string](w, `SELECT string_agg(right(id::text, 1), '' ORDER BY key, seq)
 		FROM messaging.app_outbox`), "123456")
 }
+
+func TestEventsReplaySendsACorrectionInPlaceOfItsOriginal(t *testing.T) {
+	t.Parallel()
+	w, store := retaining(t)
+	// Payloads in capitals are corrections. The dead letter c was replayed after its correction.
+	w.exec(`INSERT INTO messaging.app_outbox_sent (shard, seq, id, type, version, topic, key,
+			payload, content_type, attempts, created_at, sent_at)
+		SELECT 0, seq, ('00000000-0000-4000-8000-00000000000' || lower(name))::uuid,
+			'thing.happened', version, 'things', key, name::bytea, '', 0,
+			now() - age * interval '1 second', now() - (20 - seq) * interval '1 second'
+		FROM (VALUES (1, 'a', 1, 'same', 9), (2, 'a', 2, 'same', 9), (3, 'b', 1, 'same', 8),
+			(4, 'A', 1, 'same', 7), (5, 'C', 1, 'replayed', 1), (6, 'c', 1, 'replayed', 2),
+			(7, 'd', 1, 'wrong', 5), (8, 'e', 1, 'right', 5), (9, 'D', 1, 'right', 5)
+		) AS v (seq, name, version, key, age)`)
+	operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+		Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
+		Stdout: t.Output(), Stderr: t.Output(), User: "operator",
+	})
+	w.equal("payloads", query[string](w, `SELECT string_agg(encode(payload, 'escape'), ''
+		ORDER BY seq) FROM messaging.app_outbox`), "AabACCeDD")
+}
