@@ -179,16 +179,15 @@ func (s *suite[Tx]) testCorrectedCopy() {
 	m.untilRows(0, "outbox")
 
 	// The original is republished with a time before the correction's.
-	r.Due = outbox.Due{After: time.Hour, Holds: true}
+	r.Due = outbox.Due{At: time.Now().Add(-time.Hour)}
 	send(1, "attempts=1 onlyfor=mail")
-	_, err := m.db.ExecContext(m.Context(), `UPDATE outbox SET available_at = created_at,
-		created_at = (SELECT min(created_at) FROM outbox_dead)`)
-	must(m.T, err)
+	m.untilRows(0, "outbox_delayed")
 	m.untilRows(0, "outbox")
 	m.untilRows(1, "outbox_dead")
 
 	m.broken.Clear()
-	m.replayDead("mail")
+	equal(s.T, "report", m.operate("dead", "replay", "--all", "--write", "--reason", "test"),
+		"1 dead letter was replayed.")
 	m.untilRows(0, "outbox")
 	equal(s.T, "effects of mail", m.applied("mail"), "[2]")
 }

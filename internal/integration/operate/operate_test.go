@@ -61,6 +61,9 @@ func TestScripts(t *testing.T) {
 	}
 }
 
+// Only SQLite's clock is coarse enough to give two copies the same time.
+func TestCopiesMadeInOneMillisecond(t *testing.T) { play(t, "millisecond", onSQLite(t)) }
+
 func onPostgreSQL(t *testing.T, mode pgx.QueryExecMode) *service {
 	t.Helper()
 	config, err := pgxpool.ParseConfig(postgresenv.New(t).URL)

@@ -157,6 +157,7 @@ WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg
 -- If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
 -- ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
 -- The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
+-- The lock keeps d current, because its values can be written back.
 INSERT INTO `outbox_dead` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
 SELECT o.shard, o.id, o.type, o.version, o.topic, o.`key`, o.payload, o.content_type, o.headers, o.causation_id,
        COALESCE(d.policy, o.policy), o.created_at, o.replays, COALESCE(o.origin, o.seq),
@@ -167,10 +168,10 @@ FROM `outbox` o LEFT JOIN `outbox_dead` d FORCE INDEX (PRIMARY) ON d.id = o.id A
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
 WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
-ORDER BY d.policy = o.policy DESC LIMIT 1
+ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(sqlc.arg(attempts) AS SIGNED), last_error = CAST(sqlc.arg(last_error) AS BINARY),
     seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
-        AND (d.seq IS NULL OR o.`key` <> d.`key` OR o.`key` = '' OR LOCATE('unordered', o.policy) > 0), COALESCE(o.origin, o.seq), d.seq),
+        AND (d.seq IS NULL OR o.`key` <> d.`key` OR o.`key` = '' OR LOCATE(' unordered', CONCAT(' ', o.policy)) > 0), COALESCE(o.origin, o.seq), d.seq),
     policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
     shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
     topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),

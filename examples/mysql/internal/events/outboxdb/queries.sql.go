@@ -449,10 +449,10 @@ FROM ` + "`" + `outbox` + "`" + ` o LEFT JOIN ` + "`" + `outbox_dead` + "`" + ` 
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
 WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
-ORDER BY d.policy = o.policy DESC LIMIT 1
+ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(? AS SIGNED), last_error = CAST(? AS BINARY),
     seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
-        AND (d.seq IS NULL OR o.` + "`" + `key` + "`" + ` <> d.` + "`" + `key` + "`" + ` OR o.` + "`" + `key` + "`" + ` = '' OR LOCATE('unordered', o.policy) > 0), COALESCE(o.origin, o.seq), d.seq),
+        AND (d.seq IS NULL OR o.` + "`" + `key` + "`" + ` <> d.` + "`" + `key` + "`" + ` OR o.` + "`" + `key` + "`" + ` = '' OR LOCATE(' unordered', CONCAT(' ', o.policy)) > 0), COALESCE(o.origin, o.seq), d.seq),
     policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
     shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
     topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),
@@ -475,6 +475,7 @@ type CopyToDeadParams struct {
 // If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
 // ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
 // The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
+// The lock keeps d current, because its values can be written back.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
 		arg.Attempts,

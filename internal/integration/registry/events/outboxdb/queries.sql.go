@@ -3167,15 +3167,16 @@ WITH owned AS MATERIALIZED (
 INSERT INTO "outbox_dead" AS l
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
-       CASE WHEN d.key = '' OR strpos(d.policy, 'unordered') > 0 THEN d.origin
+       CASE WHEN d.key = '' OR strpos(concat(' ', d.policy), ' unordered') > 0 THEN d.origin
             ELSE first_value(d.origin) OVER (PARTITION BY d.id, d.type, d.version, d.key ORDER BY d.seq) END,
        d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers,
        d.causation_id, r.attempts, r.error, d.created_at, d.replays,
        CASE WHEN min(COALESCE(d.policy, '')) OVER same = max(COALESCE(d.policy, '')) OVER same THEN d.policy
-            WHEN strpos(string_agg(COALESCE(d.policy, ''), ' ') OVER same, 'onlyfor=') = 0 THEN d.policy
+            WHEN strpos(string_agg(COALESCE(d.policy, ''), ' ') OVER same, 'onlyfor=') = 0 OR d.headers ->> 'ce-outboxorigin' IS NOT NULL THEN d.policy
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
 FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
-ORDER BY d.id, d.type, d.version, strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
+ORDER BY d.id, d.type, d.version, CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
+         strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
 ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
     shard = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.shard ELSE l.shard END,
     topic = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.topic ELSE l.topic END,
@@ -3186,9 +3187,9 @@ ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last
     causation_id = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.causation_id ELSE l.causation_id END,
     created_at = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.created_at ELSE l.created_at END,
     seq = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0)
-        AND (excluded.key <> l.key OR l.key = '' OR strpos(excluded.policy, 'unordered') > 0) THEN excluded.seq ELSE l.seq END,
+        AND (excluded.key <> l.key OR l.key = '' OR strpos(concat(' ', excluded.policy), ' unordered') > 0) THEN excluded.seq ELSE l.seq END,
     replays = excluded.replays, policy = CASE
-        WHEN strpos(concat(l.policy, excluded.policy), 'onlyfor=') = 0
+        WHEN strpos(concat(l.policy, excluded.policy), 'onlyfor=') = 0 OR l.headers ->> 'ce-outboxorigin' IS NOT NULL
             THEN CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.policy ELSE l.policy END
         WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
         ELSE concat(l.policy, ' | ', excluded.policy) END
@@ -3207,7 +3208,7 @@ type MoveEventsToDeadParams struct {
 // An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 // The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 // An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
-// It combines the policies if one of them names a consumer.
+// It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 func (q *Queries) MoveEventsToDead(ctx context.Context, arg MoveEventsToDeadParams) (int64, error) {
 	result, err := q.db.Exec(ctx, MoveEventsToDead,
 		arg.Relay,

@@ -449,19 +449,19 @@ SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) A
        created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
 FROM "outbox" o WHERE o.seq = ?3 AND (o.id = ?4 OR length(CAST(?4 AS BLOB)) = 0)
 ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
-    shard = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.shard ELSE shard END,
-    topic = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.topic ELSE topic END,
-    key = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.key ELSE key END,
-    payload = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.payload ELSE payload END,
-    content_type = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.content_type ELSE content_type END,
-    headers = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.headers ELSE headers END,
-    causation_id = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.causation_id ELSE causation_id END,
-    created_at = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.created_at ELSE created_at END,
-    seq = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0)
-        AND (excluded.key <> key OR key = '' OR instr(excluded.policy, 'unordered') > 0) THEN excluded.seq ELSE seq END,
+    shard = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.shard ELSE shard END,
+    topic = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.topic ELSE topic END,
+    key = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.key ELSE key END,
+    payload = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.payload ELSE payload END,
+    content_type = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.content_type ELSE content_type END,
+    headers = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.headers ELSE headers END,
+    causation_id = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.causation_id ELSE causation_id END,
+    created_at = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.created_at ELSE created_at END,
+    seq = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers))
+        AND (excluded.key <> key OR key = '' OR instr(' ' || excluded.policy, ' unordered') > 0) THEN excluded.seq ELSE seq END,
     replays = excluded.replays, policy = CASE
-        WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0
-            THEN CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0) THEN excluded.policy ELSE policy END
+        WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR instr(headers, '"ce-outboxorigin"') > 0
+            THEN CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.policy ELSE policy END
         WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
         ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END
 `
@@ -476,7 +476,8 @@ type CopyToDeadParams struct {
 // An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 // The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 // An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
-// It combines the policies if one of them names a consumer.
+// Copies of two events can be made in one millisecond, but their headers differ because they contain the event's time.
+// It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
 		arg.Attempts,
