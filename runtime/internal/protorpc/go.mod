@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231022543-592beda4816a
+	github.com/outboxgen/outboxgen v0.0.0-20261231024011-0c54571c67b6
 	google.golang.org/protobuf v1.36.12
 )
 
