@@ -27,6 +27,7 @@ type arguments struct {
 	payloadFile string    // dead edit
 	recipient   string    // the consumer of events replay or inbox try
 	again       bool      // events replay
+	latest      bool      // events replay
 	sample      sample    // inbox try
 	schedules   bool      // jobs pause and jobs resume
 	tick        time.Time // jobs tick

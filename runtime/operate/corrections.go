@@ -6,11 +6,9 @@ import (
 	"slices"
 )
 
-// applyCorrections replaces each event with the latest one that has the same id, type and version.
-// A consumer applies only the first message of an id, so it would otherwise drop the correction.
-// The correction takes the original's place in the key. If it has another key, it keeps its own
-// place and is sent twice, so that the command reports as many events as its dry run.
-func applyCorrections(events []retained) {
+// findLatest returns for each event the index of the latest one with the same id, type and version.
+// It also counts the events that are not the latest.
+func findLatest(events []retained) (latest []int, repeats int) {
 	compareIDs := func(i, j int) int {
 		a, b := &events[i], &events[j]
 		return cmp.Or(bytes.Compare(a.Event[:], b.Event[:]),
@@ -23,23 +21,32 @@ func applyCorrections(events []retained) {
 	slices.SortFunc(order, func(i, j int) int { // the latest event of an id comes first
 		return cmp.Or(compareIDs(i, j), cmp.Compare(events[j].created, events[i].created), j-i)
 	})
-	isMoved, latest := false, -1
+	latest = make([]int, len(events))
+	for n, i := range order {
+		latest[i] = i
+		if n > 0 && compareIDs(order[n-1], i) == 0 {
+			latest[i] = latest[order[n-1]]
+			repeats++
+		}
+	}
+	return latest, repeats
+}
+
+// replaceWithLatest puts each correction in its original's place in the key, because a consumer
+// applies only the first message of an id. A correction with another key keeps its own place. In
+// either case it is sent twice, so that the command reports as many events as it has selected.
+func replaceWithLatest(events []retained, latest []int) []retained {
 	places := make([]int, len(events))
-	for _, i := range order {
-		if latest < 0 || compareIDs(latest, i) != 0 {
-			latest = i
-		}
+	for i, e := range events {
 		places[i] = i
-		if events[i].key != events[latest].key {
-			places[i], isMoved = latest, true
-		}
-		events[i] = events[latest]
-	}
-	if isMoved {
-		slices.Sort(places)
-		unmoved := slices.Clone(events)
-		for i, from := range places {
-			events[i] = unmoved[from]
+		if e.key != events[latest[i]].key {
+			places[i] = latest[i]
 		}
 	}
+	slices.Sort(places)
+	replaced := make([]retained, len(events))
+	for n, i := range places {
+		replaced[n] = events[latest[i]]
+	}
+	return replaced
 }

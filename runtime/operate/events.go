@@ -49,6 +49,8 @@ func replayFlags(c *call) {
 	c.textFilter(&c.args.recipient, "consumer", "`name` of the consumer that receives the events")
 	c.flags.BoolVar(&c.args.again, "again", false,
 		"also apply events that the consumer has already applied, once per distinct --reason")
+	c.flags.BoolVar(&c.args.latest, "latest", false,
+		"of the events with one id and version, send the latest, such as a correction")
 }
 
 func runEventsReplay(ctx context.Context, c *call) (err error) {
@@ -79,9 +81,18 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 	}
 	return c.carryOut(ctx, strings.TrimSpace(selection+" "+r.filter.String()), change{
 		one: "published event", many: "published events", done: "published again for " + r.consumer,
-		count: c.counter(storage.StatePublished, r.filter),
+		count: r.count,
 		next:  operation.InBatches(r.selectAll, r.enqueue),
 	})
+}
+
+// count counts the selection. A dry run also reads it, to warn of repeated ids before any is sent.
+func (r *replay) count(ctx context.Context) (int, error) {
+	if r.args.write {
+		return r.counter(storage.StatePublished, r.filter)(ctx)
+	}
+	events, err := r.selectAll(ctx)
+	return len(events), err
 }
 
 // retained identifies a published event. It is small because a replay holds one for every event.
@@ -124,7 +135,13 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 	}
 	err = operation.EachEvent(ctx, r.Store, storage.StatePublished, r.filter, visit)
 	restoreKeyOrder(events)
-	applyCorrections(events)
+	latest, repeats := findLatest(events)
+	if r.args.latest {
+		events = replaceWithLatest(events, latest)
+	} else if repeats > 0 {
+		fmt.Fprintf(r.Stderr, "Events that repeat an id: %d. The consumer applies the first "+
+			"payload that it accepts. If the repeats are corrections, add --latest.\n", repeats)
+	}
 	return events, err
 }
 

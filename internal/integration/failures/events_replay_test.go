@@ -108,7 +108,7 @@ func TestEventsReplayKeepsKeyOrderAfterClockOrSequenceWentBack(t *testing.T) {
 		FROM messaging.app_outbox`), "123456")
 }
 
-func TestEventsReplaySendsACorrectionInPlaceOfItsOriginal(t *testing.T) {
+func TestEventsReplayCanSendACorrectionInPlaceOfItsOriginal(t *testing.T) {
 	t.Parallel()
 	w, store := retaining(t)
 	// Payloads in capitals are corrections. The dead letter c was replayed after its correction.
@@ -121,10 +121,20 @@ func TestEventsReplaySendsACorrectionInPlaceOfItsOriginal(t *testing.T) {
 			(4, 'A', 1, 'same', 7), (5, 'C', 1, 'replayed', 1), (6, 'c', 1, 'replayed', 2),
 			(7, 'd', 1, 'wrong', 5), (8, 'e', 1, 'right', 5), (9, 'D', 1, 'right', 5)
 		) AS v (seq, name, version, key, age)`)
-	operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
-		Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
-		Stdout: t.Output(), Stderr: t.Output(), User: "operator",
-	})
-	w.equal("payloads", query[string](w, `SELECT string_agg(encode(payload, 'escape'), ''
-		ORDER BY seq) FROM messaging.app_outbox`), "AabACCeDD")
+	replay := func(flags string) (said, payloads string) {
+		var out strings.Builder
+		w.exec(`DELETE FROM messaging.app_outbox`)
+		operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+			Args:   strings.Fields("events replay --consumer books --all " + flags),
+			Stdout: &out, Stderr: &out, User: "operator",
+		})
+		return out.String(), query[string](w, `SELECT COALESCE(string_agg(
+			encode(payload, 'escape'), '' ORDER BY seq), '') FROM messaging.app_outbox`)
+	}
+	said, _ := replay("")
+	w.equal("a warning in the dry run", strings.Contains(said, "repeat an id: 3."), true)
+	_, payloads := replay("--write --reason test")
+	w.equal("payloads by default", payloads, "aabACcdeD")
+	_, payloads = replay("--latest --write --reason test")
+	w.equal("payloads with --latest", payloads, "AabACCeDD")
 }

@@ -151,7 +151,7 @@ func (w *world) command(s step) {
 		line += " --all"
 	}
 	if is("events replay") {
-		line += " --consumer " + consumer
+		line += " --consumer " + consumer + []string{"", " --latest"}[w.commands%2]
 	}
 	w.prepare(s.Do, scope, selected)
 	isReplayed := func(row inbox.DeadMessage) bool { return row.Replays > 0 }
