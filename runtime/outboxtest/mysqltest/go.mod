@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231024011-0c54571c67b6
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231024821-8a1cd32328a0
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
