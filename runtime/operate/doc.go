@@ -23,7 +23,7 @@
 // An empty filter, or one given twice with different values, is an error. An id selects all
 // versions of an event, and its copies for independent consumers, except those that events replay
 // --again has caused. Replay, discard and retry commands select all their rows before changing any,
-// so they always end, and hold up to 200 bytes per row in memory. On SQLite, selecting published
+// so they always end, and hold a small record of each row in memory. On SQLite, selecting published
 // events by age scans the table.
 //
 // The audit log omits the terms of --key and --error. The actor is --as, or else the caller of

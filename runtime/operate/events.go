@@ -74,6 +74,9 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 		fmt.Fprintln(c.Stderr, "Published events are not kept; set relay.retention.")
 	}
 	selection := "consumer=" + r.consumer
+	if c.args.latest {
+		selection += " latest"
+	}
 	if r.again {
 		selection += " again"
 		fmt.Fprintln(c.Stderr, "The consumer applies each event once per --reason. Keep the "+
