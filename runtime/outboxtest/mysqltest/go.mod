@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231024821-8a1cd32328a0
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231025109-84e81569c8bb
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

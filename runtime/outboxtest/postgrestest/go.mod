@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231024821-8a1cd32328a0
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231025109-84e81569c8bb
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261231024821-8a1cd32328a0
+require github.com/outboxgen/outboxgen v0.0.0-20261231025109-84e81569c8bb
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
