@@ -27,5 +27,10 @@ func (d Dir) tryHold(exclusive bool) (release func(), err error) {
 		_ = f.Close()
 		return nil, errHeld
 	}
-	return func() { _ = f.Close() }, nil // any other error: this file system has no locks
+	// Any other error means that this file system has no locks.
+	return func() {
+		// Closing is not enough, because a child process that is starting shares the lock.
+		_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
+		_ = f.Close()
+	}, nil
 }
