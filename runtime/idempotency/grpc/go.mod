@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231025109-84e81569c8bb
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231025109-84e81569c8bb
+	github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231035451-49adfd7523c5
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231025109-84e81569c8bb
+	github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231025109-84e81569c8bb
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231035451-49adfd7523c5
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261231025109-84e81569c8bb
+require github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
