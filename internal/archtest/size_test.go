@@ -13,10 +13,10 @@ import (
 
 const (
 	// maxProducerLines limits our own code in a service that only enqueues, on pgx.
-	maxProducerLines = 20_550
+	maxProducerLines = 20_650
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
-	maxStores, maxGeneratedLines = 22, 231_000
+	maxStores, maxGeneratedLines = 22, 231_100
 )
 
 const producerCatalogue = `outboxgen: 1

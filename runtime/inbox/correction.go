@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -22,10 +23,16 @@ import (
 var errRowTaken = fmt.Errorf("another payload with this id is waiting: %w", ErrHeld)
 
 // corrects reports whether d is a later message than row, rather than a redelivery of row's message
-// or of one that row has replaced. Databases keep times to the microsecond.
+// or of one that row has replaced.
 func corrects(d, row *DeadMessage) bool {
 	return d.ID == row.ID && d.Version == row.Version && !bytes.Equal(d.Payload, row.Payload) &&
-		!d.CreatedAt.Before(row.CreatedAt.Add(-time.Microsecond))
+		!isEarlier(d, row)
+}
+
+// isEarlier reports whether d was enqueued before row. Databases keep times to the microsecond.
+func isEarlier(d, row *DeadMessage) bool {
+	limit := relayed.EnqueuedAt(&row.Message).Add(-time.Microsecond)
+	return relayed.EnqueuedAt(&d.Message).Before(limit)
 }
 
 // findCorrected returns how many of the first messages can be stored, and the rows that they

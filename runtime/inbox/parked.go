@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -25,31 +26,45 @@ type deadView struct {
 
 var errStaysBlocked = errors.New("a command is changing the messages of the key")
 
-// checkRepeat looks for a dead message that m repeats. It reports true for a shared delivery that
-// the consumer has parked, unless an operator has republished the message for this consumer. It
-// returns an error for a blocked message whose key a command has reserved, because the command may
-// be about to discard the message. If the search fails, m is handled.
-func (i *Inbox[Tx]) checkRepeat(ctx context.Context, m *outbox.Message) (isParked bool, _ error) {
+// checkRepeat looks for a dead message that m repeats, and reports whether that settles m:
+//
+//   - A shared delivery that the consumer has parked is a duplicate, unless an operator has
+//     republished the message for this consumer.
+//   - An original that arrives after its correction was parked counts as parked. Applying it would
+//     make the correction a duplicate.
+//   - A blocked message fails if a command has reserved its key, because the command may be about
+//     to discard the message.
+//
+// If the search fails, m is handled.
+func (i *Inbox[Tx]) checkRepeat(
+	ctx context.Context, m *outbox.Message,
+) (_ Outcome, isSettled bool, _ error) {
 	info := delivery.From(ctx)
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
-	if !staysParked && !mayBeBlocked || !i.mayHaveDead(ctx) {
-		return false, nil
+	mayBeLate := (info.Redelivered || m.OnlyFor != "" || m.Headers[relayed.EnqueuedHeader] != "") &&
+		!i.isStored(ctx)
+	if !staysParked && !mayBeBlocked && !mayBeLate || !i.mayHaveDead(ctx) {
+		return OutcomeFailed, false, nil
 	}
-	switch row := i.findRepeated(ctx, m); {
+	switch row, isCorrected := i.findRepeated(ctx, m); {
 	case row == nil:
 	case !row.Blocking && staysParked:
-		return true, nil
+		return OutcomeDuplicate, true, nil
+	case !row.Blocking && isCorrected:
+		return OutcomeParked, true, nil
 	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
-		return false, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
+		return OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
 	}
-	return false, nil
+	return OutcomeFailed, false, nil
 }
 
-// findRepeated returns the dead message that m repeats, or nil. It is a separate function, because
-// its large frame would grow every delivery's stack.
-func (i *Inbox[Tx]) findRepeated(ctx context.Context, m *outbox.Message) *DeadMessage {
+// findRepeated returns the dead message that m repeats or that corrects m, or nil. It is a separate
+// function, because its large frame would grow every delivery's stack.
+func (i *Inbox[Tx]) findRepeated(
+	ctx context.Context, m *outbox.Message,
+) (_ *DeadMessage, isCorrected bool) {
 	filter := storage.Filter{IDs: []outbox.ID{m.ID}, Version: m.Version}
 	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{
 		Filter: Filter{Filter: filter, Consumer: i.consumer}, Limit: 1, Payloads: true,
@@ -57,10 +72,10 @@ func (i *Inbox[Tx]) findRepeated(ctx context.Context, m *outbox.Message) *DeadMe
 	offered := DeadMessage{Message: *m}
 	for _, row := range r.Messages {
 		if row.RecordID() == m.RecordID() && !corrects(&offered, &row) {
-			return &row
+			return &row, corrects(&row, &offered)
 		}
 	}
-	return nil
+	return nil, false
 }
 
 func (i *Inbox[Tx]) mayHaveDead(ctx context.Context) bool {

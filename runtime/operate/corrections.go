@@ -3,7 +3,16 @@ package operate
 import (
 	"bytes"
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // findLatest returns for each event the index of the latest one with the same id, type and version.
@@ -19,7 +28,7 @@ func findLatest(events []retained) (latest []int, repeats int) {
 		order[i] = i
 	}
 	slices.SortFunc(order, func(i, j int) int { // the latest event of an id comes first
-		return cmp.Or(compareIDs(i, j), cmp.Compare(events[j].created, events[i].created), j-i)
+		return cmp.Or(compareIDs(i, j), cmp.Compare(events[j].enqueued, events[i].enqueued), j-i)
 	})
 	latest = make([]int, len(events))
 	for n, i := range order {
@@ -49,4 +58,88 @@ func replaceWithLatest(events []retained, latest []int) []retained {
 		replaced[n] = events[latest[i]]
 	}
 	return replaced
+}
+
+// revision identifies one of the payloads that were enqueued under an id.
+type revision struct {
+	id       outbox.ID
+	name     string
+	version  int32
+	enqueued int64 // in microseconds
+}
+
+// editedCopy identifies an independent consumer's copy that was edited and then delivered.
+type editedCopy struct {
+	storage.Position
+	at time.Time // of publication
+}
+
+// findEdits returns the last edit of each event that has one for the replay's consumer.
+func (r *replay) findEdits(
+	ctx context.Context, events []retained,
+) (map[revision]editedCopy, error) {
+	if _, hasConsumers := r.Store.(inbox.Operator); !hasConsumers {
+		return nil, nil
+	}
+	topics := map[string]bool{}
+	for _, e := range events {
+		topics[e.kind.topic] = true
+	}
+	edits := map[revision]editedCopy{}
+	visit := func(e *storage.EventStatus) {
+		if o, isCopy := relayed.OriginOf(&e.Message); isCopy {
+			of := revision{o.ID, e.Type, e.Version, relayed.EnqueuedAt(&e.Message).UnixMicro()}
+			edits[of] = editedCopy{e.Position, e.At}
+		}
+	}
+	for topic := range topics {
+		f := storage.Filter{Topic: relayed.CopyTopic(topic, r.consumer), Since: r.filter.Since}
+		if err := operation.EachEvent(ctx, r.Store, storage.StatePublished, f, visit); err != nil {
+			return nil, err
+		}
+	}
+	return edits, nil
+}
+
+// warnOfDeadCorrections warns of the selected messages whose correction is a dead letter. That can
+// happen without a broker, if the relay gives up on the correction before the consumer parks it.
+func (c *call) warnOfDeadCorrections(ctx context.Context, o inbox.Operator, f inbox.Filter) error {
+	some, err := c.Store.FindEvents(ctx,
+		storage.FindEventsParams{State: storage.StateDead, Limit: 1})
+	if err != nil || len(some.Events) == 0 {
+		return err
+	}
+	p := inbox.ListDeadMessagesParams{Filter: f, Limit: pageSize}
+	for {
+		page, err := o.ListDeadMessages(ctx, p)
+		if err != nil || len(page.Messages) == 0 {
+			return err
+		}
+		p.After = page.Messages[len(page.Messages)-1].Number
+		if err := c.warnOfLaterLetters(ctx, page.Messages); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *call) warnOfLaterLetters(ctx context.Context, messages []inbox.DeadMessage) error {
+	var f storage.Filter
+	byID := map[outbox.ID][]*inbox.DeadMessage{}
+	for i := range messages {
+		m := &messages[i]
+		id := c.enqueuedID(m.ID)
+		for _, id := range []outbox.ID{id, relayed.CopyID(id, m.Consumer)} {
+			f.IDs, byID[id] = append(f.IDs, id), append(byID[id], m)
+		}
+	}
+	return operation.EachEvent(ctx, c.Store, storage.StateDead, f, func(e *storage.EventStatus) {
+		for _, m := range byID[e.ID] {
+			if m.Version == e.Version &&
+				relayed.EnqueuedAt(&e.Message).After(relayed.EnqueuedAt(&m.Message)) {
+				fmt.Fprintf(c.Stderr, "The message %s of %s has a later dead letter. If that is "+
+					"a correction, replay it instead: dead replay %s%s\n",
+					m.ID, oneLine(m.Consumer), e.ID, c.storeFlag())
+			}
+		}
+	})
 }

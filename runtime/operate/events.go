@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -43,6 +44,7 @@ type replay struct {
 	filter           storage.Filter
 	consumer, reason string
 	again            bool
+	edits            map[revision]editedCopy
 }
 
 func replayFlags(c *call) {
@@ -82,34 +84,31 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 		fmt.Fprintln(c.Stderr, "The consumer applies each event once per --reason. Keep the "+
 			"reason to resume a replay; change it to apply the events another time.")
 	}
+	events, err := r.selectAll(ctx)
+	if err != nil {
+		return err
+	}
+	selected := func(context.Context) ([]retained, error) { return events, nil }
 	return c.carryOut(ctx, strings.TrimSpace(selection+" "+r.filter.String()), change{
 		one: "published event", many: "published events", done: "published again for " + r.consumer,
-		count: r.count,
-		next:  operation.InBatches(r.selectAll, r.enqueue),
+		count: func(context.Context) (int, error) { return len(events), nil },
+		next:  operation.InBatches(selected, r.enqueue),
 	})
-}
-
-// count counts the selection. A dry run also reads it, to warn of repeated ids before any is sent.
-func (r *replay) count(ctx context.Context) (int, error) {
-	if r.args.write {
-		return r.counter(storage.StatePublished, r.filter)(ctx)
-	}
-	events, err := r.selectAll(ctx)
-	return len(events), err
 }
 
 // retained identifies a published event. It is small because a replay holds one for every event.
 type retained struct {
 	storage.Position
-	at      time.Time // of publication
-	created int64     // the event's own time, in microseconds
-	kind    *retainedKind
-	key     uint64 // a hash, or 0 without a key
+	at       time.Time // of publication
+	enqueued int64     // when it was enqueued, in microseconds
+	kind     *retainedKind
+	key      uint64 // a hash, or 0 without a key
 }
 
 // retainedKind holds what many retained events have in common.
 type retainedKind struct {
 	name    string
+	topic   string
 	version int32
 	policy  storage.Policy
 }
@@ -117,7 +116,8 @@ type retainedKind struct {
 func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 	shared := map[retainedKind]*retainedKind{}
 	visit := func(e *storage.EventStatus) {
-		if e.ContentType == erasestore.Cleared {
+		_, isCopy := relayed.CopyConsumer(e.Topic)
+		if isCopy || e.ContentType == erasestore.Cleared {
 			return
 		}
 		// Published events are stored without their policy, so it comes from the catalogue.
@@ -129,14 +129,20 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 			MinRetryDelay: t.Retry.MinDelay, MaxRetryDelay: t.Retry.MaxDelay, Wire: t.Wire,
 			Schema: t.Schema,
 		}
-		kind := retainedKind{e.Type, e.Version, policy}
+		kind := retainedKind{e.Type, e.Topic, e.Version, policy}
 		if shared[kind] == nil {
 			shared[kind] = &kind
 		}
-		events = append(events,
-			retained{e.Position, e.At, e.CreatedAt.UnixMicro(), shared[kind], hashKey(e.Key)})
+		enqueued := relayed.EnqueuedAt(&e.Message).UnixMicro()
+		events = append(events, retained{e.Position, e.At, enqueued, shared[kind], hashKey(e.Key)})
 	}
 	err = operation.EachEvent(ctx, r.Store, storage.StatePublished, r.filter, visit)
+	if err != nil {
+		return nil, err
+	}
+	if r.edits, err = r.findEdits(ctx, events); err != nil {
+		return nil, err
+	}
 	restoreKeyOrder(events)
 	latest, repeats := findLatest(events)
 	if r.args.latest {
@@ -145,7 +151,7 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 		fmt.Fprintf(r.Stderr, "Events that repeat an id: %d. The consumer applies the first "+
 			"payload that it accepts. If the repeats are corrections, add --latest.\n", repeats)
 	}
-	return events, err
+	return events, nil
 }
 
 // enqueue republishes events in the given order. A store may sort the events of one call by time.
@@ -162,8 +168,10 @@ func (r *replay) enqueue(ctx context.Context, events []retained) (total int, err
 func (r *replay) republish(ctx context.Context, events []retained) (int, error) {
 	p := storage.RepublishEventsParams{Consumer: r.consumer}
 	for _, e := range events {
+		edit := r.edits[revision{e.Event, e.kind.name, e.kind.version, e.enqueued}]
 		p.Events = append(p.Events, storage.RepublishedEvent{
 			Position: e.Position, At: e.at, Base: e.kind.policy, ReplayID: r.id(e.Event),
+			Edit: edit.Position, EditAt: edit.at,
 		})
 	}
 	result, err := r.Store.RepublishEvents(ctx, p)

@@ -25,6 +25,11 @@ func runInboxChange(ctx context.Context, c *call) error {
 	f := operation.Selection{Filter: selected, Consumer: c.args.selection.consumer}
 	f.MessageState = messageState(waiting, len(f.IDs) > 0 && !replay)
 	ch := c.changeOfSelected(ctx, f)
+	if replay {
+		if err := c.warnOfDeadCorrections(ctx, operator, f.Messages()); err != nil {
+			return err
+		}
+	}
 	if !waiting && (replay || c.command.name == "inbox discard") {
 		dead, held, err := countMessages(ctx, operator, f.Messages())
 		if err != nil {

@@ -5,23 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"time"
+	"strconv"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-// originHeader marks a copy, which is an outbox row that delivers an event to one in-process
-// consumer. The header and origin are a stored format. WithHeader refuses this prefix.
-const originHeader = "ce-outboxorigin"
-
-// origin holds the fields that a copy replaces.
-type origin struct {
-	ID        ID        `json:"id"`
-	Topic     string    `json:"topic"`
-	Key       string    `json:"key"`
-	CreatedAt time.Time `json:"time"`
-}
 
 // copyStore is implemented by the generated stores of catalogues with consumers.
 type copyStore interface {
@@ -36,7 +24,7 @@ type checkingCopyStore interface {
 }
 
 // IsCopy implements relayed.Event.
-func (p publication) IsCopy() bool { return p.item.Headers[originHeader] != "" }
+func (p publication) IsCopy() bool { return p.item.Headers[relayed.OriginHeader] != "" }
 
 // Copy implements relayed.Event.
 func (p publication) Copy(ctx context.Context, consumers []string) error {
@@ -46,11 +34,14 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 			"of a catalogue with consumers; run outboxgen generate"))
 	}
 	m := messageOf(p.item)
-	text, err := json.Marshal(origin{m.ID, m.Topic, m.Key, m.CreatedAt})
+	text, err := json.Marshal(relayed.NewOrigin(m))
 	if err != nil {
 		return err
 	}
-	headers := map[string]string{originHeader: string(text)}
+	headers := map[string]string{
+		relayed.OriginHeader:   string(text),
+		relayed.EnqueuedHeader: strconv.FormatInt(m.CreatedAt.UnixMicro(), 10),
+	}
 	maps.Copy(headers, m.Headers)
 	encoded, _ := json.Marshal(headers) // strings always encode
 	rows := make([]Row, len(consumers))
@@ -78,8 +69,8 @@ func messageOf(i *storage.Item) *Message {
 	if i.OnlyFor == "" {
 		return &i.Message
 	}
-	var o origin
-	if json.Unmarshal([]byte(i.Headers[originHeader]), &o) != nil {
+	o, isCopy := relayed.OriginOf(&i.Message)
+	if !isCopy {
 		return &i.Message // an operator's replay
 	}
 	m := i.Message
@@ -88,6 +79,9 @@ func messageOf(i *storage.Item) *Message {
 		m.ReplayID = ID{}
 	}
 	m.Headers = maps.Clone(m.Headers)
-	delete(m.Headers, originHeader)
+	delete(m.Headers, relayed.OriginHeader)
+	if relayed.EnqueuedAt(&m).Equal(m.CreatedAt) {
+		delete(m.Headers, relayed.EnqueuedHeader) // the event was not delayed
+	}
 	return &m
 }

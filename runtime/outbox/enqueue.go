@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -113,11 +114,13 @@ func HoldingKey() EnqueueOption { return func(o *enqueueOptions) { o.due.Holds =
 // broker that reserves the name, the event becomes a dead letter.
 //
 // Trace headers (traceparent, tracestate and baggage, regardless of case) are external input, so
-// they are dropped if they are invalid or do not fit.
+// they are dropped if they are invalid or do not fit. The header outbox-enqueued-us is always
+// dropped, because a forwarded one would describe another event.
 func WithHeader(name, value string) EnqueueOption {
 	name = canonicalName(name)
 	return func(o *enqueueOptions) {
-		if slices.Contains(propagated, name) && checkHeader(name, value) != nil {
+		if slices.Contains(propagated, name) && checkHeader(name, value) != nil ||
+			strings.EqualFold(name, relayed.EnqueuedHeader) {
 			return
 		}
 		if o.headers == nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -69,6 +70,9 @@ func ValidHeaders(headers map[string]string) map[string]string {
 		if value := headers[name]; isStoreHeader(name, value) && len(value) <= maxStoreHeader &&
 			checkHeader(name, value) == nil {
 			kept[HeaderStore] = value // the relay adds it beyond the limit
+		} else if name == relayed.EnqueuedHeader && len(value) == 16 &&
+			strings.Trim(value, "0123456789") == "" {
+			kept[name] = value // so does the database
 		} else {
 			given[canonicalName(name)] = value // the lower case comes last, and counts
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	liveness "github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -217,9 +218,11 @@ func (s *settler) settlement(events []*ledger.Event) storage.SettleParams {
 	return p
 }
 
-// isRepublished reports whether an event was published again, for one consumer.
+// isRepublished reports whether an event was published again, for one consumer, and therefore needs
+// no retention. An edited copy is retained, because no other row has its payload.
 func isRepublished(e *ledger.Event) bool {
-	return e.Verdict == ledger.Published && e.Policy.OnlyFor != ""
+	return e.Verdict == ledger.Published && e.Policy.OnlyFor != "" &&
+		!relayed.IsEditedCopy(&e.Message)
 }
 
 func deadLetterOf(e *ledger.Event) storage.DeadLetterMove {

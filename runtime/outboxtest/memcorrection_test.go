@@ -24,6 +24,41 @@ func (e limited) EventType() outbox.EventType {
 	return t
 }
 
+func TestDelayedOriginalDoesNotReplaceItsCorrection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := outboxtest.NewMemStore(1)
+		relay, err := outbox.NewRelay(store, &outboxtest.FaultyPublisher{
+			Decide: func(*outbox.Message) outboxtest.Fault { return outboxtest.RefuseForGood },
+		}, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		// The correction forwards a header, which must not make it seem older.
+		for i, option := range []outbox.EnqueueOption{
+			outbox.After(90 * time.Minute),
+			outbox.WithHeader("outbox-enqueued-us", "0000000000000001"),
+		} {
+			event := outboxtest.Event{Entity: []string{"original", "corrected"}[i]}
+			tx := store.Begin()
+			_, err := tx.Enqueue(t.Context(), []outbox.Event{event},
+				outbox.WithID(outbox.ID{1}), option)
+			commitErr := tx.Commit()
+			_, runErr := relay.RunOnce(t.Context())
+			if err := errors.Join(err, commitErr, runErr); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Hour) // simulated
+		}
+		if _, err := relay.RunOnce(t.Context()); err != nil || relay.Stats().Dead != 2 {
+			t.Fatalf("got %+v, %v, want both events to die", relay.Stats(), err)
+		}
+		got, err := store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 9})
+		if err != nil || len(got.DeadLetters) != 1 || got.DeadLetters[0].Key != "corrected" {
+			t.Errorf("got %+v, %v, want only the correction", got.DeadLetters, err)
+		}
+	})
+}
+
 func TestCorrectionReplacesTheDeadLetterWithItsID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := outboxtest.NewMemStore(1)

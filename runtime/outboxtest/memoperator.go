@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -25,14 +26,12 @@ func (r *memRow) moved() memLetter {
 }
 
 // addLetter stores a dead letter. Like the generated stores, it keeps one for an event that dies
-// twice, with the content of the later event, which may be a correction. A republished event is old
-// despite its new seq, so only its time counts.
+// twice, with the content of the later event, which may be a correction.
 func (s *MemStore) addLetter(d memLetter) {
 	for i, old := range s.dead {
 		if old.ID == d.ID && old.TypeName() == d.TypeName() &&
 			old.policy.OnlyFor == d.policy.OnlyFor && old.policy.ReplayID == d.policy.ReplayID {
-			isLater := d.CreatedAt.After(old.CreatedAt) || d.Seq > old.Seq && d.policy.OnlyFor == ""
-			if !isLater {
+			if !d.isLater(&old) {
 				d.Message, d.Position, d.policy = old.Message, old.Position, old.policy
 			}
 			if d.Key == old.Key && d.Key != "" && !d.policy.Unordered {
@@ -43,6 +42,16 @@ func (s *MemStore) addLetter(d memLetter) {
 		}
 	}
 	s.dead = append(s.dead, d)
+}
+
+// isLater reports whether d was enqueued after old. The seq does not show that for a republished
+// event, which is old despite its new seq, or for a delayed one, which gets its seq when it is due.
+func (d *memLetter) isLater(old *memLetter) bool {
+	order := relayed.EnqueuedAt(&d.Message).Compare(relayed.EnqueuedAt(&old.Message))
+	if d.Seq > old.Seq && d.policy.OnlyFor == "" {
+		return order >= 0 || d.Headers[relayed.EnqueuedHeader] == ""
+	}
+	return cmp.Or(order, d.CreatedAt.Compare(old.CreatedAt)) > 0
 }
 
 // status returns where a row stands that is no dead letter.

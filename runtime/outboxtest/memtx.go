@@ -3,8 +3,11 @@ package outboxtest
 import (
 	"context"
 	"errors"
+	"maps"
+	"strconv"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -64,6 +67,10 @@ func (tx *MemTx) Enqueue(
 			}
 		}
 		if r.Due.Delayed() && !r.Due.Holds {
+			row.Headers = map[string]string{
+				relayed.EnqueuedHeader: strconv.FormatInt(tx.began.UnixMicro(), 10),
+			}
+			maps.Copy(row.Headers, m.Headers)
 			tx.later = append(tx.later, row)
 			continue
 		}

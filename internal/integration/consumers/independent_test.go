@@ -43,10 +43,11 @@ type modules[Tx any] struct {
 	rows     sync.Map // as enqueued, by event id
 	calls    atomic.Int64
 	handlers []inbox.Handler
+	attempts int // the relay's default
 }
 
 func (s *suite[Tx]) modules() *modules[Tx] {
-	m := &modules[Tx]{suite: s, outbox: s.store.(relayStore)}
+	m := &modules[Tx]{suite: s, outbox: s.store.(relayStore), attempts: outbox.Unlimited}
 	for _, name := range []string{"mail", "stock"} {
 		route := func(ctx context.Context, tx Tx, got *outbox.Message) error {
 			defer m.calls.Add(1)
@@ -84,7 +85,7 @@ func (m *modules[Tx]) relay(store storage.Store, independent bool) (stop func())
 		outboxlocal.PublisherConfig{Independent: independent, Logger: log}, m.handlers...)
 	r, err := outbox.NewRelay(store,
 		outbox.NewRouter(map[string]outbox.Publisher{"things": local}, nil), outbox.Config{
-			Logger: log, MaxAttempts: outbox.Unlimited, PollInterval: 20 * time.Millisecond,
+			Logger: log, MaxAttempts: m.attempts, PollInterval: 20 * time.Millisecond,
 			MinRetryDelay: 20 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
 		})
 	must(m.T, err)
@@ -158,38 +159,6 @@ func (s *suite[Tx]) testIndependentDeadLetters() {
 	equal(s.T, "effects of stock", m.applied("stock"), "[]")
 	m.replayDead("stock")
 	m.untilRows(6, "effect")
-}
-
-func (s *suite[Tx]) testCorrectedCopy() {
-	m := s.modules()
-	m.broken.Store("mail", true)
-	m.relay(m.outbox, true)
-	r := outbox.Row{
-		ID: uuid.New(), Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
-		Headers: []byte(`{"a":"b"}`),
-	}
-	m.rows.Store(r.ID, r)
-	send := func(n int, policy string) {
-		r.Payload, r.Policy = fmt.Append(nil, n), policy
-		must(m.T, m.outbox.InsertCopies(m.Context(), []outbox.Row{r}))
-	}
-	send(1, "attempts=1")
-	m.untilRows(0, "outbox")
-	send(2, "attempts=2")
-	m.untilRows(0, "outbox")
-
-	// The original is republished with a time before the correction's.
-	r.Due = outbox.Due{At: time.Now().Add(-time.Hour)}
-	send(1, "attempts=1 onlyfor=mail")
-	m.untilRows(0, "outbox_delayed")
-	m.untilRows(0, "outbox")
-	m.untilRows(1, "outbox_dead")
-
-	m.broken.Clear()
-	equal(s.T, "report", m.operate("dead", "replay", "--all", "--write", "--reason", "test"),
-		"1 dead letter was replayed.")
-	m.untilRows(0, "outbox")
-	equal(s.T, "effects of mail", m.applied("mail"), "[2]")
 }
 
 type publisherFunc func(context.Context, *outbox.Message) error

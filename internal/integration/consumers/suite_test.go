@@ -64,7 +64,6 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 
 		"independent consumers fail separately":  (*suite[Tx]).testIndependentFailure,
 		"a deleted event is not copied":          (*suite[Tx]).testDeletedEventIsNotCopied,
-		"a dead copy keeps its correction":       (*suite[Tx]).testCorrectedCopy,
 		"independent consumers die separately":   (*suite[Tx]).testIndependentDeadLetters,
 		"switching independence keeps key order": (*suite[Tx]).testIndependenceSwitched,
 		"independent consumer finds its version": (*suite[Tx]).testIndependentVersions,

@@ -247,6 +247,8 @@ func (c chooser) episode(s settings) (steps []step) {
 			for _, s := range c.upset(s) {
 				add(s)
 			}
+		case n < 13 && c.has["delays"] && c.has["corrections"] && len(steps)%2 == 0:
+			add(step{Do: "amend", Versions: c.versions(), Fault: "permanent"})
 		case n < 13 && c.has["delays"]:
 			add(step{Do: "delay", N: 1, Versions: c.versions(), For: 20 * time.Second})
 		case n < 14 && c.has["aborts"]:

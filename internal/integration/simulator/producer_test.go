@@ -61,7 +61,7 @@ func (w *world) add(e, original *event) {
 	}
 	e.lane = w.lanes[name]
 	if original != nil {
-		original.corrected, original.ban = true, nil
+		e.lane, original.corrected, original.ban = original.lane, true, nil
 	}
 	for _, earlier := range w.events {
 		if w.outstanding(earlier) && earlier.lane == e.lane {

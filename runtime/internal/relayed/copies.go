@@ -2,10 +2,15 @@ package relayed
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A copy is an outbox row that delivers an event to one in-process consumer. It is in the event's
@@ -14,6 +19,36 @@ const (
 	copySeparator = " → " // before the consumer, in a copy's topic and key
 	maxCopyKey    = 1024  // bytes, as for any key
 )
+
+// OriginHeader marks a copy, and holds its Origin as JSON. WithHeader refuses this prefix.
+const OriginHeader = "ce-outboxorigin"
+
+// Origin holds the fields that a copy replaces.
+type Origin struct {
+	ID        uuid.UUID `json:"id"`
+	Topic     string    `json:"topic"`
+	Key       string    `json:"key"`
+	CreatedAt time.Time `json:"time"`
+	Checksum  *uint32   `json:"crc,omitzero"` // of the payload; earlier releases omit it
+}
+
+// NewOrigin returns the origin of an event's copies.
+func NewOrigin(m *storage.Message) Origin {
+	sum := crc32.ChecksumIEEE(m.Payload)
+	return Origin{m.ID, m.Topic, m.Key, m.CreatedAt, &sum}
+}
+
+// OriginOf returns the origin of a row, if the row is a copy.
+func OriginOf(row *storage.Message) (o Origin, isCopy bool) {
+	err := json.Unmarshal([]byte(row.Headers[OriginHeader]), &o)
+	return o, err == nil
+}
+
+// IsEditedCopy reports whether a row is a copy whose payload has changed since it was made.
+func IsEditedCopy(row *storage.Message) bool {
+	o, _ := OriginOf(row)
+	return o.Checksum != nil && *o.Checksum != crc32.ChecksumIEEE(row.Payload)
+}
 
 // CopyID returns the id of an event's copy.
 func CopyID(event uuid.UUID, consumer string) uuid.UUID {

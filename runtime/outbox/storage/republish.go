@@ -17,6 +17,10 @@ type RepublishedEvent struct {
 	ReplayID ID
 	// Base holds the ordering and retry settings of the event's type.
 	Base Policy
+	// Edit and EditAt, unless they are zero, identify the consumer's edited copy of the event,
+	// whose payload is sent instead. Stores that earlier releases generated ignore them.
+	Edit   Position
+	EditAt time.Time
 }
 
 // Policy returns the policy with which the event is enqueued.

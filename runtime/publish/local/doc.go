@@ -26,6 +26,7 @@
 // The relay needs the generated store of a catalogue that has consumers. A copy has its own id, and
 // its topic and key have the suffix " → CONSUMER", but the handler sees the original event.
 // Consumers still share the connection pool. Copies for a removed consumer become dead letters.
+// A copy is retained only if its payload was edited, so that events replay can send the edit.
 //
 // Order per key and consumer survives crashes and switching the option. With the option off, a new
 // event waits for the remaining copies of its key. To find them, the relay counts the backlog once

@@ -5,9 +5,10 @@ INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_typ
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id);
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, if that is 0, after a delay.
+-- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
-VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id, @policy,
+VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
+        json_set(coalesce(CAST(sqlc.narg(headers) AS TEXT), '{}'), '$."outbox-enqueued-us"', CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS TEXT)), @causation_id, @policy,
         coalesce(nullif(CAST(@due_at AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)));
 
 -- name: InsertEventWithPolicy :exec
@@ -131,8 +132,8 @@ WHERE seq = @seq AND (id = @id OR length(CAST(@id AS BLOB)) = 0);
 -- name: CopyToDead :exec
 -- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 -- The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
--- An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
--- Copies of two events can be made in one millisecond, but their headers differ because they contain the event's time.
+-- An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
+-- new seq, and for delayed events and copies, which have that time in a header.
 -- It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 INSERT INTO "outbox_dead"
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
@@ -140,22 +141,21 @@ SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) A
        type, version, topic, key, payload, content_type, headers, causation_id, CAST(@attempts AS INTEGER), CAST(@last_error AS TEXT),
        created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
 FROM "outbox" o WHERE o.seq = @seq AND (o.id = @id OR length(CAST(@id AS BLOB)) = 0)
-ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
-    shard = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.shard ELSE shard END,
-    topic = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.topic ELSE topic END,
-    key = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.key ELSE key END,
-    payload = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.payload ELSE payload END,
-    content_type = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.content_type ELSE content_type END,
-    headers = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.headers ELSE headers END,
-    causation_id = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.causation_id ELSE causation_id END,
-    created_at = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.created_at ELSE created_at END,
-    seq = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers))
-        AND (excluded.key <> key OR key = '' OR instr(' ' || excluded.policy, ' unordered') > 0) THEN excluded.seq ELSE seq END,
-    replays = excluded.replays, policy = CASE
-        WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR instr(headers, '"ce-outboxorigin"') > 0
-            THEN CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.policy ELSE policy END
-        WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
-        ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END;
+ON CONFLICT (id, type, version) DO UPDATE
+SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at, replays = excluded.replays,
+    (shard, topic, key, payload, content_type, headers, causation_id, created_at, seq, policy) = (
+    SELECT iif(replaces, excluded.shard, shard), iif(replaces, excluded.topic, topic), iif(replaces, excluded.key, key),
+        iif(replaces, excluded.payload, payload), iif(replaces, excluded.content_type, content_type), iif(replaces, excluded.headers, headers),
+        iif(replaces, excluded.causation_id, causation_id), iif(replaces, excluded.created_at, created_at),
+        iif(replaces AND (excluded.key <> key OR key = '' OR instr(' ' || excluded.policy, ' unordered') > 0), excluded.seq, seq),
+        CASE WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR instr(headers, '"ce-outboxorigin"') > 0
+                THEN iif(replaces, excluded.policy, policy)
+            WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
+            ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END
+    FROM (SELECT CASE WHEN excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 THEN coalesce(stamp >= kept, 1)
+                 ELSE (coalesce(stamp, excluded.created_at), excluded.created_at) > (kept, created_at) END AS replaces
+          FROM (SELECT CAST(substr(excluded.headers, nullif(instr(excluded.headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER) AS stamp,
+                       coalesce(CAST(substr(headers, nullif(instr(headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER), created_at) AS kept)));
 
 -- name: BlockKey :execrows
 -- Marks an event as a dead letter in place, which blocks its key.

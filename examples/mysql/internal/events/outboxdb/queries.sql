@@ -6,10 +6,13 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
         sqlc.arg(content_type), sqlc.arg(headers), sqlc.arg(causation_id));
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, if that is 0, after a delay.
+-- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+-- The comparison with the unset column is never true. It gives the parameter the type of that column.
 INSERT INTO `outbox_delayed` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, due_at)
-VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload),
-        sqlc.arg(content_type), sqlc.arg(headers), sqlc.arg(causation_id), sqlc.arg(policy),
+VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
+        CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
+               COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers))), 2), '}')), '}')),
+        sqlc.arg(causation_id), sqlc.arg(policy),
         COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)));
 
 -- name: InsertEventWithPolicy :exec
@@ -155,7 +158,9 @@ WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg
 
 -- name: CopyToDead :exec
 -- If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
--- ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
+-- ordered key. An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old
+-- despite their new seq, and for delayed events and copies, which have that time in a header. Times are compared as text, because a
+-- cast can fail. The second join finds d again if its content is kept.
 -- The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
 -- The lock keeps d current, because its values can be written back.
 INSERT INTO `outbox_dead` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
@@ -167,20 +172,26 @@ FROM `outbox` o LEFT JOIN `outbox_dead` d FORCE INDEX (PRIMARY) ON d.id = o.id A
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', o.policy), 'onlyfor=', -1), ' ', 1)
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
+LEFT JOIN `outbox_dead` kept FORCE INDEX (PRIMARY) ON kept.id = d.id AND kept.type = d.type AND kept.version = d.version AND kept.policy = d.policy
+  AND IF(COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0,
+         SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16)
+             < COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')),
+         (COALESCE(SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16), LPAD(o.created_at, 16, '0')), o.created_at)
+             <= (COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')), d.created_at))
 WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
 ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(sqlc.arg(attempts) AS SIGNED), last_error = CAST(sqlc.arg(last_error) AS BINARY),
-    seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
+    seq = IF(kept.seq IS NULL
         AND (d.seq IS NULL OR o.`key` <> d.`key` OR o.`key` = '' OR LOCATE(' unordered', CONCAT(' ', o.policy)) > 0), COALESCE(o.origin, o.seq), d.seq),
-    policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
-    shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
-    topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),
-    `key` = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.`key`, d.`key`),
-    payload = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.payload, d.payload),
-    content_type = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.content_type, d.content_type),
-    headers = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.headers, d.headers),
-    causation_id = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.causation_id, d.causation_id),
-    created_at = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.created_at, d.created_at),
+    policy = IF(kept.seq IS NULL, o.policy, d.policy),
+    shard = IF(kept.seq IS NULL, o.shard, d.shard),
+    topic = IF(kept.seq IS NULL, o.topic, d.topic),
+    `key` = IF(kept.seq IS NULL, o.`key`, d.`key`),
+    payload = IF(kept.seq IS NULL, o.payload, d.payload),
+    content_type = IF(kept.seq IS NULL, o.content_type, d.content_type),
+    headers = IF(kept.seq IS NULL, o.headers, d.headers),
+    causation_id = IF(kept.seq IS NULL, o.causation_id, d.causation_id),
+    created_at = IF(kept.seq IS NULL, o.created_at, d.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)));
 
 -- name: BlockKey :execrows
@@ -367,10 +378,12 @@ WHERE seq IN (sqlc.slice(seqs)) AND id IN (sqlc.slice(ids))
   AND died_at IS NULL AND (attempts > 0 OR last_error <> '') AND available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)));
 
 -- name: RepublishEvent :execrows
--- Enqueues a published event again, with a policy that addresses it to one consumer.
+-- Enqueues a published event again, with a policy that addresses it to one consumer. The payload can come from the consumer's edited copy.
 INSERT INTO `outbox` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, created_at, policy)
-SELECT shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, created_at, CAST(sqlc.arg(policy) AS BINARY)
-FROM `outbox_sent` e WHERE e.number = sqlc.arg(number) AND e.id = sqlc.arg(id);
+SELECT e.shard, e.id, e.type, e.version, e.topic, e.`key`, COALESCE(c.payload, e.payload), e.content_type, e.headers, e.causation_id,
+       e.created_at, CAST(sqlc.arg(policy) AS BINARY)
+FROM `outbox_sent` e LEFT JOIN `outbox_sent` c ON c.number = sqlc.arg(edit_number) AND c.id = sqlc.arg(edit_id) AND c.headers IS NOT NULL
+WHERE e.number = sqlc.arg(number) AND e.id = sqlc.arg(id);
 
 -- name: PurgeSent :execrows
 DELETE FROM `outbox_sent` WHERE sent_at < sqlc.arg('before') ORDER BY sent_at LIMIT ?;

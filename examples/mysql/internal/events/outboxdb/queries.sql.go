@@ -448,20 +448,26 @@ FROM ` + "`" + `outbox` + "`" + ` o LEFT JOIN ` + "`" + `outbox_dead` + "`" + ` 
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('onlyfor= ', o.policy), 'onlyfor=', -1), ' ', 1)
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
+LEFT JOIN ` + "`" + `outbox_dead` + "`" + ` kept FORCE INDEX (PRIMARY) ON kept.id = d.id AND kept.type = d.type AND kept.version = d.version AND kept.policy = d.policy
+  AND IF(COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0,
+         SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16)
+             < COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')),
+         (COALESCE(SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16), LPAD(o.created_at, 16, '0')), o.created_at)
+             <= (COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')), d.created_at))
 WHERE o.seq = ? AND (o.id = ? OR LEFT(o.id, 0) = ?)
 ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(? AS SIGNED), last_error = CAST(? AS BINARY),
-    seq = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0)
+    seq = IF(kept.seq IS NULL
         AND (d.seq IS NULL OR o.` + "`" + `key` + "`" + ` <> d.` + "`" + `key` + "`" + ` OR o.` + "`" + `key` + "`" + ` = '' OR LOCATE(' unordered', CONCAT(' ', o.policy)) > 0), COALESCE(o.origin, o.seq), d.seq),
-    policy = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.policy, d.policy),
-    shard = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.shard, d.shard),
-    topic = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.topic, d.topic),
-    ` + "`" + `key` + "`" + ` = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.` + "`" + `key` + "`" + `, d.` + "`" + `key` + "`" + `),
-    payload = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.payload, d.payload),
-    content_type = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.content_type, d.content_type),
-    headers = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.headers, d.headers),
-    causation_id = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.causation_id, d.causation_id),
-    created_at = IF((d.seq IS NULL OR o.created_at > d.created_at OR COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0), o.created_at, d.created_at),
+    policy = IF(kept.seq IS NULL, o.policy, d.policy),
+    shard = IF(kept.seq IS NULL, o.shard, d.shard),
+    topic = IF(kept.seq IS NULL, o.topic, d.topic),
+    ` + "`" + `key` + "`" + ` = IF(kept.seq IS NULL, o.` + "`" + `key` + "`" + `, d.` + "`" + `key` + "`" + `),
+    payload = IF(kept.seq IS NULL, o.payload, d.payload),
+    content_type = IF(kept.seq IS NULL, o.content_type, d.content_type),
+    headers = IF(kept.seq IS NULL, o.headers, d.headers),
+    causation_id = IF(kept.seq IS NULL, o.causation_id, d.causation_id),
+    created_at = IF(kept.seq IS NULL, o.created_at, d.created_at),
     replays = o.replays, died_at = (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
 `
 
@@ -473,7 +479,9 @@ type CopyToDeadParams struct {
 }
 
 // If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
-// ordered key. An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
+// ordered key. An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old
+// despite their new seq, and for delayed events and copies, which have that time in a header. Times are compared as text, because a
+// cast can fail. The second join finds d again if its content is kept.
 // The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
 // The lock keeps d current, because its values can be written back.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
@@ -2086,8 +2094,10 @@ func (q *Queries) HurryHolds(ctx context.Context, numbers []int64) (int64, error
 
 const insertDelayed = `-- name: InsertDelayed :exec
 INSERT INTO ` + "`" + `outbox_delayed` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, due_at)
-VALUES (?, ?, ?, ?, ?, ?, ?,
-        ?, ?, ?, ?,
+VALUES (?, ?, ?, ?, ?, ?, ?, ?,
+        CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
+               COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(IF(headers = ?, NULL, ?)), 2), '}')), '}')),
+        ?, ?,
         COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)))
 `
 
@@ -2107,7 +2117,8 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event that is due at the given time or, if that is 0, after a delay.
+// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+// The comparison with the unset column is never true. It gives the parameter the type of that column.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,
 		arg.Shard,
@@ -2118,6 +2129,7 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 		arg.Key,
 		arg.Payload,
 		arg.ContentType,
+		arg.Headers,
 		arg.Headers,
 		arg.CausationID,
 		arg.Policy,
@@ -4642,19 +4654,29 @@ func (q *Queries) ReportUnreachable(ctx context.Context, arg ReportUnreachablePa
 
 const republishEvent = `-- name: RepublishEvent :execrows
 INSERT INTO ` + "`" + `outbox` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, created_at, policy)
-SELECT shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, created_at, CAST(? AS BINARY)
-FROM ` + "`" + `outbox_sent` + "`" + ` e WHERE e.number = ? AND e.id = ?
+SELECT e.shard, e.id, e.type, e.version, e.topic, e.` + "`" + `key` + "`" + `, COALESCE(c.payload, e.payload), e.content_type, e.headers, e.causation_id,
+       e.created_at, CAST(? AS BINARY)
+FROM ` + "`" + `outbox_sent` + "`" + ` e LEFT JOIN ` + "`" + `outbox_sent` + "`" + ` c ON c.number = ? AND c.id = ? AND c.headers IS NOT NULL
+WHERE e.number = ? AND e.id = ?
 `
 
 type RepublishEventParams struct {
-	Policy string
-	Number int64
-	ID     []byte
+	Policy     string
+	EditNumber int64
+	EditID     []byte
+	Number     int64
+	ID         []byte
 }
 
-// Enqueues a published event again, with a policy that addresses it to one consumer.
+// Enqueues a published event again, with a policy that addresses it to one consumer. The payload can come from the consumer's edited copy.
 func (q *Queries) RepublishEvent(ctx context.Context, arg RepublishEventParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, republishEvent, arg.Policy, arg.Number, arg.ID)
+	result, err := q.db.ExecContext(ctx, republishEvent,
+		arg.Policy,
+		arg.EditNumber,
+		arg.EditID,
+		arg.Number,
+		arg.ID,
+	)
 	if err != nil {
 		return 0, err
 	}

@@ -448,22 +448,21 @@ SELECT id, shard, CASE WHEN policy GLOB 'origin=*' THEN CAST(substr(policy, 8) A
        type, version, topic, key, payload, content_type, headers, causation_id, CAST(?1 AS INTEGER), CAST(?2 AS TEXT),
        created_at, replays, CASE WHEN policy GLOB 'origin=*' THEN nullif(substr(policy, instr(policy || ' ', ' ') + 1), '') ELSE policy END
 FROM "outbox" o WHERE o.seq = ?3 AND (o.id = ?4 OR length(CAST(?4 AS BLOB)) = 0)
-ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
-    shard = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.shard ELSE shard END,
-    topic = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.topic ELSE topic END,
-    key = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.key ELSE key END,
-    payload = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.payload ELSE payload END,
-    content_type = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.content_type ELSE content_type END,
-    headers = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.headers ELSE headers END,
-    causation_id = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.causation_id ELSE causation_id END,
-    created_at = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.created_at ELSE created_at END,
-    seq = CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers))
-        AND (excluded.key <> key OR key = '' OR instr(' ' || excluded.policy, ' unordered') > 0) THEN excluded.seq ELSE seq END,
-    replays = excluded.replays, policy = CASE
-        WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR instr(headers, '"ce-outboxorigin"') > 0
-            THEN CASE WHEN (excluded.created_at > created_at OR excluded.seq > seq AND (instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR excluded.created_at = created_at AND instr(headers, '"ce-outboxorigin"') > 0 AND excluded.headers <> headers)) THEN excluded.policy ELSE policy END
-        WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
-        ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END
+ON CONFLICT (id, type, version) DO UPDATE
+SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at, replays = excluded.replays,
+    (shard, topic, key, payload, content_type, headers, causation_id, created_at, seq, policy) = (
+    SELECT iif(replaces, excluded.shard, shard), iif(replaces, excluded.topic, topic), iif(replaces, excluded.key, key),
+        iif(replaces, excluded.payload, payload), iif(replaces, excluded.content_type, content_type), iif(replaces, excluded.headers, headers),
+        iif(replaces, excluded.causation_id, causation_id), iif(replaces, excluded.created_at, created_at),
+        iif(replaces AND (excluded.key <> key OR key = '' OR instr(' ' || excluded.policy, ' unordered') > 0), excluded.seq, seq),
+        CASE WHEN instr(coalesce(policy, '') || coalesce(excluded.policy, ''), 'onlyfor=') = 0 OR instr(headers, '"ce-outboxorigin"') > 0
+                THEN iif(replaces, excluded.policy, policy)
+            WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
+            ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END
+    FROM (SELECT CASE WHEN excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 THEN coalesce(stamp >= kept, 1)
+                 ELSE (coalesce(stamp, excluded.created_at), excluded.created_at) > (kept, created_at) END AS replaces
+          FROM (SELECT CAST(substr(excluded.headers, nullif(instr(excluded.headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER) AS stamp,
+                       coalesce(CAST(substr(headers, nullif(instr(headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER), created_at) AS kept)))
 `
 
 type CopyToDeadParams struct {
@@ -475,8 +474,8 @@ type CopyToDeadParams struct {
 
 // An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 // The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
-// An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
-// Copies of two events can be made in one millisecond, but their headers differ because they contain the event's time.
+// An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
+// new seq, and for delayed events and copies, which have that time in a header.
 // It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
@@ -1662,7 +1661,8 @@ func (q *Queries) HurryHolds(ctx context.Context, numbers string) (int64, error)
 
 const insertDelayed = `-- name: InsertDelayed :exec
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11,
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8,
+        json_set(coalesce(CAST(?9 AS TEXT), '{}'), '$."outbox-enqueued-us"', CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS TEXT)), ?10, ?11,
         coalesce(nullif(CAST(?12 AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)))
 `
 
@@ -1682,7 +1682,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event that is due at the given time or, if that is 0, after a delay.
+// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,
 		arg.Shard,
@@ -3884,19 +3884,29 @@ func (q *Queries) ReportUnreachable(ctx context.Context, arg ReportUnreachablePa
 
 const republishEvent = `-- name: RepublishEvent :execrows
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, created_at, policy)
-SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type, e.headers, e.causation_id, e.created_at, CAST(?1 AS TEXT)
-FROM "outbox_sent" e WHERE e.number = ?2 AND e.id = ?3
+SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, coalesce(c.payload, e.payload), e.content_type, e.headers, e.causation_id, e.created_at,
+       CAST(?1 AS TEXT)
+FROM "outbox_sent" e LEFT JOIN "outbox_sent" c ON c.number = ?2 AND c.id = ?3 AND c.headers IS NOT NULL
+WHERE e.number = ?4 AND e.id = ?5
 `
 
 type RepublishEventParams struct {
-	Policy string
-	Number int64
-	ID     []byte
+	Policy     string
+	EditNumber int64
+	EditID     []byte
+	Number     int64
+	ID         []byte
 }
 
-// Enqueues a published event again, with a policy that addresses it to one consumer.
+// Enqueues a published event again, with a policy that addresses it to one consumer. The payload can come from the consumer's edited copy.
 func (q *Queries) RepublishEvent(ctx context.Context, arg RepublishEventParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, republishEvent, arg.Policy, arg.Number, arg.ID)
+	result, err := q.db.ExecContext(ctx, republishEvent,
+		arg.Policy,
+		arg.EditNumber,
+		arg.EditID,
+		arg.Number,
+		arg.ID,
+	)
 	if err != nil {
 		return 0, err
 	}

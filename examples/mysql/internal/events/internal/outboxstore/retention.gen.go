@@ -41,6 +41,7 @@ func (s *Store) republish(
 	for _, e := range p.Events {
 		n, err := db.RepublishEvent(ctx, outboxdb.RepublishEventParams{
 			Number: e.Seq, ID: toID(e.Event), Policy: e.Policy(p.Consumer).String(),
+			EditNumber: e.Edit.Seq, EditID: toID(e.Edit.Event),
 		})
 		if err != nil {
 			return 0, err

@@ -9,10 +9,11 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id);
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, without one, after a delay.
+-- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing.
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
+        COALESCE(convert_from((@headers::bytea), 'UTF8')::jsonb, '{}')
+            || jsonb_build_object('outbox-enqueued-us', (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text), @causation_id, @policy,
         COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
@@ -321,13 +322,15 @@ WITH owned AS MATERIALIZED (
     -- A replayed dead letter gets its first seq back: see ReplayDead.
     RETURNING o.id, o.shard, o.seq, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.created_at, o.replays,
               COALESCE(substring(o.policy, '^origin=([0-9]{1,18})')::bigint, o.seq) AS origin,
-              NULLIF(regexp_replace(o.policy, '^origin=[0-9]+ ?', ''), '') AS policy
+              NULLIF(regexp_replace(o.policy, '^origin=[0-9]+ ?', ''), '') AS policy,
+              'epoch'::timestamptz + substring(o.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp
 )
 INSERT INTO "outbox_dead" AS l
     (id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, replays, policy)
 -- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 -- The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
--- An event is later if its time or its seq is. A republished event is old despite its new seq, so only its time counts.
+-- An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
+-- new seq, and for delayed events and copies, which have that time in a header.
 -- It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
        CASE WHEN d.key = '' OR strpos(concat(' ', d.policy), ' unordered') > 0 THEN d.origin
@@ -338,24 +341,27 @@ SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
             WHEN strpos(string_agg(COALESCE(d.policy, ''), ' ') OVER same, 'onlyfor=') = 0 OR d.headers ->> 'ce-outboxorigin' IS NOT NULL THEN d.policy
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
 FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
-ORDER BY d.id, d.type, d.version, CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
+ORDER BY d.id, d.type, d.version,
+         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp IS NOT NULL) OVER same THEN COALESCE(d.stamp, d.created_at) END DESC,
+         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
          strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
-ON CONFLICT (id, type, version) DO UPDATE SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at,
-    shard = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.shard ELSE l.shard END,
-    topic = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.topic ELSE l.topic END,
-    key = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.key ELSE l.key END,
-    payload = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.payload ELSE l.payload END,
-    content_type = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.content_type ELSE l.content_type END,
-    headers = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.headers ELSE l.headers END,
-    causation_id = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.causation_id ELSE l.causation_id END,
-    created_at = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.created_at ELSE l.created_at END,
-    seq = CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0)
-        AND (excluded.key <> l.key OR l.key = '' OR strpos(concat(' ', excluded.policy), ' unordered') > 0) THEN excluded.seq ELSE l.seq END,
-    replays = excluded.replays, policy = CASE
-        WHEN strpos(concat(l.policy, excluded.policy), 'onlyfor=') = 0 OR l.headers ->> 'ce-outboxorigin' IS NOT NULL
-            THEN CASE WHEN (excluded.created_at > l.created_at OR excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0) THEN excluded.policy ELSE l.policy END
-        WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
-        ELSE concat(l.policy, ' | ', excluded.policy) END;
+ON CONFLICT (id, type, version) DO UPDATE
+SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = excluded.died_at, replays = excluded.replays,
+    (shard, topic, key, payload, content_type, headers, causation_id, created_at, seq, policy) = (
+    SELECT CASE WHEN c.replaces THEN excluded.shard ELSE l.shard END, CASE WHEN c.replaces THEN excluded.topic ELSE l.topic END,
+        CASE WHEN c.replaces THEN excluded.key ELSE l.key END, CASE WHEN c.replaces THEN excluded.payload ELSE l.payload END,
+        CASE WHEN c.replaces THEN excluded.content_type ELSE l.content_type END, CASE WHEN c.replaces THEN excluded.headers ELSE l.headers END,
+        CASE WHEN c.replaces THEN excluded.causation_id ELSE l.causation_id END, CASE WHEN c.replaces THEN excluded.created_at ELSE l.created_at END,
+        CASE WHEN c.replaces AND (excluded.key <> l.key OR l.key = '' OR strpos(concat(' ', excluded.policy), ' unordered') > 0)
+            THEN excluded.seq ELSE l.seq END,
+        CASE WHEN strpos(concat(l.policy, excluded.policy), 'onlyfor=') = 0 OR l.headers ->> 'ce-outboxorigin' IS NOT NULL
+                THEN CASE WHEN c.replaces THEN excluded.policy ELSE l.policy END
+            WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
+            ELSE concat(l.policy, ' | ', excluded.policy) END
+    FROM (SELECT CASE WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= t.stored, true)
+                 ELSE (COALESCE(t.stamp, excluded.created_at), excluded.created_at) > (t.stored, l.created_at) END AS replaces
+          FROM (SELECT 'epoch'::timestamptz + substring(excluded.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp,
+                       COALESCE('epoch'::timestamptz + substring(l.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond', l.created_at) AS stored) AS t) AS c);
 
 -- name: BlockKeys :execrows
 -- Marks events as dead letters in place, which blocks their keys.

@@ -58,6 +58,8 @@ func (s *Store) republish(
 		q.Seqs = append(q.Seqs, e.Seq)
 		q.Ids = append(q.Ids, e.Event.String())
 		q.Policies = append(q.Policies, e.Policy(p.Consumer).String())
+		q.EditSeqs = append(q.EditSeqs, e.Edit.Seq)
+		q.EditTimesUs = append(q.EditTimesUs, max(0, e.EditAt.UnixMicro()))
 	}
 	rows, err := s.search.RepublishEvents(ctx, q)
 	return len(rows), err
