@@ -16,7 +16,7 @@ const (
 	maxProducerLines = 20_650
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
-	maxStores, maxGeneratedLines = 22, 231_100
+	maxStores, maxGeneratedLines = 22, 231_200
 )
 
 const producerCatalogue = `outboxgen: 1

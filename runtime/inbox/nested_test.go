@@ -31,12 +31,6 @@ func (*freshStore) BeginAttempt(context.Context, BeginAttemptParams) (BeginAttem
 	return BeginAttemptResult{}, storage.ErrUnsupported
 }
 
-func (*freshStore) ListDeadMessages(
-	context.Context, ListDeadMessagesParams,
-) (ListDeadMessagesResult, error) {
-	return ListDeadMessagesResult{}, nil
-}
-
 func inboxCalling(consumer string, c Config, handle func(context.Context)) *Inbox[int] {
 	route := func(ctx context.Context, _ int, _ *outbox.Message) error {
 		handle(ctx)

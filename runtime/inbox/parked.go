@@ -30,8 +30,9 @@ var errStaysBlocked = errors.New("a command is changing the messages of the key"
 //
 //   - A shared delivery that the consumer has parked is a duplicate, unless an operator has
 //     republished the message for this consumer.
-//   - An original that arrives after its correction was parked counts as parked. Applying it would
-//     make the correction a duplicate.
+//   - A delayed original that arrives after its correction was parked counts as parked. Applying it
+//     would make the correction a duplicate. Only a delayed event has an exact time of enqueueing,
+//     so any other message may be the correction, and reaches the handler.
 //   - A blocked message fails if a command has reserved its key, because the command may be about
 //     to discard the message.
 //
@@ -43,16 +44,15 @@ func (i *Inbox[Tx]) checkRepeat(
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
-	mayBeLate := (info.Redelivered || m.OnlyFor != "" || m.Headers[relayed.EnqueuedHeader] != "") &&
-		!i.isStored(ctx)
-	if !staysParked && !mayBeBlocked && !mayBeLate || !i.mayHaveDead(ctx) {
+	wasDelayed := m.Headers[relayed.EnqueuedHeader] != "" && !i.isStored(ctx)
+	if !staysParked && !mayBeBlocked && !wasDelayed || !i.mayHaveDead(ctx) {
 		return OutcomeFailed, false, nil
 	}
 	switch row, isCorrected := i.findRepeated(ctx, m); {
 	case row == nil:
 	case !row.Blocking && staysParked:
 		return OutcomeDuplicate, true, nil
-	case !row.Blocking && isCorrected:
+	case !row.Blocking && wasDelayed && isCorrected:
 		return OutcomeParked, true, nil
 	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
 		return OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -78,8 +80,10 @@ type editedCopy struct {
 func (r *replay) findEdits(
 	ctx context.Context, events []retained,
 ) (map[revision]editedCopy, error) {
-	if _, hasConsumers := r.Store.(inbox.Operator); !hasConsumers {
-		return nil, nil
+	isRecipient := func(c binding.Consumer) bool { return c.Name == r.consumer }
+	if !slices.Contains(r.consumerNames(), r.consumer) &&
+		!slices.ContainsFunc(features.Of(r.Store).Consumers(), isRecipient) {
+		return nil, nil // another service's consumer has no copies, and the search is costly
 	}
 	topics := map[string]bool{}
 	for _, e := range events {

@@ -11,6 +11,10 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
+// inOrder ends the policy of a copy whose event was neither delayed nor republished. If two such
+// copies of one id die, their seqs show which is the correction. Generated queries read this word.
+const inOrder = " inorder"
+
 // copyStore is implemented by the generated stores of catalogues with consumers.
 type copyStore interface {
 	storage.Operator
@@ -44,6 +48,10 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 	}
 	maps.Copy(headers, m.Headers)
 	encoded, _ := json.Marshal(headers) // strings always encode
+	suffix := ""
+	if m.OnlyFor == "" && m.Headers[relayed.EnqueuedHeader] == "" {
+		suffix = inOrder
+	}
 	rows := make([]Row, len(consumers))
 	for i, consumer := range consumers {
 		// The replay id lets a release that does not know copies deduplicate them.
@@ -53,7 +61,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 			Shard: p.item.Shard, ID: relayed.CopyID(m.RecordID(), consumer),
 			Topic: relayed.CopyTopic(m.Topic, consumer), Key: relayed.CopyKey(m.Key, consumer),
 			Type: m.Type, Version: m.Version, Payload: m.Payload, ContentType: m.ContentType,
-			Headers: encoded, CausationID: m.CausationID, Policy: policy.String(),
+			Headers: encoded, CausationID: m.CausationID, Policy: policy.String() + suffix,
 		}
 	}
 	defer p.store.Doorbell().Ring()

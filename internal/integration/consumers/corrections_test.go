@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -36,6 +37,9 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 			m := (&suite[Tx]{t, e, store, db}).modules()
 			c := &correcting[Tx]{modules: m, id: uuid.New(), independent: independent, named: named}
 			c.handlers, c.attempts = []inbox.Handler{c.consumer("mail"), c.consumer("stock")}, 1
+			c.declared = map[string]func(context.Context) (operate.Subscriber, error){
+				"mail": nil, "stock": nil,
+			}
 			test(c)
 		})
 	}
@@ -51,6 +55,7 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 		run(name+" as a copy", true, test)
 	}
 	run("dead copy keeps its correction", true, (*correcting[Tx]).testCorrectedCopy)
+	run("copies keep the outbox's order", true, (*correcting[Tx]).testEarlyTransaction)
 	run("edit of a copy is replayed", true, (*correcting[Tx]).testEditedCopy)
 }
 
@@ -150,6 +155,23 @@ func (c *correcting[Tx]) testCorrectedCopy() {
 	c.write("events", "replay", "--consumer", "mail", "--all") // only the original
 	c.drain()
 	c.expectLetter("[2]")
+}
+
+// testEarlyTransaction has a correction with the earlier time, as on PostgreSQL if its transaction
+// began first.
+func (c *correcting[Tx]) testEarlyTransaction() {
+	send := func(id outbox.ID, original, correction string) {
+		c.send(id, original, 0)
+		c.drain()
+		c.send(id, correction, 0)
+		c.sql("UPDATE outbox SET created_at = created_at - " + c.month)
+		c.drain()
+	}
+	c.fail(errRefused, "1", "2")
+	c.fail(errForGood, "3")
+	send(c.id, "1", "2")
+	send(uuid.New(), "3", "4")
+	c.expectLetter("[4 2]")
 }
 
 func (c *correcting[Tx]) testDelayedOriginalDiesLast() {

@@ -43,6 +43,7 @@ type modules[Tx any] struct {
 	rows     sync.Map // as enqueued, by event id
 	calls    atomic.Int64
 	handlers []inbox.Handler
+	declared map[string]func(context.Context) (operate.Subscriber, error)
 	attempts int // the relay's default
 }
 
@@ -108,7 +109,8 @@ func (m *modules[Tx]) untilRows(n int, from string) {
 // operate runs a command. Unlike servicetest.Command, it allows a space within an argument.
 func (m *modules[Tx]) operate(args ...string) string {
 	var out strings.Builder
-	if operate.Run(m.Context(), operate.Config{Store: m.outbox},
+	config := operate.Config{Store: m.outbox, Consumers: m.declared}
+	if operate.Run(m.Context(), config,
 		operate.Process{Args: args, Stdout: &out, Stderr: &out, User: "test"}) != operate.ExitOK {
 		m.Fatal(out.String())
 	}

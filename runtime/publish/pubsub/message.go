@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -37,6 +38,9 @@ func encode(m *outbox.Message) (*pubsubpb.PubsubMessage, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+	if len(attributes) > maxAttributes {
+		delete(attributes, relayed.EnqueuedHeader) // the producer did not ask for it
 	}
 	message := &pubsubpb.PubsubMessage{Data: body, Attributes: attributes, OrderingKey: m.Key}
 	if m.Key != "" && m.KeyScope != "" { // or one store's failing event would hold up another's

@@ -11,7 +11,7 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
 INSERT INTO `outbox_delayed` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
-               COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers))), 2), '}')), '}')),
+               COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers)) AS BINARY)), 2), '}')), '}')),
         sqlc.arg(causation_id), sqlc.arg(policy),
         COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)));
 
@@ -160,7 +160,7 @@ WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg
 -- If an id occurs twice, the dead letter has the content of the later event, which may be a correction, and keeps its place in an
 -- ordered key. An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old
 -- despite their new seq, and for delayed events and copies, which have that time in a header. Times are compared as text, because a
--- cast can fail. The second join finds d again if its content is kept.
+-- cast can fail. Between copies that are inorder, only the seq counts. The second join finds d again if its content is kept.
 -- The primary key includes the policy. The row takes the policy of the dead letter d for the same consumers, so that they collide.
 -- The lock keeps d current, because its values can be written back.
 INSERT INTO `outbox_dead` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, created_at, replays, seq, attempts, last_error)
@@ -173,11 +173,11 @@ FROM `outbox` o LEFT JOIN `outbox_dead` d FORCE INDEX (PRIMARY) ON d.id = o.id A
   AND SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', d.policy), 'replay=', -1), ' ', 1)
       = SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT('replay= ', o.policy), 'replay=', -1), ' ', 1)
 LEFT JOIN `outbox_dead` kept FORCE INDEX (PRIMARY) ON kept.id = d.id AND kept.type = d.type AND kept.version = d.version AND kept.policy = d.policy
-  AND IF(COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0,
-         SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16)
-             < COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')),
-         (COALESCE(SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16), LPAD(o.created_at, 16, '0')), o.created_at)
-             <= (COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')), d.created_at))
+  AND CASE WHEN LOCATE(' inorder', o.policy) > 0 AND LOCATE(' inorder', d.policy) > 0 THEN COALESCE(o.origin, o.seq) <= d.seq
+      WHEN COALESCE(o.origin, o.seq) > d.seq AND LOCATE('onlyfor=', o.policy) = 0 THEN SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16)
+             < COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0'))
+      ELSE (COALESCE(SUBSTR(o.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', o.headers), 0) + 22, 16), LPAD(o.created_at, 16, '0')), o.created_at)
+             <= (COALESCE(SUBSTR(d.headers, NULLIF(LOCATE('"outbox-enqueued-us":"', d.headers), 0) + 22, 16), LPAD(d.created_at, 16, '0')), d.created_at) END
 WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg(id))
 ORDER BY d.policy = o.policy DESC LIMIT 1 FOR UPDATE
 ON DUPLICATE KEY UPDATE attempts = CAST(sqlc.arg(attempts) AS SIGNED), last_error = CAST(sqlc.arg(last_error) AS BINARY),

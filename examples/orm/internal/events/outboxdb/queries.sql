@@ -330,7 +330,7 @@ INSERT INTO "outbox_dead" AS l
 -- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 -- The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 -- An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
--- new seq, and for delayed events and copies, which have that time in a header.
+-- new seq, and for delayed events and copies, which have that time in a header. Between copies that are inorder, only the seq counts.
 -- It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
        CASE WHEN d.key = '' OR strpos(concat(' ', d.policy), ' unordered') > 0 THEN d.origin
@@ -342,7 +342,8 @@ SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
 FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
 ORDER BY d.id, d.type, d.version,
-         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp IS NOT NULL) OVER same THEN COALESCE(d.stamp, d.created_at) END DESC,
+         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp IS NOT NULL) OVER same AND NOT bool_and(strpos(concat(d.policy), ' inorder') > 0) OVER same
+              THEN COALESCE(d.stamp, d.created_at) END DESC,
          CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
          strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
 ON CONFLICT (id, type, version) DO UPDATE
@@ -358,7 +359,8 @@ SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = ex
                 THEN CASE WHEN c.replaces THEN excluded.policy ELSE l.policy END
             WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
             ELSE concat(l.policy, ' | ', excluded.policy) END
-    FROM (SELECT CASE WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= t.stored, true)
+    FROM (SELECT CASE WHEN strpos(excluded.policy, ' inorder') > 0 AND strpos(l.policy, ' inorder') > 0 THEN excluded.seq > l.seq
+                 WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= t.stored, true)
                  ELSE (COALESCE(t.stamp, excluded.created_at), excluded.created_at) > (t.stored, l.created_at) END AS replaces
           FROM (SELECT 'epoch'::timestamptz + substring(excluded.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp,
                        COALESCE('epoch'::timestamptz + substring(l.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond', l.created_at) AS stored) AS t) AS c);

@@ -459,7 +459,8 @@ SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = ex
                 THEN iif(replaces, excluded.policy, policy)
             WHEN instr(' | ' || coalesce(policy, '') || ' | ', ' | ' || coalesce(excluded.policy, '') || ' | ') > 0 THEN policy
             ELSE coalesce(policy, '') || ' | ' || coalesce(excluded.policy, '') END
-    FROM (SELECT CASE WHEN excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 THEN coalesce(stamp >= kept, 1)
+    FROM (SELECT CASE WHEN instr(excluded.policy, ' inorder') AND instr(policy, ' inorder') THEN excluded.seq > seq
+                 WHEN excluded.seq > seq AND instr(coalesce(excluded.policy, ''), 'onlyfor=') = 0 THEN coalesce(stamp >= kept, 1)
                  ELSE (coalesce(stamp, excluded.created_at), excluded.created_at) > (kept, created_at) END AS replaces
           FROM (SELECT CAST(substr(excluded.headers, nullif(instr(excluded.headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER) AS stamp,
                        coalesce(CAST(substr(headers, nullif(instr(headers, '"outbox-enqueued-us":"'), 0) + 22) AS INTEGER), created_at) AS kept)))
@@ -475,7 +476,7 @@ type CopyToDeadParams struct {
 // An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 // The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 // An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
-// new seq, and for delayed events and copies, which have that time in a header.
+// new seq, and for delayed events and copies, which have that time in a header. Between copies that are inorder, only the seq counts.
 // It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 func (q *Queries) CopyToDead(ctx context.Context, arg CopyToDeadParams) error {
 	_, err := q.db.ExecContext(ctx, copyToDead,
