@@ -140,8 +140,8 @@ func (c *call) warnOfLaterLetters(ctx context.Context, messages []inbox.DeadMess
 		for _, m := range byID[e.ID] {
 			if m.Version == e.Version &&
 				relayed.EnqueuedAt(&e.Message).After(relayed.EnqueuedAt(&m.Message)) {
-				fmt.Fprintf(c.Stderr, "The message %s of %s has a later dead letter. If that is "+
-					"a correction, replay it instead: dead replay %s%s\n",
+				fmt.Fprintf(c.Stderr, "A dead letter was enqueued after the message %s of %s. "+
+					"If it is a correction, replay it instead: dead replay %s%s\n",
 					m.ID, oneLine(m.Consumer), e.ID, c.storeFlag())
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -253,6 +254,9 @@ func (v *verification) read(
 		for i := range events {
 			if sample > 0 && read == sample {
 				return false, nil
+			}
+			if events[i].ContentType == erasestore.Cleared {
+				continue
 			}
 			read++
 			if err := check(events[i].Payload); err != nil {

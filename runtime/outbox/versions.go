@@ -88,10 +88,12 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 	return refusal
 }
 
-// isSameEvent reports whether a row can be published as another version of this one.
+// isSameEvent reports whether a row can be published as another version of this one. A delayed
+// original must instead wait for its correction.
 func (p publication) isSameEvent(i *storage.Item) bool {
 	return i.ID == p.item.ID && i.OnlyFor == p.item.OnlyFor && i.ReplayID == p.item.ReplayID &&
-		!i.Policy.Discarded && i.Fault() == nil
+		!i.Policy.Discarded && i.Fault() == nil &&
+		!relayed.TimesOf(messageOf(p.item)).Overtook(relayed.TimesOf(messageOf(i)))
 }
 
 // isOnlyUnknown reports whether the consumers that refused a version merely do not know it.

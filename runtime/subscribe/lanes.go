@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
 // laneKey is a key, or, for a message without one, its sequence.
@@ -48,7 +49,8 @@ func (at *lane) next() bool {
 	}
 	first := at.queue[0]
 	return !slices.ContainsFunc(at.awaited, func(a *awaited) bool {
-		return a.sequence < first.Sequence && a.id != first.Message.ID
+		return a.sequence < first.Sequence &&
+			(a.id != first.Message.ID || a.times.Overtook(relayed.TimesOf(first.Message)))
 	})
 }
 

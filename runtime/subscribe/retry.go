@@ -6,14 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // awaited is a failed event that must be redelivered before its successors are handled.
 type awaited struct {
 	sequence  uint64
-	id        outbox.ID // other versions of the same event do not wait for it
-	until     time.Time // when it is overdue
+	id        outbox.ID     // other versions of the same event do not wait for it
+	times     relayed.Times // a delayed original of the event does wait
+	until     time.Time     // when it is overdue
 	size      int
 	isUnknown bool // this release does not know its version
 	isExcused bool // see lanes.isExcused
@@ -29,7 +31,7 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 		at.awaited = append(at.awaited, &awaited{
 			sequence: done.Sequence, id: done.Message.ID, size: done.size,
 			until: time.Now().Add(delay + l.ackWait), isUnknown: at.unknown == done,
-			isExcused: done.isExcused,
+			isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
 		})
 		return
 	}

@@ -49,6 +49,7 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 		"both die in one batch":          (*correcting[Tx]).testDelayedOriginalDiesTogether,
 		"delayed correction":             (*correcting[Tx]).testDelayedCorrection,
 		"late original is not applied":   (*correcting[Tx]).testLateOriginal,
+		"original waits for correction":  (*correcting[Tx]).testOriginalWaits,
 		"inbox replay names dead letter": (*correcting[Tx]).testDeadCorrection,
 	} {
 		run(name, false, test)
@@ -225,6 +226,26 @@ func (c *correcting[Tx]) testDelayedCorrection() {
 	c.expectLetter("[2]")
 }
 
+// testOriginalWaits has a second version in the catalogue, so the relay looks for rows that may
+// pass a failing one.
+func (c *correcting[Tx]) testOriginalWaits() {
+	c.attempts, c.types = outbox.Unlimited, make([]outbox.PayloadType, 1)
+	c.types[0].Name, c.types[0].Version = "thing.happened", 2
+	c.fail(errRefused, "2")
+	c.send(c.id, "1", time.Hour)
+	c.send(c.id, "2", 0)
+	c.endDelays()
+	stop := c.relay(c.outbox, c.independent)
+	eventually.True(c, "the correction is retried, or has been overtaken", func() bool {
+		retried := column(c.T, c.db, c.named("SELECT attempts FROM outbox WHERE attempts >= 3"))
+		return len(retried) > 0 || len(c.applied("mail")) > 0
+	})
+	c.failures.Clear()
+	c.untilRows(0, "outbox")
+	stop()
+	equal(c.T, "effects of mail", c.applied("mail"), "[2]")
+}
+
 func (c *correcting[Tx]) testLateOriginal() {
 	c.fail(errForGood, "2") // mail would accept the original
 	c.send(c.id, "1", time.Hour)
@@ -285,7 +306,7 @@ func (c *correcting[Tx]) testEditedCopy() {
 }
 
 func (c *correcting[Tx]) testDeadCorrection() {
-	const warning = "has a later dead letter"
+	const warning = "A dead letter was enqueued after"
 	c.fail(errForGood, "1")
 	c.fail(errRefused, "2", "3")
 	c.send(c.id, "1", 0)

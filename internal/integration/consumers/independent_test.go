@@ -44,6 +44,7 @@ type modules[Tx any] struct {
 	calls    atomic.Int64
 	handlers []inbox.Handler
 	declared map[string]func(context.Context) (operate.Subscriber, error)
+	types    []outbox.PayloadType
 	attempts int // the relay's default
 }
 
@@ -88,6 +89,7 @@ func (m *modules[Tx]) relay(store storage.Store, independent bool) (stop func())
 		outbox.NewRouter(map[string]outbox.Publisher{"things": local}, nil), outbox.Config{
 			Logger: log, MaxAttempts: m.attempts, PollInterval: 20 * time.Millisecond,
 			MinRetryDelay: 20 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
+			Types: m.types,
 		})
 	must(m.T, err)
 	return servicetest.Go(m, func(ctx context.Context) error {

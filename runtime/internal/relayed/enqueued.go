@@ -20,3 +20,16 @@ func EnqueuedAt(m *storage.Message) time.Time {
 	}
 	return m.CreatedAt
 }
+
+// Times holds when a message was enqueued and when it was due.
+type Times struct{ enqueued, due time.Time }
+
+// TimesOf returns the times of a message.
+func TimesOf(m *storage.Message) Times { return Times{EnqueuedAt(m), m.CreatedAt} }
+
+// Overtook reports whether t was enqueued after other, but was due before it. If they share an id,
+// t then belongs to a correction, and other to its delayed original. Versions that were enqueued
+// together never overtake each other.
+func (t Times) Overtook(other Times) bool {
+	return t.enqueued.After(other.enqueued) && t.due.Before(other.due)
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -74,12 +75,13 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 		if !c.Handled {
 			continue
 		}
-		topics, failed := c.Inbox.Config().Topics, map[string]outbox.ID{}
+		topics, failed := c.Inbox.Config().Topics, map[string]*outbox.Message{}
 		for n, m := range r.broker.messages {
 			at := receipt{c.Name, n}
-			id, isHeld := failed[m.Key]
-			if r.broker.done[at] || isHeld && id != m.ID ||
-				len(topics) > 0 && !slices.Contains(topics, m.Topic) {
+			first := failed[m.Key]
+			isHeld := first != nil &&
+				(first.ID != m.ID || relayed.TimesOf(first).Overtook(relayed.TimesOf(&m)))
+			if r.broker.done[at] || isHeld || len(topics) > 0 && !slices.Contains(topics, m.Topic) {
 				continue
 			}
 			if ctx.Err() != nil || r.faults.restarting.Load() {
@@ -87,7 +89,7 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 			}
 			tried = true
 			if err := r.handle(ctx, c, at); err != nil && m.Key != "" {
-				failed[m.Key] = m.ID
+				failed[m.Key] = &m
 			}
 		}
 	}
