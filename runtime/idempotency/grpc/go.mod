@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231035451-49adfd7523c5
+	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231064448-36e3c8a13a3e
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
+	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231035451-49adfd7523c5
+	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231035451-49adfd7523c5
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231064448-36e3c8a13a3e
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
