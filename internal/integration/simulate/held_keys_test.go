@@ -74,3 +74,16 @@ func TestDeadLetterThatHoldsItsKeyIsNotCalledRefused(t *testing.T) {
 			Lacks(`retry-now`)
 	})
 }
+
+func TestOldEventWithoutAKeyThatAwaitsARetryCanBeHurried(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		store := w.Single()
+		store.Event(outbox.After(time.Hour), outbox.HoldingKey())
+		store.Exec("UPDATE outbox SET key = ''")
+		w.Start()
+		simulate.Pass(2 * time.Minute)
+		w.Status().Lacks(`retry-now`)
+		store.Exec("UPDATE outbox SET last_error = 'blocked'")
+		w.Status().Has(`some await a retry`, `events retry-now --topic charges`)
+	})
+}

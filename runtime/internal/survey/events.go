@@ -3,6 +3,8 @@ package survey
 import (
 	"context"
 	"regexp"
+	"slices"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
@@ -15,6 +17,8 @@ type EventCount struct {
 	storage.EventCount
 	Refused int    // the held keys whose event awaits a retry, and is not delayed or dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
+	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
+	Retrying bool
 }
 
 // countEvents counts the events in one state. The limit is as for census.Count.
@@ -28,6 +32,9 @@ func (r *Reader) countEvents(
 	return census.Count(ctx, &r.census, "held keys", limit,
 		func(ctx context.Context, limit int) ([]EventCount, int, error) {
 			counts := eventCounts(stored)
+			if err := markRetrying(ctx, r.store, counts); err != nil {
+				return nil, 0, err
+			}
 			read, err := countHeldKeys(ctx, r.store, counts, limit)
 			return counts, read, err
 		})
@@ -39,6 +46,27 @@ func eventCounts(stored []storage.EventCount) []EventCount {
 		counts[i] = EventCount{EventCount: c}
 	}
 	return counts
+}
+
+// markRetrying sets Retrying. It reads the first pending events, if any have waited for long.
+func markRetrying(ctx context.Context, store storage.Operator, counts []EventCount) error {
+	if !slices.ContainsFunc(counts, func(c EventCount) bool {
+		return time.Since(c.Oldest) > patience
+	}) {
+		return nil
+	}
+	first, err := store.FindEvents(ctx,
+		storage.FindEventsParams{State: storage.StatePending, Limit: 100})
+	retrying := map[string]bool{}
+	for _, e := range first.Events {
+		if operation.AwaitsRetry(&e) && !attemptBegun.MatchString(e.Error) {
+			retrying[e.Topic] = true
+		}
+	}
+	for i := range counts {
+		counts[i].Retrying = retrying[counts[i].Topic]
+	}
+	return err
 }
 
 // attemptBegun matches the text that a relay stores as an event's error when it counts an attempt

@@ -27,6 +27,7 @@ type Totals struct {
 	Held                   int           // the keys whose later events wait
 	Refused                int           // the keys that a refused event holds
 	Refusal                string        // the error of one of those events
+	Retrying               bool          // an old event awaits a retry
 	Oldest                 time.Duration // of the pending events
 }
 
@@ -34,6 +35,7 @@ type Totals struct {
 func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Held += e.Holding
 	t.Refused += e.Refused
+	t.Retrying = t.Retrying || e.Retrying
 	t.Refusal = cmp.Or(t.Refusal, e.Refusal)
 	switch e.State {
 	case storage.StatePending:
@@ -86,6 +88,9 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		add(fmt.Sprint("keys held by a refused event: ", t.Refused), "events retry-now"+topic,
 			"pending", false)
 		all[0].Error = t.Refusal
+	case t.Oldest > patience && t.Retrying:
+		add("events have been pending for up to "+operation.Age(t.Oldest)+
+			", and some await a retry", "events retry-now"+topic, "pending", false)
 	case t.Oldest > patience:
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
