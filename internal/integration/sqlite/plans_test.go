@@ -12,6 +12,7 @@ import (
 var (
 	queryNames = regexp.MustCompile(`-- name: (\w+) :`)
 	parameters = regexp.MustCompile(`@(\w+)`)
+	nullable   = regexp.MustCompile(`sqlc\.narg\((\w+)\)`)
 	// unfilled matches the tables that these tests do not cover.
 	unfilled = regexp.MustCompile(`"app_(job|idempotency)`)
 	// scans matches a step of a plan that goes through a table which may be large, by its name or
@@ -113,6 +114,7 @@ func TestDeadLettersAreFoundByAnIndex(t *testing.T) {
 // plan returns the steps by which SQLite executes a statement.
 func (w *world) plan(statement string) (steps []string) {
 	w.Helper()
+	statement = nullable.ReplaceAllString(statement, "@$1")
 	var args []any
 	for _, name := range parameters.FindAllStringSubmatch(statement, -1) {
 		args = append(args, sql.Named(name[1], nil))
