@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
+	github.com/outboxgen/outboxgen v0.0.0-20261231080605-0461e352905d
 )
 
 require (

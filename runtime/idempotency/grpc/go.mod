@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231064448-36e3c8a13a3e
+	github.com/outboxgen/outboxgen v0.0.0-20261231080605-0461e352905d
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231080605-0461e352905d
 	google.golang.org/grpc v1.81.1
 )
 

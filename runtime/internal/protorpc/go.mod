@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
+	github.com/outboxgen/outboxgen v0.0.0-20261231080605-0461e352905d
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231064448-36e3c8a13a3e
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231080605-0461e352905d
 )
 
 require (

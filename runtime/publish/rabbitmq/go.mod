@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261231064448-36e3c8a13a3e
+require github.com/outboxgen/outboxgen v0.0.0-20261231080605-0461e352905d
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
