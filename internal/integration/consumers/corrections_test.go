@@ -312,12 +312,12 @@ func (c *correcting[Tx]) testDeadCorrection() {
 	c.send(c.id, "1", 0)
 	c.send(uuid.New(), "3", 0)
 	c.drain()
-	equal(c.T, "warned of another event's letter",
-		strings.Contains(c.operate("inbox", "replay", "--all"), warning), false)
+	_, said := c.command("inbox", "replay", "--all")
+	equal(c.T, "warned of another event's letter", strings.Contains(said, warning), false)
 	c.write("dead", "discard", "--all")
 	c.send(c.id, "2", 0)
 	c.drain()
-	said := c.operate("inbox", "replay", "--all")
+	_, said = c.command("inbox", "replay", "--all")
 	equal(c.T, "warnings", strings.Count(said, warning), 1)
 
 	c.failures.Clear()

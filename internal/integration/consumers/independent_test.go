@@ -109,14 +109,21 @@ func (m *modules[Tx]) untilRows(n int, from string) {
 }
 
 // operate runs a command. Unlike servicetest.Command, it allows a space within an argument.
+// operate runs a command and returns its result.
 func (m *modules[Tx]) operate(args ...string) string {
-	var out strings.Builder
+	result, _ := m.command(args...)
+	return result
+}
+
+// command keeps the two streams apart, because a slow command also reports its progress.
+func (m *modules[Tx]) command(args ...string) (stdout, stderr string) {
+	var out, errs strings.Builder
 	config := operate.Config{Store: m.outbox, Consumers: m.declared}
 	if operate.Run(m.Context(), config,
-		operate.Process{Args: args, Stdout: &out, Stderr: &out, User: "test"}) != operate.ExitOK {
-		m.Fatal(out.String())
+		operate.Process{Args: args, Stdout: &out, Stderr: &errs, User: "test"}) != operate.ExitOK {
+		m.Fatal(out.String(), errs.String())
 	}
-	return strings.Join(strings.Fields(out.String()), " ")
+	return strings.Join(strings.Fields(out.String()), " "), errs.String()
 }
 
 func (m *modules[Tx]) replayDead(consumer string) {
