@@ -215,7 +215,8 @@ var erasureAdvice = []struct {
 	{erase.Shared, "it has pii and names the person; if a field has the id, add that field to " +
 		"the type's subject and erase again, or let the row expire"},
 	{erase.Unattributed, "if the id is the person's and in a field, add that field to the type's " +
-		"subject and erase again, or let the row expire"},
+		"subject and erase again, or let the row expire; a reconciled event keeps its key " +
+		"until it expires"},
 }
 
 func (c *call) printRemaining(title string, count int, rows []erase.Row) {
