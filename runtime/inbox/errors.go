@@ -6,6 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -41,7 +42,7 @@ var ErrUndecodable = errors.New("the payload cannot be decoded")
 
 // ErrBlocked indicates that the consumer gave up on a message that blocks its key. The broker
 // should redeliver it after the maximum delay.
-var ErrBlocked = errors.New("the consumer gave up on the event, which blocks its key")
+var ErrBlocked = errors.New(relayed.BlockedText)
 
 // ErrConnectionLost indicates that the database connection failed during handling. Stores wrap it
 // so that no attempt is counted.

@@ -36,6 +36,8 @@ type core struct {
 	// there are others now, or shards to take.
 	relays       atomic.Int64
 	shareChanged chan struct{}
+	// inherited has an element if a previous owner may have left blocked rows.
+	inherited chan struct{}
 	// takeFailed is set while the relay may own shards that its ledger lacks.
 	takeFailed atomic.Bool
 }

@@ -1,7 +1,6 @@
 package outbox
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -22,17 +21,3 @@ func (p publication) send(ctx context.Context) error {
 
 // WasTried implements relayed.Event.
 func (p publication) WasTried() bool { return p.item.Attempts > 0 }
-
-// retryWhenResolved makes the row due once an operator has replayed or discarded the message by
-// which an in-process consumer blocks it. If that fails, the row waits for its next retry.
-func (p publication) retryWhenResolved(refusal error) {
-	store := p.operator
-	if store == nil {
-		return
-	}
-	at := []storage.Position{p.item.Position}
-	delay := cmp.Or(p.item.Policy.MaxRetryDelay, p.config.MaxRetryDelay)
-	relayed.WhenResolved(p.session, refusal, delay, func(ctx context.Context) {
-		_, _ = store.RetryEvents(ctx, storage.RetryEventsParams{At: at})
-	})
-}

@@ -175,6 +175,7 @@ func (r *reader) readNew(ctx context.Context, p ledger.Plan, check bool) (int, e
 		return 0, err
 	}
 	r.ledger.Accept(p, read, charged)
+	r.noteInherited(p, read.Items)
 	r.unannounced = !r.announced.read(read.Items)
 	return len(read.Items), nil
 }

@@ -33,7 +33,7 @@ func newSession(
 	c := &core{
 		id: id, store: store, publisher: publisher, config: config, health: h, counters: counters,
 		ledger: ledger.New(ledgerConfig(config, publisher)), shareChanged: make(chan struct{}, 1),
-		announced: newAnnouncements(),
+		announced: newAnnouncements(), inherited: make(chan struct{}, 1),
 	}
 	c.operator, _ = c.store.(storage.Operator)
 	c.copier, _ = c.store.(copyStore)
@@ -62,6 +62,9 @@ func (s *session) run(ctx context.Context, once bool) error {
 	var members, workers, settler sync.WaitGroup
 	lastSettle := make(chan struct{}) // closed when no more events come
 	members.Go(func() { s.members.keep(sessionCtx, readCtx) })
+	if !once { // single passes would otherwise call a blocked handler every time
+		members.Go(func() { s.retryInherited(readCtx) })
+	}
 	s.ledger.StaffWith(func() { workers.Go(func() { s.workers.run(sessionCtx) }) })
 	settler.Go(func() { s.settler.run(sessionCtx, lastSettle) })
 	failed := s.reader.run(readCtx, once)

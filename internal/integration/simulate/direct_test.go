@@ -30,19 +30,20 @@ import (
 // withoutBroker runs a test on each transport that delivers straight to the consumers.
 func withoutBroker(t *testing.T, test func(*simulate.World, simulate.Change)) {
 	t.Parallel()
-	local := func(independent bool) simulate.Change {
-		return func(c *service.Config) {
-			c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{
-				Publisher: outboxlocal.PublisherConfig{Independent: independent, Logger: c.Logger},
-			})
-		}
-	}
 	for name, use := range map[string]simulate.Change{
 		"Local": local(false), "Independent": local(true),
 		"Webhook": func(c *service.Config) { c.Transport = new(loopback) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate.Test(t, func(w *simulate.World) { test(w, use) })
+		})
+	}
+}
+
+func local(independent bool) simulate.Change {
+	return func(c *service.Config) {
+		c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{
+			Publisher: outboxlocal.PublisherConfig{Independent: independent, Logger: c.Logger},
 		})
 	}
 }

@@ -14,6 +14,10 @@ const (
 	maxWatched = 1000
 )
 
+// BlockedText is part of the stored error of a row that a consumer blocks. Relays find the rows
+// that earlier releases left by this text, so it must not change.
+const BlockedText = "the consumer gave up on the event, which blocks its key"
+
 var watched atomic.Int32
 
 // Blocked marks the error for a message that blocks its key while a broker or an outbox keeps it.

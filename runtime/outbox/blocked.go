@@ -1,0 +1,94 @@
+package outbox
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// A row that an in-process consumer blocks waits for the longest retry delay. This file ends that
+// wait when an operator replays or discards the consumer's message.
+
+// retryWhenResolved makes the row due once its message is resolved. If that fails, the row waits
+// for its next retry.
+func (p publication) retryWhenResolved(refusal error) {
+	store := p.operator
+	if store == nil {
+		return
+	}
+	at := []storage.Position{p.item.Position}
+	delay := cmp.Or(p.item.Policy.MaxRetryDelay, p.config.MaxRetryDelay)
+	relayed.WhenResolved(p.session, refusal, delay, func(ctx context.Context) {
+		_, _ = store.RetryEvents(ctx, storage.RetryEventsParams{At: at})
+	})
+}
+
+// noteInherited signals if a read has found a waiting row that this session has not seen before.
+func (c *core) noteInherited(p ledger.Plan, items []storage.Item) {
+	for i := range items {
+		if m := &items[i]; m.NotDue && slices.ContainsFunc(p.Due, func(s storage.ShardRead) bool {
+			return s.Shard == m.Shard && s.After < m.Seq
+		}) {
+			notify(c.inherited)
+			return
+		}
+	}
+}
+
+// retryInherited retries the rows that were blocked under a shard's previous owner, because only a
+// relay that has tried a row watches its message. The search reads the whole backlog, so it runs at
+// most once for each ownership, and only after noteInherited has found a waiting row.
+func (c *core) retryInherited(ctx context.Context) {
+	var searched []storage.Ownership
+	for c.operator != nil {
+		select {
+		case <-ctx.Done():
+			return
+		case <-c.inherited:
+		}
+		owned, shards := c.ledger.Owned(), map[int32]bool{}
+		for _, o := range owned {
+			if !slices.Contains(searched, o) {
+				shards[o.Shard] = true
+			}
+		}
+		err := c.retryBlocked(ctx, shards)
+		if err == nil || errors.Is(err, storage.ErrUnsupported) {
+			searched = owned
+		} else if ctx.Err() == nil {
+			c.config.Logger.Warn("outbox: could not retry blocked events", "error", err)
+			sleep(ctx, c.config.Lease)
+			notify(c.inherited)
+		}
+	}
+}
+
+// retryBlocked makes the blocked rows of some shards due.
+func (c *core) retryBlocked(ctx context.Context, shards map[int32]bool) error {
+	ctx, cancel := context.WithTimeout(ctx, recountTimeout)
+	defer cancel()
+	p := storage.FindEventsParams{State: storage.StatePending, Limit: 500}
+	p.Filter.Error = relayed.BlockedText
+	for more := len(shards) > 0; more; {
+		r, err := c.operator.FindEvents(ctx, p)
+		var at []storage.Position
+		for _, e := range r.Events {
+			if shards[e.Shard] {
+				at = append(at, e.Position)
+			}
+		}
+		if len(at) > 0 {
+			_, err = c.operator.RetryEvents(ctx, storage.RetryEventsParams{At: at})
+		}
+		if err != nil {
+			return err
+		}
+		p.After, more = r.End(p.After), len(r.Events) == p.Limit
+	}
+	return nil
+}
