@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -107,8 +108,12 @@ func Try(t testing.TB, c operate.Config, command string) (output string, code in
 	code = operate.Run(t.Context(), c, operate.Process{
 		Args: strings.Fields(command), Stdout: &out, Stderr: &out, User: "test",
 	})
-	return out.String(), code
+	return progress.ReplaceAllString(out.String(), ""), code
 }
+
+// progress matches the lines that a command prints only if it takes over a second. Try drops them,
+// so that no test depends on the machine's speed.
+var progress = regexp.MustCompile(`(?m)^(store \S+: )?(\d+ of \d+|pass \d+, .* all tables)\n`)
 
 // Command is like [Try], but ends the test if the command fails.
 func Command(t testing.TB, c operate.Config, command string) (output string) {

@@ -89,7 +89,7 @@ func (m *modules[Tx]) relay(store storage.Store, independent bool) (stop func())
 		outbox.NewRouter(map[string]outbox.Publisher{"things": local}, nil), outbox.Config{
 			Logger: log, MaxAttempts: m.attempts, PollInterval: 20 * time.Millisecond,
 			MinRetryDelay: 20 * time.Millisecond, MaxRetryDelay: 50 * time.Millisecond,
-			Types: m.types,
+			Types: m.types, PublishTimeout: eventually.Patience, Lease: 3 * eventually.Patience,
 		})
 	must(m.T, err)
 	return servicetest.Go(m, func(ctx context.Context) error {
@@ -109,7 +109,6 @@ func (m *modules[Tx]) untilRows(n int, from string) {
 }
 
 // operate runs a command. Unlike servicetest.Command, it allows a space within an argument.
-// operate runs a command and returns its result.
 func (m *modules[Tx]) operate(args ...string) string {
 	result, _ := m.command(args...)
 	return result

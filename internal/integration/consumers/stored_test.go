@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -53,13 +52,9 @@ func (s *suite[Tx]) offer(all ...*outbox.Message) int {
 	return n
 }
 
-// progress matches the lines that a command prints before its result if it takes over a second.
-var progress = regexp.MustCompile(`(?m)^\d+ of \d+\n`)
-
 func (s *suite[Tx]) command(line string) string {
-	output := servicetest.Command(s, operate.Config{Store: s.store.(operate.Store)},
+	return servicetest.Command(s, operate.Config{Store: s.store.(operate.Store)},
 		"inbox "+line+" --write --reason test")
-	return progress.ReplaceAllString(output, "")
 }
 
 // runUntil has an inbox retry and replay without delays, until the effects and the number of stored

@@ -112,10 +112,6 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	if errs == nil {
 		return nil
 	}
-	// The relay looks for a blocked consumer's error in the stored text, whose end may be cut off.
-	if i := slices.IndexFunc(errs, isBlocked); i > 0 {
-		errs[0], errs[i] = errs[i], errs[0]
-	}
 	// Without what it wraps: the time-out of a handler's client is not the broker's.
 	all := errors.Join(errs...)
 	err := errors.New(all.Error())
@@ -149,8 +145,6 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	}
 	return err
 }
-
-func isBlocked(err error) bool { return errors.Is(err, inbox.ErrBlocked) }
 
 // isFailure reports whether a consumer failed on a version that it knows.
 func isFailure(err error) bool {
