@@ -36,28 +36,31 @@ var errStaysBlocked = errors.New("a command is changing the messages of the key"
 //   - A blocked message fails if a command has reserved its key, because the command may be about
 //     to discard the message.
 //
-// If the search fails, m is handled.
+// If the search fails, m is handled. The returned context marks a blocked message as a redelivery,
+// because it may have crashed the process, and a relay forgets its attempts when it retries early.
 func (i *Inbox[Tx]) checkRepeat(
 	ctx context.Context, m *outbox.Message,
-) (_ Outcome, isSettled bool, _ error) {
+) (_ context.Context, _ Outcome, isSettled bool, _ error) {
 	info := delivery.From(ctx)
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
 	wasDelayed := m.Headers[relayed.EnqueuedHeader] != "" && !i.isStored(ctx)
 	if !staysParked && !mayBeBlocked && !wasDelayed || !i.mayHaveDead(ctx) {
-		return OutcomeFailed, false, nil
+		return ctx, OutcomeFailed, false, nil
 	}
 	switch row, isCorrected := i.findRepeated(ctx, m); {
 	case row == nil:
 	case !row.Blocking && staysParked:
-		return OutcomeDuplicate, true, nil
+		return ctx, OutcomeDuplicate, true, nil
 	case !row.Blocking && wasDelayed && isCorrected:
-		return OutcomeParked, true, nil
+		return ctx, OutcomeParked, true, nil
 	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
-		return OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
+		return ctx, OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
+	case row.Blocking && mayBeBlocked:
+		ctx = ContextWithRedelivery(ctx)
 	}
-	return OutcomeFailed, false, nil
+	return ctx, OutcomeFailed, false, nil
 }
 
 // findRepeated returns the dead message that m repeats or that corrects m, or nil. It is a separate

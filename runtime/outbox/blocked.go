@@ -1,10 +1,11 @@
 package outbox
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
@@ -14,6 +15,9 @@ import (
 // A row that an in-process consumer blocks waits for the longest retry delay. This file ends that
 // wait when an operator replays or discards the consumer's message.
 
+// maxSearches limits the failed searches for blocked rows, which then wait for their next retry.
+const maxSearches = 3
+
 // retryWhenResolved makes the row due once its message is resolved. If that fails, the row waits
 // for its next retry.
 func (p publication) retryWhenResolved(refusal error) {
@@ -22,10 +26,19 @@ func (p publication) retryWhenResolved(refusal error) {
 		return
 	}
 	at := []storage.Position{p.item.Position}
-	delay := cmp.Or(p.item.Policy.MaxRetryDelay, p.config.MaxRetryDelay)
-	relayed.WhenResolved(p.session, refusal, delay, func(ctx context.Context) {
+	relayed.WhenResolved(p.session, refusal, p.config.MaxRetryDelay, func(ctx context.Context) {
 		_, _ = store.RetryEvents(ctx, storage.RetryEventsParams{At: at})
 	})
+}
+
+// findable makes sure that retryBlocked finds the cleaned error of a row that a consumer blocks.
+// Cleaning may have masked a word of the text, or another consumer's error may have displaced it.
+func findable(cleaned, original error) error {
+	if errors.As(original, new(*relayed.Blocked)) &&
+		!strings.Contains(storage.ErrorText(cleaned), relayed.BlockedText) {
+		return fmt.Errorf("%s: %w", relayed.BlockedText, cleaned)
+	}
+	return cleaned
 }
 
 // noteInherited signals if a read has found a waiting row that this session has not seen before.
@@ -41,11 +54,11 @@ func (c *core) noteInherited(p ledger.Plan, items []storage.Item) {
 }
 
 // retryInherited retries the rows that were blocked under a shard's previous owner, because only a
-// relay that has tried a row watches its message. The search reads the whole backlog, so it runs at
-// most once for each ownership, and only after noteInherited has found a waiting row.
+// relay that has tried a row watches its message. The search reads the whole backlog, so it runs
+// once for each ownership, and only after noteInherited has found a waiting row.
 func (c *core) retryInherited(ctx context.Context) {
 	var searched []storage.Ownership
-	for c.operator != nil {
+	for failures := 0; c.operator != nil; {
 		select {
 		case <-ctx.Done():
 			return
@@ -58,13 +71,15 @@ func (c *core) retryInherited(ctx context.Context) {
 			}
 		}
 		err := c.retryBlocked(ctx, shards)
-		if err == nil || errors.Is(err, storage.ErrUnsupported) {
-			searched = owned
-		} else if ctx.Err() == nil {
-			c.config.Logger.Warn("outbox: could not retry blocked events", "error", err)
-			sleep(ctx, c.config.Lease)
-			notify(c.inherited)
+		if err != nil && !errors.Is(err, storage.ErrUnsupported) && ctx.Err() == nil {
+			c.config.Logger.Warn("outbox: could not look for blocked events", "error", err)
+			if failures++; failures < maxSearches {
+				sleep(ctx, c.config.Lease)
+				notify(c.inherited)
+				continue
+			}
 		}
+		searched, failures = owned, 0
 	}
 }
 

@@ -36,7 +36,8 @@ func cleanOutcomes(events []*ledger.Event, outcomes []ledger.Outcome) {
 			values = scrub.Collect(sources...)
 		}
 		err := values.Error(o.Err)
-		outcomes[i].Err = &publishError{err, scrub.IsComplete(err, sourceOf(events[i].Item))}
+		isComplete := scrub.IsComplete(err, sourceOf(events[i].Item))
+		outcomes[i].Err = &publishError{findable(err, o.Err), isComplete}
 	}
 }
 
