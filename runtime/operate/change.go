@@ -23,6 +23,8 @@ type change struct {
 	keys            *operation.Keys // nil if next reserves none
 	// explain, if set, may say why the change concerns no row.
 	explain func(context.Context) string
+	// unchanged, if set, gives a likely reason why none of the counted rows was changed.
+	unchanged string
 }
 
 // writing has the flags of commands that change something.
@@ -75,7 +77,7 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 		return err
 	}
 	reported := time.Now()
-	for _, ch := range changes {
+	for i, ch := range changes {
 		before := w.action.Events
 		if ch.keys != nil {
 			ch.next = c.explainingDelay(ch.next)
@@ -90,6 +92,9 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 			return fmt.Errorf("%s: stopped after %d of %d events were %s: %w; run the same "+
 				"command to finish%s", c.command.name, w.action.Events, total, ch.done, err,
 				c.windowAdvice())
+		}
+		if ch.unchanged != "" && totals[i] > 0 && w.action.Events == before && !c.json {
+			fmt.Fprintln(c.Stderr, ch.unchanged)
 		}
 		if err := c.printResult(ch, w.action.Events-before, true); err != nil {
 			return err

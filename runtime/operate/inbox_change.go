@@ -47,6 +47,10 @@ func runInboxChange(ctx context.Context, c *call) error {
 	ch.explain = func(ctx context.Context) string {
 		return c.otherStates(ctx, operator, f.Messages())
 	}
+	if c.command.name == "inbox park" {
+		ch.unchanged = "A blocked message cannot be parked while its broker or sender keeps it. " +
+			"Use inbox replay or inbox discard or, without a broker, the sender's events park."
+	}
 	return c.carryOut(ctx, f.String(), ch)
 }
 

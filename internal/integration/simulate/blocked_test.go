@@ -42,6 +42,7 @@ func TestBlockedKeyResumesWithinSecondsOfACommand(t *testing.T) {
 				enqueue(w, store, entry{key: "a", N: 2}, 1)
 				w.Start(reading(r), slowRetries)
 				eventually.Equal(w, "blocked", func() int { return deadMessages(store) }, 1)
+				w.Command(0, "inbox park --all"+write).Has("^0 messages", "sender's events park")
 				r.failWith(nil)
 				w.Command(0, "inbox "+c.command+" --all"+write)
 				simulate.Pass(13 * time.Second)
