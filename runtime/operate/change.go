@@ -23,8 +23,8 @@ type change struct {
 	keys            *operation.Keys // nil if next reserves none
 	// explain, if set, may say why the change concerns no row.
 	explain func(context.Context) string
-	// unchanged, if set, gives a likely reason why none of the counted rows was changed.
-	unchanged string
+	// unchanged, if set, may print why none of the counted rows was changed.
+	unchanged func(context.Context)
 }
 
 // writing has the flags of commands that change something.
@@ -93,8 +93,8 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 				"command to finish%s", c.command.name, w.action.Events, total, ch.done, err,
 				c.windowAdvice())
 		}
-		if ch.unchanged != "" && totals[i] > 0 && w.action.Events == before && !c.json {
-			fmt.Fprintln(c.Stderr, ch.unchanged)
+		if ch.unchanged != nil && totals[i] > 0 && w.action.Events == before && !c.json {
+			ch.unchanged(ctx)
 		}
 		if err := c.printResult(ch, w.action.Events-before, true); err != nil {
 			return err

@@ -48,10 +48,21 @@ func runInboxChange(ctx context.Context, c *call) error {
 		return c.otherStates(ctx, operator, f.Messages())
 	}
 	if c.command.name == "inbox park" {
-		ch.unchanged = "A blocked message cannot be parked while its broker or sender keeps it. " +
-			"Use inbox replay or inbox discard or, without a broker, the sender's events park."
+		ch.unchanged = func(ctx context.Context) { c.explainUnparked(ctx, operator, f.Messages()) }
 	}
 	return c.carryOut(ctx, f.String(), ch)
+}
+
+// explainUnparked gives advice if a selected message is still blocked. Otherwise a consumer has
+// applied the messages meanwhile.
+func (c *call) explainUnparked(ctx context.Context, o inbox.Operator, f inbox.Filter) {
+	page, _ := o.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Filter: f, Limit: pageSize})
+	isBlocked := func(m inbox.DeadMessage) bool { return m.Blocking && !m.Waiting() }
+	if slices.ContainsFunc(page.Messages, isBlocked) {
+		fmt.Fprintln(c.Stderr, "A blocked message cannot be parked while its broker or sender "+
+			"keeps it. Use inbox replay or inbox discard or, without a broker, the sender's "+
+			"events park.")
+	}
 }
 
 func countMessages(
