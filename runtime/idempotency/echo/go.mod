@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20261231095454-f983b7dc2007
+	github.com/outboxgen/outboxgen v0.0.0-20261231105749-e033c94afd33
 )
 
 require (

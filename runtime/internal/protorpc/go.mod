@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231095454-f983b7dc2007
+	github.com/outboxgen/outboxgen v0.0.0-20261231105749-e033c94afd33
 	google.golang.org/protobuf v1.36.12
 )
 

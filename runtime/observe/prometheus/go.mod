@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231095454-f983b7dc2007
+	github.com/outboxgen/outboxgen v0.0.0-20261231105749-e033c94afd33
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231095454-f983b7dc2007
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231105749-e033c94afd33
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

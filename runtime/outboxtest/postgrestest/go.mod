@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231095454-f983b7dc2007
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231105749-e033c94afd33
 )
 
 require (
