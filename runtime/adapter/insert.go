@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -35,4 +36,18 @@ func Bulk(rows []outbox.Row) int {
 		}
 	}
 	return len(rows)
+}
+
+// TimedHeaders returns the headers that PostgreSQL inserts for a row. A row there has the time at
+// which its transaction began, so a correction could seem older than its original. If the row may
+// be a correction, the result has an empty header, which the query fills with the current time.
+func TimedHeaders(r *outbox.Row) []byte {
+	const start = `{"` + relayed.EnqueuedHeader + `":""`
+	switch {
+	case !r.IsIDChosen:
+		return r.Headers
+	case r.Headers == nil:
+		return []byte(start + "}")
+	}
+	return append([]byte(start+","), r.Headers[1:]...) // Encode writes no empty object
 }

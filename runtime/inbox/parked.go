@@ -31,8 +31,8 @@ var errStaysBlocked = errors.New("a command is changing the messages of the key"
 //   - A shared delivery that the consumer has parked is a duplicate, unless an operator has
 //     republished the message for this consumer.
 //   - A delayed original that arrives after its correction was parked counts as parked. Applying it
-//     would make the correction a duplicate. Only a delayed event has an exact time of enqueueing,
-//     so any other message may be the correction, and reaches the handler.
+//     would make the correction a duplicate. Any other message reaches the handler without a
+//     search, because an original without a delay is published before its correction.
 //   - A blocked message fails if a command has reserved its key, because the command may be about
 //     to discard the message.
 //
@@ -45,7 +45,7 @@ func (i *Inbox[Tx]) checkRepeat(
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
-	wasDelayed := m.Headers[relayed.EnqueuedHeader] != "" && !i.isStored(ctx)
+	wasDelayed := relayed.WasDelayed(m) && !i.isStored(ctx)
 	if !staysParked && !mayBeBlocked && !wasDelayed || !i.mayHaveDead(ctx) {
 		return ctx, OutcomeFailed, false, nil
 	}

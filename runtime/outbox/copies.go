@@ -49,7 +49,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 	maps.Copy(headers, m.Headers)
 	encoded, _ := json.Marshal(headers) // strings always encode
 	suffix := ""
-	if m.OnlyFor == "" && m.Headers[relayed.EnqueuedHeader] == "" {
+	if m.OnlyFor == "" && !relayed.WasDelayed(m) {
 		suffix = inOrder
 	}
 	rows := make([]Row, len(consumers))
@@ -89,7 +89,7 @@ func messageOf(i *storage.Item) *Message {
 	m.Headers = maps.Clone(m.Headers)
 	delete(m.Headers, relayed.OriginHeader)
 	if relayed.EnqueuedAt(&m).Equal(m.CreatedAt) {
-		delete(m.Headers, relayed.EnqueuedHeader) // the event was not delayed
+		delete(m.Headers, relayed.EnqueuedHeader) // the event did not have it
 	}
 	return &m
 }

@@ -26,11 +26,12 @@ func DerivedID(service, event string, fields ...string) ID {
 }
 
 // idOf returns the id that an event has by itself, or a new one.
-func idOf(e Event) (ID, error) {
+func idOf(e Event) (_ ID, isDerived bool, _ error) {
 	if derived, ok := e.(withID); ok {
-		return derived.OutboxID(), nil
+		return derived.OutboxID(), true, nil
 	}
-	return uuid.NewV7()
+	id, err := uuid.NewV7()
+	return id, false, err
 }
 
 // headersOf returns the headers of an event as a JSON object: those of its type, and those of

@@ -43,6 +43,7 @@ type Row struct {
 	CausationID ID     // the zero ID for none
 	Policy      string // as storage.Policy.String returns it
 	Due         Due    // the zero value for events that are published at once
+	IsIDChosen  bool   // by WithID or the catalogue, so the event may correct an earlier one
 }
 
 // Plain reports whether the event has neither a policy nor a delay, as most events do.
@@ -69,16 +70,19 @@ func (d Due) Delayed() bool { return d.After > 0 || !d.At.IsZero() }
 type EnqueueOption func(*enqueueOptions)
 
 type enqueueOptions struct {
-	id        ID
-	causation ID
-	headers   map[string]string
-	delayed   bool // by After or At
-	due       Due
+	id         ID
+	isIDChosen bool
+	causation  ID
+	headers    map[string]string
+	delayed    bool // by After or At
+	due        Due
 }
 
 // WithID sets the event's id, so that a producer that runs twice produces the same event. It can be
 // used for one event only, or for all versions of one fact.
-func WithID(id ID) EnqueueOption { return func(o *enqueueOptions) { o.id = id } }
+func WithID(id ID) EnqueueOption {
+	return func(o *enqueueOptions) { o.id, o.isIDChosen = id, true }
+}
 
 // WithCausation records the event whose handling caused this one.
 func WithCausation(id ID) EnqueueOption { return func(o *enqueueOptions) { o.causation = id } }
@@ -190,7 +194,7 @@ func EncodeVersions[E Event](
 	o := optionsOf(ctx, opts)
 	if o.id == uuid.Nil {
 		var err error
-		if o.id, err = idOf(versions[0]); err != nil {
+		if o.id, o.isIDChosen, err = idOf(versions[0]); err != nil {
 			return nil, &EventError{Err: err}
 		}
 	}
@@ -250,7 +254,7 @@ func encode[E Event](
 	}
 	rows := make([]Row, len(events))
 	for i, e := range events {
-		err := rows[i].encode(e, shards, o.id)
+		err := rows[i].encode(e, shards, o.id, o.isIDChosen)
 		if o.due.Holds && e.EventType().Captured {
 			err = errors.New("HoldingKey is not supported with relay.mode: debezium")
 		}
@@ -273,19 +277,19 @@ func encode[E Event](
 }
 
 // encode sets r to the row of an event. If id is the zero ID, it is the event's own or a new one.
-func (r *Row) encode(e Event, shards int, id ID) (err error) {
+func (r *Row) encode(e Event, shards int, id ID, isIDChosen bool) (err error) {
 	t, key := e.EventType(), e.EventKey()
 	if err := checkKey(t, key); err != nil {
 		return err
 	}
 	if id == uuid.Nil {
-		if id, err = idOf(e); err != nil {
+		if id, isIDChosen, err = idOf(e); err != nil {
 			return err
 		}
 	}
 	*r = Row{
 		Shard: shardOf(key, shards), ID: id, Type: t.Name, Version: int32(t.Version),
-		Topic: t.Topic, Key: key,
+		Topic: t.Topic, Key: key, IsIDChosen: isIDChosen,
 		ContentType: ContentType, Policy: t.policy(key).String(),
 	}
 	r.Payload, err = payload.Marshal(e)

@@ -86,3 +86,36 @@ func TestCorrectionReplacesTheDeadLetterWithItsID(t *testing.T) {
 		}
 	})
 }
+
+func TestCorrectionInAnEarlierTransactionReplacesADelayedOriginal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := outboxtest.NewMemStore(1)
+		relay, err := outbox.NewRelay(store, &outboxtest.FaultyPublisher{
+			Decide: func(*outbox.Message) outboxtest.Fault { return outboxtest.RefuseForGood },
+		}, outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		send := func(tx *outboxtest.MemTx, key string, delay time.Duration) {
+			_, err := tx.Enqueue(t.Context(), []outbox.Event{outboxtest.Event{Entity: key}},
+				outbox.WithID(outbox.ID{1}), outbox.After(delay))
+			commitErr := tx.Commit()
+			time.Sleep(time.Hour) // simulated
+			_, runErr := relay.RunOnce(t.Context())
+			if err := errors.Join(err, commitErr, runErr); err != nil {
+				t.Fatal(err)
+			}
+		}
+		early := store.Begin()
+		time.Sleep(time.Hour) // simulated
+		send(store.Begin(), "original", 90*time.Minute)
+		send(early, "corrected", 0)
+		if _, err := relay.RunOnce(t.Context()); err != nil || relay.Stats().Dead != 2 {
+			t.Fatalf("got %+v, %v, want both events to die", relay.Stats(), err)
+		}
+		got, err := store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 9})
+		if err != nil || len(got.DeadLetters) != 1 || got.DeadLetters[0].Key != "corrected" {
+			t.Errorf("got %+v, %v, want only the correction", got.DeadLetters, err)
+		}
+	})
+}

@@ -41,6 +41,7 @@ type MemStore struct {
 	dead   []memLetter
 	later  []*memRow // delayed events
 
+	enqueued    time.Time        // the latest time at which an event counts as enqueued
 	actions     []storage.Action // of operators
 	unreachable map[outbox.ID][]storage.UnreachableTopic
 }

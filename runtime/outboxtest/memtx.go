@@ -63,14 +63,23 @@ func (tx *MemTx) Enqueue(
 		}
 		if r.Due.Delayed() {
 			if row.due = r.Due.At; row.due.IsZero() {
-				row.due = tx.began.Add(r.Due.After)
+				row.due = time.Now().Add(r.Due.After)
 			}
 		}
-		if r.Due.Delayed() && !r.Due.Holds {
+		// A correction must not seem older than an original whose transaction began later.
+		isLate := r.IsIDChosen && s.enqueued.After(tx.began)
+		isDeferred := r.Due.Delayed() && !r.Due.Holds
+		if s.enqueued.Before(tx.began) {
+			s.enqueued = tx.began
+		}
+		if isLate || isDeferred {
+			s.enqueued = time.Now()
 			row.Headers = map[string]string{
-				relayed.EnqueuedHeader: strconv.FormatInt(tx.began.UnixMicro(), 10),
+				relayed.EnqueuedHeader: strconv.FormatInt(s.enqueued.UnixMicro(), 10),
 			}
 			maps.Copy(row.Headers, m.Headers)
+		}
+		if isDeferred {
 			tx.later = append(tx.later, row)
 			continue
 		}

@@ -23,8 +23,8 @@ func execSQL(ctx context.Context, tx *sql.Tx, statement string) error {
 	return err
 }
 
-func TestCorrectionsOnPostgreSQL(t *testing.T) {
-	testCorrectionsOn(t, engine[pgx.Tx]{
+func retainingPostgreSQL() engine[pgx.Tx] {
+	return engine[pgx.Tx]{
 		open: func(t *testing.T) (inbox.Store[pgx.Tx], *sql.DB) {
 			pool, err := pgxpool.New(t.Context(), postgresenv.New(t).URL)
 			must(t, err)
@@ -40,7 +40,13 @@ func TestCorrectionsOnPostgreSQL(t *testing.T) {
 			return err
 		},
 		month: "interval '30 days'",
-	}, func(statement string) string { return statement })
+	}
+}
+
+func unprefixed(statement string) string { return statement }
+
+func TestCorrectionsOnPostgreSQL(t *testing.T) {
+	testCorrectionsOn(t, retainingPostgreSQL(), unprefixed)
 }
 
 func TestCorrectionsOnMySQL(t *testing.T) {

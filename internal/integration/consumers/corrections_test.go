@@ -27,20 +27,26 @@ type correcting[Tx any] struct {
 	failures    sync.Map // the errors of the consumer mail, by payload
 }
 
+func newCorrecting[Tx any](
+	t *testing.T, e engine[Tx], independent bool, named func(string) string,
+) *correcting[Tx] {
+	store, db := e.open(t)
+	m := (&suite[Tx]{t, e, store, db}).modules()
+	c := &correcting[Tx]{modules: m, id: uuid.New(), independent: independent, named: named}
+	c.handlers, c.attempts = []inbox.Handler{c.consumer("mail"), c.consumer("stock")}, 1
+	c.declared = map[string]func(context.Context) (operate.Subscriber, error){
+		"mail": nil, "stock": nil,
+	}
+	return c
+}
+
 // testCorrectionsOn needs a store that retains events. The function named adds its table prefix.
 func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) string) {
 	t.Parallel()
 	run := func(name string, independent bool, test func(*correcting[Tx])) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			store, db := e.open(t)
-			m := (&suite[Tx]{t, e, store, db}).modules()
-			c := &correcting[Tx]{modules: m, id: uuid.New(), independent: independent, named: named}
-			c.handlers, c.attempts = []inbox.Handler{c.consumer("mail"), c.consumer("stock")}, 1
-			c.declared = map[string]func(context.Context) (operate.Subscriber, error){
-				"mail": nil, "stock": nil,
-			}
-			test(c)
+			test(newCorrecting(t, e, independent, named))
 		})
 	}
 	for name, test := range map[string]func(*correcting[Tx]){
@@ -65,13 +71,17 @@ func (c *correcting[Tx]) untilRows(n int, from string) {
 	c.modules.untilRows(n, c.named(from))
 }
 
+// numberIn returns the number that a payload consists of, or that is its only field.
+func numberIn(payload []byte) string { return strings.Trim(string(payload), `{"n:}`) }
+
 func (c *correcting[Tx]) consumer(name string) inbox.Handler {
 	route := func(ctx context.Context, tx Tx, m *outbox.Message) error {
-		if err, fails := c.failures.Load(string(m.Payload)); fails && name == "mail" {
+		if err, fails := c.failures.Load(numberIn(m.Payload)); fails && name == "mail" {
 			return err.(error)
 		}
 		return c.exec(ctx, tx,
-			fmt.Sprintf("INSERT INTO effect (n, tenant) VALUES (%s, '%s')", m.Payload, name))
+			fmt.Sprintf("INSERT INTO effect (n, tenant) VALUES (%s, '%s')",
+				numberIn(m.Payload), name))
 	}
 	return inbox.New(name, c.store, map[string]inbox.Route[Tx]{"thing.happened@1": route}).
 		Configure(inbox.Config{OnFailure: inbox.PolicyPark})
@@ -159,7 +169,7 @@ func (c *correcting[Tx]) testCorrectedCopy() {
 }
 
 // testEarlyTransaction has a correction with the earlier time, as on PostgreSQL if its transaction
-// began first.
+// began first and the generated code of an earlier release enqueued it.
 func (c *correcting[Tx]) testEarlyTransaction() {
 	send := func(id outbox.ID, original, correction string) {
 		c.send(id, original, 0)

@@ -7,10 +7,11 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// EnqueuedHeader holds the time at which a delayed event was enqueued, as 16 digits of Unix
-// microseconds by the database's clock. The event's own time is the time at which it is due, so it
-// cannot show which of two payloads corrects the other. Generated queries write and read this
-// header. Copies always have it, because their rows have the time of copying.
+// EnqueuedHeader holds the time at which an event was enqueued, as 16 digits of Unix microseconds
+// by the database's clock. An event has it if its own time cannot show which of two payloads
+// corrects the other: a delayed event has the time at which it is due, an event on PostgreSQL the
+// time at which its transaction began, and a copy the time of copying. On PostgreSQL, an event with
+// a new id corrects nothing, and does without. Generated queries write and read this header.
 const EnqueuedHeader = "outbox-enqueued-us"
 
 // EnqueuedAt returns the time at which a message was enqueued.
@@ -21,6 +22,11 @@ func EnqueuedAt(m *storage.Message) time.Time {
 	return m.CreatedAt
 }
 
+// WasDelayed reports whether a message was due after it was enqueued.
+func WasDelayed(m *storage.Message) bool {
+	return m.Headers[EnqueuedHeader] != "" && EnqueuedAt(m).Before(m.CreatedAt)
+}
+
 // Times holds when a message was enqueued and when it was due.
 type Times struct{ enqueued, due time.Time }
 
@@ -28,7 +34,7 @@ type Times struct{ enqueued, due time.Time }
 func TimesOf(m *storage.Message) Times { return Times{EnqueuedAt(m), m.CreatedAt} }
 
 // Overtook reports whether t was enqueued after other, but was due before it. If they share an id,
-// t then belongs to a correction, and other to its delayed original. Versions that were enqueued
+// t then belongs to a correction, and other to its original. Versions that were enqueued
 // together never overtake each other.
 func (t Times) Overtook(other Times) bool {
 	return t.enqueued.After(other.enqueued) && t.due.Before(other.due)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -45,6 +46,7 @@ func testAttributes(t *testing.T, w *world) {
 	w.equal("key", m.Key, "Zoë ☃")
 	w.equal("payload", string(m.Payload), `{"entity":"Zoë ☃","n":7}`)
 	w.equal("content type", m.ContentType, "application/json")
+	delete(m.Headers, relayed.EnqueuedHeader) // some stores add it
 	w.equal("headers", m.Headers, map[string]string{
 		"tenant":      "größe",
 		"traceparent": "00-11111111111111111111111111111111-2222222222222222-01",

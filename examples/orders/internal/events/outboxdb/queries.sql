@@ -6,7 +6,7 @@
 -- Enqueues an event in the caller's transaction.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id);
+        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id);
 
 -- name: InsertDelayed :exec
 -- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing.
@@ -20,7 +20,7 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
 -- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy,
+        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id, @policy,
         COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'));
 
 -- name: CopyEvents :copyfrom
@@ -33,7 +33,7 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @he
 -- Empty values stand for NULL, which an array in text form cannot hold if array_nulls is off.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       convert_from(NULLIF(e.headers, ''), 'UTF8')::jsonb,
+       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
        NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@ids::uuid[]) AS id, unnest(@types::text[]) AS type,
              unnest(@versions::integer[]) AS version, unnest(@topics::text[]) AS topic, unnest(@keys::text[]) AS key,

@@ -1774,7 +1774,7 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 const InsertEvent = `-- name: InsertEvent :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        convert_from(($9::bytea), 'UTF8')::jsonb, $10)
+        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10)
 `
 
 type InsertEventParams struct {
@@ -1810,7 +1810,7 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 const InsertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11,
+        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10, $11,
         COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'))
 `
 
@@ -1853,7 +1853,7 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 const InsertEvents = `-- name: InsertEvents :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       convert_from(NULLIF(e.headers, ''), 'UTF8')::jsonb,
+       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
        NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::uuid[]) AS id, unnest($3::text[]) AS type,
              unnest($4::integer[]) AS version, unnest($5::text[]) AS topic, unnest($6::text[]) AS key,

@@ -137,6 +137,7 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error
 
 func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 	for _, row := range rows {
+		row.Headers = adapter.TimedHeaders(&row)
 		r := insertParams(row)
 		if r.Headers == nil {
 			r.Headers = []byte{}
@@ -154,7 +155,7 @@ func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 func insertStatement(r *outbox.Row) (statement string, args []any) {
 	args = []any{
 		r.Shard, toID(r.ID), r.Type, r.Version, r.Topic, r.Key,
-		r.Payload, r.ContentType, r.Headers, toNullID(r.CausationID),
+		r.Payload, r.ContentType, adapter.TimedHeaders(r), toNullID(r.CausationID),
 	}
 	if r.Plain() {
 		return outboxdb.InsertEvent, args
