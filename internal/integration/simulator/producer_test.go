@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -11,7 +12,38 @@ import (
 )
 
 // post enqueues one event. If original is set, the event is a correction with the same id.
-func (w *world) post(s step, original *event) *event {
+func (w *world) post(s step, original *event) *event { return w.postIn(store.begin, s, original) }
+
+// amend enqueues a delayed event, and a correction that is due before it. On a server, which allows
+// several writers, the correction's transaction begins first.
+func (w *world) amend(s step) {
+	beginOriginal, beginCorrection := store.begin, store.begin
+	var early dbTx
+	if !w.simulated {
+		beginOriginal = func(db store, ctx context.Context) (dbTx, error) {
+			tx, err := db.begin(ctx)
+			if err != nil {
+				return nil, err
+			}
+			early = tx
+			beginCorrection = func(store, context.Context) (dbTx, error) { return tx, nil }
+			return db.begin(ctx)
+		}
+	}
+	delay := step{Do: "delay", Versions: s.Versions, Fault: s.Fault, For: 20 * time.Second}
+	original := w.postIn(beginOriginal, delay, nil)
+	w.locked(func() { original.left = true }) // the correction may take its place
+	if w.pass(tick) {
+		w.postIn(beginCorrection, s, original)
+	} else if early != nil {
+		_ = early.Rollback(w.t.Context()) // the run is ending
+	}
+}
+
+// postIn is like post, but gets its transaction from begin.
+func (w *world) postIn(
+	begin func(store, context.Context) (dbTx, error), s step, original *event,
+) *event {
 	w.enqueueing <- struct{}{}
 	defer func() { <-w.enqueueing }()
 	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
@@ -36,7 +68,7 @@ func (w *world) post(s step, original *event) *event {
 		}
 	}
 	ctx := w.t.Context()
-	tx, err := e.lane.store.begin(ctx)
+	tx, err := begin(e.lane.store, ctx)
 	if err == nil {
 		err = e.lane.store.enqueue(ctx, tx, things, options...)
 		if err != nil || e.aborted {

@@ -213,13 +213,8 @@ func (w *world) do(s step) {
 			s.Versions = parked.versions
 			w.post(s, parked)
 		}
-	case "amend": // a delayed event, and a correction that is due before it
-		delay := step{Do: "delay", Versions: s.Versions, Fault: s.Fault, For: 20 * time.Second}
-		original := w.post(delay, nil)
-		w.locked(func() { original.left = true }) // the correction may take its place
-		if w.pass(tick) {
-			w.post(s, original)
-		}
+	case "amend":
+		w.amend(s)
 	case "break": // all events of the key have the fault
 		w.locked(func() { w.broken[s.Key] = s.Fault })
 	case "repair":
