@@ -49,7 +49,7 @@ func (s *MemStore) addLetter(d memLetter) {
 func (d *memLetter) isLater(old *memLetter) bool {
 	order := relayed.EnqueuedAt(&d.Message).Compare(relayed.EnqueuedAt(&old.Message))
 	if d.Seq > old.Seq && d.policy.OnlyFor == "" {
-		return order >= 0 || d.Headers[relayed.EnqueuedHeader] == ""
+		return order >= 0 || !relayed.WasDelayed(&d.Message)
 	}
 	return cmp.Or(order, d.CreatedAt.Compare(old.CreatedAt)) > 0
 }

@@ -1,7 +1,9 @@
 package consumers_test
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -159,5 +161,70 @@ func TestOnlyChosenIDsGetTheTimeOfEnqueueing(t *testing.T) {
 		equal(t, "other headers", m.Headers, map[string]string{
 			"x-" + header: "", "quoted": lookalike,
 		})
+	}
+}
+
+// The clock goes back between the original and its correction, as it may in a failover.
+func TestDeadCorrectionSurvivesAClockStep(t *testing.T) {
+	t.Parallel()
+	for _, together := range []bool{false, true} {
+		c := newOnPostgreSQL(t, false)
+		refusing := publisherFunc(func(context.Context, *outbox.Message) error {
+			return errForGood
+		})
+		relay, err := outbox.NewRelay(c.outbox, refusing,
+			outbox.Config{Logger: slog.New(slog.DiscardHandler)})
+		must(t, err)
+		for n := range int64(2) {
+			tx := c.begin()
+			c.enqueue(tx, number{N: n + 1}, outbox.WithID(c.id))
+			must(t, tx.Commit(t.Context()))
+			c.sql(fmt.Sprintf(`UPDATE outbox SET policy = 'unordered',
+				created_at = created_at - %[1]d * interval '1 hour',
+				headers = jsonb_build_object('outbox-enqueued-us',
+					((headers ->> 'outbox-enqueued-us')::bigint - %[1]d * 3600000000)::text)
+				WHERE policy IS NULL`, n))
+			if n == 1 || !together {
+				_, err = relay.RunOnce(t.Context())
+				must(t, err)
+			}
+		}
+		c.expectLetter("[2]")
+	}
+}
+
+// searchCounter counts the searches for particular dead messages.
+type searchCounter struct {
+	inbox.Store[pgx.Tx]
+	searches int
+}
+
+func (s *searchCounter) ListDeadMessages(
+	ctx context.Context, p inbox.ListDeadMessagesParams,
+) (inbox.ListDeadMessagesResult, error) {
+	s.searches += min(1, len(p.Filter.IDs))
+	return s.Store.ListDeadMessages(ctx, p)
+}
+
+// One parked message must not cost a query for every event that has a derived id.
+func TestOnlyDelayedEventsSearchForTheirCorrection(t *testing.T) {
+	t.Parallel()
+	c := newOnPostgreSQL(t, false)
+	c.fail(errForGood, "1")
+	c.send(c.id, "1", 0)
+	c.drain()
+	counter := &searchCounter{Store: c.store}
+	c.store = counter
+	mail, now := c.consumer("mail"), time.Now()
+	for want, offset := range []time.Duration{time.Second, -time.Second} {
+		_, err := mail.Handle(t.Context(), &outbox.Message{
+			ID: uuid.New(), Type: "thing.happened", Version: 1, Topic: "things", Key: "other",
+			Payload: []byte("2"), CreatedAt: now,
+			Headers: map[string]string{
+				"outbox-enqueued-us": fmt.Sprint(now.Add(offset).UnixMicro()),
+			},
+		})
+		must(t, err)
+		equal(t, "searches", counter.searches, want)
 	}
 }

@@ -50,13 +50,14 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 		})
 	}
 	for name, test := range map[string]func(*correcting[Tx]){
-		"delayed original dies last":     (*correcting[Tx]).testDelayedOriginalDiesLast,
-		"delayed original dies first":    (*correcting[Tx]).testDelayedOriginalDiesFirst,
-		"both die in one batch":          (*correcting[Tx]).testDelayedOriginalDiesTogether,
-		"delayed correction":             (*correcting[Tx]).testDelayedCorrection,
-		"late original is not applied":   (*correcting[Tx]).testLateOriginal,
-		"original waits for correction":  (*correcting[Tx]).testOriginalWaits,
-		"inbox replay names dead letter": (*correcting[Tx]).testDeadCorrection,
+		"delayed original dies last":      (*correcting[Tx]).testDelayedOriginalDiesLast,
+		"delayed original dies first":     (*correcting[Tx]).testDelayedOriginalDiesFirst,
+		"both die in one batch":           (*correcting[Tx]).testDelayedOriginalDiesTogether,
+		"delayed correction":              (*correcting[Tx]).testDelayedCorrection,
+		"late original is not applied":    (*correcting[Tx]).testLateOriginal,
+		"overdue original is not applied": (*correcting[Tx]).testOverdueOriginal,
+		"original waits for correction":   (*correcting[Tx]).testOriginalWaits,
+		"inbox replay names dead letter":  (*correcting[Tx]).testDeadCorrection,
 	} {
 		run(name, false, test)
 		run(name+" as a copy", true, test)
@@ -103,9 +104,13 @@ var errForGood = outbox.Permanent(errRefused)
 
 // send enqueues a payload, and returns once the database's clock has moved on.
 func (c *correcting[Tx]) send(id outbox.ID, payload string, delay time.Duration) {
+	c.sendAt(id, payload, outbox.Due{After: delay})
+}
+
+func (c *correcting[Tx]) sendAt(id outbox.ID, payload string, due outbox.Due) {
 	must(c.T, c.outbox.InsertCopies(c.Context(), []outbox.Row{{
 		ID: id, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
-		Payload: []byte(payload), Due: outbox.Due{After: delay},
+		Payload: []byte(payload), Due: due,
 	}}))
 	c.tick()
 }
@@ -275,6 +280,20 @@ func (c *correcting[Tx]) testLateOriginal() {
 	c.write("events", "replay", "--consumer", "stock", "--all", "--again", "--latest")
 	c.drain()
 	equal(c.T, "effects of stock", c.applied("stock"), "[2 2]")
+}
+
+// testOverdueOriginal has a due time that had passed by the database's clock, but not by the
+// producer's. The original is delayed all the same, so the correction overtakes it.
+func (c *correcting[Tx]) testOverdueOriginal() {
+	c.fail(errForGood, "2") // mail would accept the original
+	c.sendAt(c.id, "1", outbox.Due{At: time.Now().Add(-time.Hour)})
+	c.send(c.id, "2", 0)
+	_, err := c.outbox.EnqueueDue(c.Context(), storage.EnqueueDueParams{Limit: 10})
+	must(c.T, err)
+	c.untilRows(2, "outbox")
+	c.drain()
+	equal(c.T, "effects of mail", c.applied("mail"), "[]")
+	equal(c.T, "effects of stock", c.applied("stock"), "[2]")
 }
 
 func (c *correcting[Tx]) testEditedCopy() {

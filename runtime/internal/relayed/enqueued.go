@@ -22,7 +22,8 @@ func EnqueuedAt(m *storage.Message) time.Time {
 	return m.CreatedAt
 }
 
-// WasDelayed reports whether a message was due after it was enqueued.
+// WasDelayed reports whether a message was due after it was enqueued. The queries ensure that for
+// every delayed event, even if its time had passed by the database's clock.
 func WasDelayed(m *storage.Message) bool {
 	return m.Headers[EnqueuedHeader] != "" && EnqueuedAt(m).Before(m.CreatedAt)
 }

@@ -1619,7 +1619,7 @@ const insertDelayed = `-- name: InsertDelayed :exec
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8,
         json_set(coalesce(CAST(?9 AS TEXT), '{}'), '$."outbox-enqueued-us"', CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS TEXT)), ?10, ?11,
-        coalesce(nullif(CAST(?12 AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)))
+        max(coalesce(nullif(CAST(?12 AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?13 AS INTEGER)), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + 1))
 `
 
 type InsertDelayedParams struct {
@@ -1638,7 +1638,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,
 		arg.Shard,

@@ -6,14 +6,14 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
         sqlc.arg(content_type), sqlc.arg(headers), sqlc.arg(causation_id));
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+-- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 -- The comparison with the unset column is never true. It gives the parameter the type of that column.
 INSERT INTO `outbox_delayed` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
                COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers)) AS BINARY)), 2), '}')), '}')),
         sqlc.arg(causation_id), sqlc.arg(policy),
-        COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)));
+        GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1));
 
 -- name: InsertEventWithPolicy :exec
 -- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.

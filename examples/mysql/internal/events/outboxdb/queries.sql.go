@@ -2098,7 +2098,7 @@ VALUES (?, ?, ?, ?, ?, ?, ?, ?,
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
                COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = ?, NULL, ?) AS BINARY)), 2), '}')), '}')),
         ?, ?,
-        COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)))
+        GREATEST(COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1))
 `
 
 type InsertDelayedParams struct {
@@ -2117,7 +2117,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+// Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 // The comparison with the unset column is never true. It gives the parameter the type of that column.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,

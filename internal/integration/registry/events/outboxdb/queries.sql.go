@@ -1731,8 +1731,8 @@ const InsertDelayed = `-- name: InsertDelayed :exec
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
         COALESCE(convert_from(($9::bytea), 'UTF8')::jsonb, '{}')
-            || jsonb_build_object('outbox-enqueued-us', (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text), $10, $11,
-        COALESCE(($12::timestamptz), clock_timestamp() + ($13::bigint) * interval '1 microsecond'))
+            || jsonb_build_object('outbox-enqueued-us', (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text), $10, $11,
+        GREATEST(COALESCE(($12::timestamptz), clock_timestamp() + ($13::bigint) * interval '1 microsecond'), statement_timestamp() + interval '1 microsecond'))
 `
 
 type InsertDelayedParams struct {
@@ -1751,7 +1751,7 @@ type InsertDelayedParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing.
+// Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing, which is always earlier.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.Exec(ctx, InsertDelayed,
 		arg.Shard,
@@ -1774,7 +1774,7 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 const InsertEvent = `-- name: InsertEvent :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10)
+        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10)
 `
 
 type InsertEventParams struct {
@@ -1810,7 +1810,7 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 const InsertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10, $11,
+        replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10, $11,
         COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'))
 `
 
@@ -1853,7 +1853,7 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 const InsertEvents = `-- name: InsertEvents :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
+       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
        NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::uuid[]) AS id, unnest($3::text[]) AS type,
              unnest($4::integer[]) AS version, unnest($5::text[]) AS topic, unnest($6::text[]) AS key,
@@ -3178,7 +3178,7 @@ SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
 FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
 ORDER BY d.id, d.type, d.version,
-         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp IS NOT NULL) OVER same AND NOT bool_and(strpos(concat(d.policy), ' inorder') > 0) OVER same
+         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp < d.created_at) OVER same AND NOT bool_and(strpos(concat(d.policy), ' inorder') > 0) OVER same
               THEN COALESCE(d.stamp, d.created_at) END DESC,
          CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
          strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
@@ -3196,7 +3196,7 @@ SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = ex
             WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
             ELSE concat(l.policy, ' | ', excluded.policy) END
     FROM (SELECT CASE WHEN strpos(excluded.policy, ' inorder') > 0 AND strpos(l.policy, ' inorder') > 0 THEN excluded.seq > l.seq
-                 WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= t.stored, true)
+                 WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= LEAST(t.stored, excluded.created_at), true)
                  ELSE (COALESCE(t.stamp, excluded.created_at), excluded.created_at) > (t.stored, l.created_at) END AS replaces
           FROM (SELECT 'epoch'::timestamptz + substring(excluded.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp,
                        COALESCE('epoch'::timestamptz + substring(l.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond', l.created_at) AS stored) AS t) AS c)
@@ -3215,7 +3215,7 @@ type MoveEventsToDeadParams struct {
 // An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 // The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 // An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
-// new seq, and for delayed events and copies, which have that time in a header. Between copies that are inorder, only the seq counts.
+// new seq, and for delayed events and copies, whose header has an earlier time than their row. Between copies that are inorder, only the seq counts.
 // It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 func (q *Queries) MoveEventsToDead(ctx context.Context, arg MoveEventsToDeadParams) (int64, error) {
 	result, err := q.db.Exec(ctx, MoveEventsToDead,

@@ -6,21 +6,21 @@
 -- Enqueues an event in the caller's transaction.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id);
+        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id);
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing.
+-- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing, which is always earlier.
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         COALESCE(convert_from((@headers::bytea), 'UTF8')::jsonb, '{}')
-            || jsonb_build_object('outbox-enqueued-us', (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text), @causation_id, @policy,
-        COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'));
+            || jsonb_build_object('outbox-enqueued-us', (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text), @causation_id, @policy,
+        GREATEST(COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'), statement_timestamp() + interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
 -- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id, @policy,
+        replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id, @policy,
         COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'));
 
 -- name: CopyEvents :copyfrom
@@ -33,7 +33,7 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @he
 -- Empty values stand for NULL, which an array in text form cannot hold if array_nulls is off.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
-       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM clock_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
+       replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
        NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, '')
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@ids::uuid[]) AS id, unnest(@types::text[]) AS type,
              unnest(@versions::integer[]) AS version, unnest(@topics::text[]) AS topic, unnest(@keys::text[]) AS key,
@@ -346,7 +346,7 @@ INSERT INTO "outbox_dead" AS l
 -- An id can occur twice if its producer ran twice, or if it was republished for several consumers.
 -- The dead letter then has the content of the later event, which may be a correction, and keeps its place in an ordered key.
 -- An event is later if its time of enqueueing or its seq is. Only the time counts for republished events, which are old despite their
--- new seq, and for delayed events and copies, which have that time in a header. Between copies that are inorder, only the seq counts.
+-- new seq, and for delayed events and copies, whose header has an earlier time than their row. Between copies that are inorder, only the seq counts.
 -- It combines the policies if one of them names a consumer, except for copies, whose id is for one consumer alone.
 SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
        CASE WHEN d.key = '' OR strpos(concat(' ', d.policy), ' unordered') > 0 THEN d.origin
@@ -358,7 +358,7 @@ SELECT DISTINCT ON (d.id, d.type, d.version) d.id, d.shard,
             ELSE string_agg(COALESCE(d.policy, ''), ' | ') OVER same END
 FROM dead d JOIN r ON r.seq = d.seq WINDOW same AS (PARTITION BY d.id, d.type, d.version)
 ORDER BY d.id, d.type, d.version,
-         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp IS NOT NULL) OVER same AND NOT bool_and(strpos(concat(d.policy), ' inorder') > 0) OVER same
+         CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0 OR d.stamp < d.created_at) OVER same AND NOT bool_and(strpos(concat(d.policy), ' inorder') > 0) OVER same
               THEN COALESCE(d.stamp, d.created_at) END DESC,
          CASE WHEN bool_or(strpos(d.policy, 'onlyfor=') > 0) OVER same THEN d.created_at END DESC,
          strpos(concat(d.policy), 'onlyfor=') > 0, d.origin DESC
@@ -376,7 +376,7 @@ SET attempts = excluded.attempts, last_error = excluded.last_error, died_at = ex
             WHEN strpos(concat(' | ', l.policy, ' | '), concat(' | ', excluded.policy, ' | ')) > 0 THEN l.policy
             ELSE concat(l.policy, ' | ', excluded.policy) END
     FROM (SELECT CASE WHEN strpos(excluded.policy, ' inorder') > 0 AND strpos(l.policy, ' inorder') > 0 THEN excluded.seq > l.seq
-                 WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= t.stored, true)
+                 WHEN excluded.seq > l.seq AND strpos(concat(excluded.policy), 'onlyfor=') = 0 THEN COALESCE(t.stamp >= LEAST(t.stored, excluded.created_at), true)
                  ELSE (COALESCE(t.stamp, excluded.created_at), excluded.created_at) > (t.stored, l.created_at) END AS replaces
           FROM (SELECT 'epoch'::timestamptz + substring(excluded.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond' AS stamp,
                        COALESCE('epoch'::timestamptz + substring(l.headers ->> 'outbox-enqueued-us', '^[0-9]{16}$')::bigint * interval '1 microsecond', l.created_at) AS stored) AS t) AS c);

@@ -5,11 +5,11 @@ INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_typ
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id);
 
 -- name: InsertDelayed :exec
--- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing.
+-- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 INSERT INTO "outbox_delayed" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         json_set(coalesce(CAST(sqlc.narg(headers) AS TEXT), '{}'), '$."outbox-enqueued-us"', CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS TEXT)), @causation_id, @policy,
-        coalesce(nullif(CAST(@due_at AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)));
+        max(coalesce(nullif(CAST(@due_at AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + 1));
 
 -- name: InsertEventWithPolicy :exec
 -- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
