@@ -52,6 +52,7 @@ func TestNamingAStoreKeepsTheIDsThatItHasPublished(t *testing.T) {
 			w.must(err)
 			_, err = relay.RunOnce(w.Context())
 			w.must(err)
+			delete(sent.Headers, "outbox-enqueued-us") // PostgreSQL adds it
 			return sent
 		}
 		all := w.add("old", "new")
