@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231105749-e033c94afd33
+	github.com/outboxgen/outboxgen v0.0.0-20261231135039-461a560a9dce
 	google.golang.org/protobuf v1.36.12
 )
 

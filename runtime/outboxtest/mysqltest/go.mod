@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231105749-e033c94afd33
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231135039-461a560a9dce
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231105749-e033c94afd33
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231135039-461a560a9dce
 )
 
 require (

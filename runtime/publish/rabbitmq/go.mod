@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20261231105749-e033c94afd33
+require github.com/outboxgen/outboxgen v0.0.0-20261231135039-461a560a9dce
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
