@@ -17,7 +17,10 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
+// marker lets the generated store enqueue the events of these tests.
 type marker = postgres.Event
+
+var _, _ marker = number{}.marker, derivedNumber{}.marker
 
 // number is an event with a number. Its embedded interface is nil.
 type number struct {
