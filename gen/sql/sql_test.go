@@ -66,6 +66,7 @@ func TestEveryTableHasItsSchemaAndPrefix(t *testing.T) {
 	f := render(t, "messaging", "shop_")
 	for name, data := range f.ByName() {
 		for line := range strings.Lines(string(data)) {
+			line = strings.ReplaceAll(line, `"outbox-enqueued-us"`, "") // a header in JSON
 			for _, table := range []string{`"outbox`, `"inbox`} {
 				if strings.Contains(line, table) {
 					t.Errorf("%s names a table without its prefix: %s", name, line)
