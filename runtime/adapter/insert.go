@@ -38,9 +38,9 @@ func Bulk(rows []outbox.Row) int {
 	return len(rows)
 }
 
-// TimedHeaders returns the headers that PostgreSQL inserts for a row. A row there has the time at
-// which its transaction began, so a correction could seem older than its original. If the row may
-// be a correction, the result has an empty header, which the query fills with the current time.
+// TimedHeaders returns the headers to insert for a row. If the row may be a correction, the result
+// has an empty header, which the query fills with the current time. Consumers use that time to tell
+// a correction from its original.
 func TimedHeaders(r *outbox.Row) []byte {
 	const start = `{"` + relayed.EnqueuedHeader + `":""`
 	switch {

@@ -3,41 +3,32 @@ package inbox
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Without a broker, one delivery serves all consumers, and the sender repeats it until every one
 // has accepted it. A consumer that has parked the message must not run it again on those occasions.
 
-// deadViewAge is how long an inbox relies on a finding that its consumer has no dead messages. That
-// finding saves a query for each delivery.
-const deadViewAge = time.Second
+var (
+	errStaysBlocked = errors.New("a command is changing the messages of the key")
+	errUncompared   = errors.New("the dead message with this id could not be read")
+)
 
-// deadView records whether a consumer had any dead messages at some time.
-type deadView struct {
-	at  time.Time
-	any bool
-}
-
-var errStaysBlocked = errors.New("a command is changing the messages of the key")
-
-// checkRepeat looks for a dead message that m repeats, and reports whether that settles m:
+// checkRepeat looks for a stored message with m's id, and reports whether that settles m:
 //
 //   - A shared delivery that the consumer has parked is a duplicate, unless an operator has
 //     republished the message for this consumer.
-//   - A delayed original that arrives after its correction was parked counts as parked. Applying it
-//     would make the correction a duplicate. Any other message reaches the handler without a
-//     search, because an original without a delay is published before its correction.
+//   - An original counts as parked if its correction is dead or waiting. Applying it would make
+//     the correction a duplicate.
 //   - A blocked message fails if a command has reserved its key, because the command may be about
 //     to discard the message.
 //
-// If the search fails, m is handled. The returned context marks a blocked message as a redelivery,
-// because it may have crashed the process, and a relay forgets its attempts when it retries early.
+// If the search fails, m is handled, unless its id is known to be stored. The returned context
+// marks a blocked message as a redelivery, because it may have crashed the process, and a relay
+// forgets its attempts when it retries early.
 func (i *Inbox[Tx]) checkRepeat(
 	ctx context.Context, m *outbox.Message,
 ) (_ context.Context, _ Outcome, isSettled bool, _ error) {
@@ -45,16 +36,22 @@ func (i *Inbox[Tx]) checkRepeat(
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
-	wasDelayed := relayed.WasDelayed(m) && !i.isStored(ctx)
-	if !staysParked && !mayBeBlocked && !wasDelayed || !i.mayHaveDead(ctx) {
+	mayBeCorrected := relayed.HasComparableTime(m) && !i.isStored(ctx)
+	if !staysParked && !mayBeBlocked && !mayBeCorrected {
 		return ctx, OutcomeFailed, false, nil
 	}
-	switch row, isCorrected := i.findRepeated(ctx, m); {
-	case row == nil:
-	case !row.Blocking && staysParked:
+	view := i.viewDead(ctx)
+	if !view.isPartial && !view.ids[m.ID] && !(view.hasDead && (staysParked || mayBeBlocked)) {
+		return ctx, OutcomeFailed, false, nil
+	}
+	switch row, isSuperseded, ok := i.findRepeated(ctx, m); {
+	case !ok && mayBeCorrected && view.ids[m.ID]:
+		return ctx, OutcomeFailed, true, i.failure(m, false, errUncompared)
+	case row != nil && !row.Blocking && staysParked:
 		return ctx, OutcomeDuplicate, true, nil
-	case !row.Blocking && wasDelayed && isCorrected:
+	case isSuperseded && mayBeCorrected:
 		return ctx, OutcomeParked, true, nil
+	case row == nil:
 	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
 		return ctx, OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
 	case row.Blocking && mayBeBlocked:
@@ -67,29 +64,17 @@ func (i *Inbox[Tx]) checkRepeat(
 // function, because its large frame would grow every delivery's stack.
 func (i *Inbox[Tx]) findRepeated(
 	ctx context.Context, m *outbox.Message,
-) (_ *DeadMessage, isCorrected bool) {
-	filter := storage.Filter{IDs: []outbox.ID{m.ID}, Version: m.Version}
-	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages, ListDeadMessagesParams{
-		Filter: Filter{Filter: filter, Consumer: i.consumer}, Limit: 1, Payloads: true,
-	})
+) (_ *DeadMessage, isSuperseded, ok bool) {
+	rows, ok := i.findStored(ctx, m.ID)
 	offered := DeadMessage{Message: *m}
-	for _, row := range r.Messages {
-		if row.RecordID() == m.RecordID() && !corrects(&offered, &row) {
-			return &row, corrects(&row, &offered)
+	for _, row := range rows {
+		if row.Version != m.Version {
+			continue
+		}
+		isSuperseded = supersedes(&row, &offered)
+		if !row.Waiting() && row.RecordID() == m.RecordID() && !corrects(&offered, &row) {
+			return &row, isSuperseded, ok
 		}
 	}
-	return nil, false
-}
-
-func (i *Inbox[Tx]) mayHaveDead(ctx context.Context) bool {
-	last := i.dead.Load()
-	if last != nil && time.Since(last.at) < deadViewAge {
-		return last.any
-	}
-	view := &deadView{at: time.Now()}
-	r, _ := inTime(ctx, recordTimeout, i.store.ListDeadMessages,
-		ListDeadMessagesParams{Filter: Filter{Consumer: i.consumer}, Limit: 1})
-	view.any = len(r.Messages) > 0
-	i.dead.CompareAndSwap(last, view) // unless this process has parked a message meanwhile
-	return i.dead.Load().any
+	return nil, isSuperseded, ok
 }

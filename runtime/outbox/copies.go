@@ -88,7 +88,7 @@ func messageOf(i *storage.Item) *Message {
 	}
 	m.Headers = maps.Clone(m.Headers)
 	delete(m.Headers, relayed.OriginHeader)
-	if relayed.EnqueuedAt(&m).Equal(m.CreatedAt) {
+	if !o.IsTimed && relayed.EnqueuedAt(&m).Equal(m.CreatedAt) {
 		delete(m.Headers, relayed.EnqueuedHeader) // the event did not have it
 	}
 	return &m

@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -79,17 +78,6 @@ func (c onPostgreSQL) enqueue(tx pgx.Tx, e postgres.Event, options ...outbox.Enq
 func (c onPostgreSQL) commit(tx pgx.Tx) {
 	must(c.T, tx.Commit(c.Context()))
 	c.drain()
-}
-
-func (c onPostgreSQL) expectParked(payload string) inbox.DeadMessage {
-	c.Helper()
-	r, err := c.store.ListDeadMessages(c.Context(),
-		inbox.ListDeadMessagesParams{Limit: 9, Payloads: true})
-	must(c.T, err)
-	if len(r.Messages) != 1 || numberIn(r.Messages[0].Payload) != payload {
-		c.Fatalf("got %+v, want only the payload %s to be parked", r.Messages, payload)
-	}
-	return r.Messages[0]
 }
 
 // The correction's transaction begins first, as if it then waited for the original's row lock.
@@ -193,41 +181,5 @@ func TestDeadCorrectionSurvivesAClockStep(t *testing.T) {
 			}
 		}
 		c.expectLetter("[2]")
-	}
-}
-
-// searchCounter counts the searches for particular dead messages.
-type searchCounter struct {
-	inbox.Store[pgx.Tx]
-	searches int
-}
-
-func (s *searchCounter) ListDeadMessages(
-	ctx context.Context, p inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
-	s.searches += min(1, len(p.Filter.IDs))
-	return s.Store.ListDeadMessages(ctx, p)
-}
-
-// One parked message must not cost a query for every event that has a derived id.
-func TestOnlyDelayedEventsSearchForTheirCorrection(t *testing.T) {
-	t.Parallel()
-	c := newOnPostgreSQL(t, false)
-	c.fail(errForGood, "1")
-	c.send(c.id, "1", 0)
-	c.drain()
-	counter := &searchCounter{Store: c.store}
-	c.store = counter
-	mail, now := c.consumer("mail"), time.Now()
-	for want, offset := range []time.Duration{time.Second, -time.Second} {
-		_, err := mail.Handle(t.Context(), &outbox.Message{
-			ID: uuid.New(), Type: "thing.happened", Version: 1, Topic: "things", Key: "other",
-			Payload: []byte("2"), CreatedAt: now,
-			Headers: map[string]string{
-				"outbox-enqueued-us": fmt.Sprint(now.Add(offset).UnixMicro()),
-			},
-		})
-		must(t, err)
-		equal(t, "searches", counter.searches, want)
 	}
 }

@@ -57,11 +57,15 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 		"late original is not applied":    (*correcting[Tx]).testLateOriginal,
 		"overdue original is not applied": (*correcting[Tx]).testOverdueOriginal,
 		"original waits for correction":   (*correcting[Tx]).testOriginalWaits,
+		"resent original is not applied":  (*correcting[Tx]).testResentOriginal,
+		"dead original is not applied":    (*correcting[Tx]).testDeadOriginal,
 		"inbox replay names dead letter":  (*correcting[Tx]).testDeadCorrection,
 	} {
 		run(name, false, test)
 		run(name+" as a copy", true, test)
 	}
+	run("original meets stored correction", false, (*correcting[Tx]).testStoredCorrection)
+	run("original among many messages", false, (*correcting[Tx]).testManyStored)
 	run("dead copy keeps its correction", true, (*correcting[Tx]).testCorrectedCopy)
 	run("copies keep the outbox's order", true, (*correcting[Tx]).testEarlyTransaction)
 	run("edit of a copy is replayed", true, (*correcting[Tx]).testEditedCopy)

@@ -48,6 +48,10 @@ func (w *world) invoke(
 	if b := e.ban; b != nil && t.began.After(b.from) && !republished {
 		i.check, i.reason = "command", fmt.Sprintf("%v was applied in spite of %q", e, b.command)
 	}
+	if later := w.parkedCorrection(e, m.Version, t); later != nil && i.record == m.ID {
+		i.check = "kept"
+		i.reason = fmt.Sprintf("%v was applied in place of its parked correction, %v", e, later)
+	}
 	passed := w.passedBy(e, t)
 	for _, refresh := range []func(*database){w.readEffects, w.observe} {
 		if passed != nil {
@@ -292,5 +296,17 @@ func (w *world) checkCorrection(e *event, row inbox.DeadMessage) {
 	if later := e.parked[row.Version]; later != nil && later.n > e.n {
 		w.fail("kept", "%v has replaced its parked correction, %v", e, later)
 	}
-	e.parked[row.Version] = e
+	if e.parked[row.Version] != e {
+		e.parked[row.Version], e.parkedAt[row.Version] = e, time.Now()
+	}
+}
+
+// parkedCorrection returns the correction in whose place e must not be applied, or nil. Other
+// replicas have a second to learn of it, and a search that fails lets the event pass.
+func (w *world) parkedCorrection(e *event, version int32, t *transaction) *event {
+	later, known := e.parked[version], latest(e.parkedAt[version], w.databaseCalm)
+	if !w.simulated || later == nil || later.n <= e.n || !t.began.After(known.Add(2*time.Second)) {
+		return nil
+	}
+	return later
 }

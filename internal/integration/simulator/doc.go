@@ -9,7 +9,8 @@
 //   - once: no event has two effects, and a rolled-back event has none.
 //   - order: an event passes an earlier one of its key only if one of the two was parked,
 //     discarded or ignored.
-//   - kept: a parked correction is not replaced by the event that it corrects, even a delayed one.
+//   - kept: a parked correction is not replaced by the event that it corrects, even a delayed one,
+//     and that event is not applied in its place.
 //   - progress: an event or replay starts promptly, unless it is behind a faulty one of its key.
 //     If hanging keys take all of a replica's handlers, others start after their timeout or, with
 //     cancel_slow_after, long before it. That holds too if the handlers ignore their context.

@@ -43,7 +43,8 @@ type fate struct {
 	doomed    bool              // a discard command has selected it
 	discarded bool
 	corrected bool
-	parked    [both]*event // by version, the latest event that has been parked under the id
+	parked    [both]*event    // by version, the latest event that has been parked under the id
+	parkedAt  [both]time.Time // when that event was first seen to be parked
 }
 
 // event is what the checks know of an enqueued event.

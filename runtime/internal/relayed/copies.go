@@ -29,13 +29,14 @@ type Origin struct {
 	Topic     string    `json:"topic"`
 	Key       string    `json:"key"`
 	CreatedAt time.Time `json:"time"`
-	Checksum  *uint32   `json:"crc,omitzero"` // of the payload; earlier releases omit it
+	Checksum  *uint32   `json:"crc,omitzero"`   // of the payload; earlier releases omit it
+	IsTimed   bool      `json:"timed,omitzero"` // the event had EnqueuedHeader, as its copies do
 }
 
 // NewOrigin returns the origin of an event's copies.
 func NewOrigin(m *storage.Message) Origin {
 	sum := crc32.ChecksumIEEE(m.Payload)
-	return Origin{m.ID, m.Topic, m.Key, m.CreatedAt, &sum}
+	return Origin{m.ID, m.Topic, m.Key, m.CreatedAt, &sum, IsTimed(m)}
 }
 
 // OriginOf returns the origin of a row, if the row is a copy.

@@ -8,10 +8,11 @@ import (
 )
 
 // EnqueuedHeader holds the time at which an event was enqueued, as 16 digits of Unix microseconds
-// by the database's clock. An event has it if its own time cannot show which of two payloads
-// corrects the other: a delayed event has the time at which it is due, an event on PostgreSQL the
-// time at which its transaction began, and a copy the time of copying. On PostgreSQL, an event with
-// a new id corrects nothing, and does without. Generated queries write and read this header.
+// by the database's clock. An event's own time cannot show which of two payloads corrects the
+// other: a delayed event has the time at which it is due, an event on PostgreSQL the time at which
+// its transaction began, and a copy the time of copying. Consumers do not know the producer's
+// database, so events have the header on every engine. Only an undelayed event with a new id, which
+// corrects nothing, does without. Generated queries write and read this header.
 const EnqueuedHeader = "outbox-enqueued-us"
 
 // EnqueuedAt returns the time at which a message was enqueued.
@@ -22,10 +23,18 @@ func EnqueuedAt(m *storage.Message) time.Time {
 	return m.CreatedAt
 }
 
+// IsTimed reports whether a message has EnqueuedHeader.
+func IsTimed(m *storage.Message) bool { return m.Headers[EnqueuedHeader] != "" }
+
+// HasComparableTime reports whether m precedes every timed message with its id and a later time.
+// That holds for a timed message, and for the first event of an id that the runtime generated.
+// Any other message may be a correction from an earlier release, whose transaction began early.
+func HasComparableTime(m *storage.Message) bool { return IsTimed(m) || m.ID.Version() == 7 }
+
 // WasDelayed reports whether a message was due after it was enqueued. The queries ensure that for
 // every delayed event, even if its time had passed by the database's clock.
 func WasDelayed(m *storage.Message) bool {
-	return m.Headers[EnqueuedHeader] != "" && EnqueuedAt(m).Before(m.CreatedAt)
+	return IsTimed(m) && EnqueuedAt(m).Before(m.CreatedAt)
 }
 
 // Times holds when a message was enqueued and when it was due.

@@ -1696,7 +1696,8 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 
 const insertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
-VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11,
+VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8,
+        replace(CAST(?9 AS TEXT), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || CAST(unixepoch('subsec') * 1000000 AS INTEGER) || '"'), ?10, ?11,
         coalesce(nullif(CAST(?12 AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + nullif(CAST(?13 AS INTEGER), 0)))
 `
 
@@ -1716,7 +1717,7 @@ type InsertEventWithPolicyParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
+// Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.ExecContext(ctx, insertEventWithPolicy,
 		arg.Shard,

@@ -12,9 +12,10 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         max(coalesce(nullif(CAST(@due_at AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + 1));
 
 -- name: InsertEventWithPolicy :exec
--- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
+-- Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at)
-VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @headers, @causation_id, @policy,
+VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
+        replace(CAST(sqlc.narg(headers) AS TEXT), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || CAST(unixepoch('subsec') * 1000000 AS INTEGER) || '"'), @causation_id, @policy,
         coalesce(nullif(CAST(@due_at AS INTEGER), 0), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + nullif(CAST(@delay_us AS INTEGER), 0)));
 
 -- name: TakeLock :exec

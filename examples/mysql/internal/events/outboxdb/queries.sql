@@ -16,10 +16,12 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
         GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1));
 
 -- name: InsertEventWithPolicy :exec
--- Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
+-- Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
 INSERT INTO `outbox` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, available_at)
-VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload),
-        sqlc.arg(content_type), sqlc.arg(headers), sqlc.arg(causation_id), sqlc.arg(policy),
+VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
+        REPLACE(CAST(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers)) AS BINARY), '"outbox-enqueued-us":""',
+                CONCAT('"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"')),
+        sqlc.arg(causation_id), sqlc.arg(policy),
         COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + NULLIF(CAST(sqlc.arg(delay_us) AS SIGNED), 0)));
 
 -- name: ReportSlowInsert :exec

@@ -2178,8 +2178,10 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 
 const insertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
 INSERT INTO ` + "`" + `outbox` + "`" + ` (shard, id, type, version, topic, ` + "`" + `key` + "`" + `, payload, content_type, headers, causation_id, policy, available_at)
-VALUES (?, ?, ?, ?, ?, ?, ?,
-        ?, ?, ?, ?,
+VALUES (?, ?, ?, ?, ?, ?, ?, ?,
+        REPLACE(CAST(IF(headers = ?, NULL, ?) AS BINARY), '"outbox-enqueued-us":""',
+                CONCAT('"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"')),
+        ?, ?,
         COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + NULLIF(CAST(? AS SIGNED), 0)))
 `
 
@@ -2199,7 +2201,7 @@ type InsertEventWithPolicyParams struct {
 	DelayUs     int64
 }
 
-// Enqueues an event with a policy. A delayed event takes its position at once and blocks its key.
+// Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.ExecContext(ctx, insertEventWithPolicy,
 		arg.Shard,
@@ -2210,6 +2212,7 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 		arg.Key,
 		arg.Payload,
 		arg.ContentType,
+		arg.Headers,
 		arg.Headers,
 		arg.CausationID,
 		arg.Policy,

@@ -75,7 +75,7 @@ func listVisible(ctx context.Context, _ *Store, db *queries, newest int64) ([]st
 
 func insertOne(ctx context.Context, db *queries, r outbox.Row) error {
 	p := insertParams(r)
-	if r.Plain() {
+	if r.Plain() && !r.IsIDChosen {
 		return db.InsertEvent(ctx, p)
 	}
 	q := outboxdb.InsertEventWithPolicyParams{
@@ -90,6 +90,7 @@ func insertOne(ctx context.Context, db *queries, r outbox.Row) error {
 	if r.Due.Delayed() && !r.Due.Holds {
 		return db.InsertDelayed(ctx, outboxdb.InsertDelayedParams(q))
 	}
+	q.Headers = toJSON(adapter.TimedHeaders(&r))
 	return db.InsertEventWithPolicy(ctx, q)
 }
 

@@ -1,0 +1,184 @@
+package consumers_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// In these tests, the handler would accept an original that arrives after its correction.
+
+func (c *correcting[Tx]) expectParked(payload string) inbox.DeadMessage {
+	c.Helper()
+	r, err := c.store.ListDeadMessages(c.Context(),
+		inbox.ListDeadMessagesParams{Limit: 9, Payloads: true})
+	must(c.T, err)
+	if len(r.Messages) != 1 || numberIn(r.Messages[0].Payload) != payload {
+		c.Fatalf("got %+v, want only the payload %s to be parked", r.Messages, payload)
+	}
+	return r.Messages[0]
+}
+
+// sendChosen enqueues a payload as WithID does.
+func (c *correcting[Tx]) sendChosen(id outbox.ID, payload string) {
+	must(c.T, c.outbox.InsertCopies(c.Context(), []outbox.Row{{
+		ID: id, IsIDChosen: true, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
+		Payload: []byte(payload), Headers: []byte(`{"a":"b"}`),
+	}}))
+	c.tick()
+}
+
+func (c *correcting[Tx]) testResentOriginal() {
+	c.fail(errForGood, "1", "2")
+	c.sendChosen(c.id, "1")
+	c.sendChosen(c.id, "2")
+	c.drain()
+	c.failures.Delete("1")
+	c.write("events", "replay", "--consumer", "mail", "--all")
+	c.drain()
+	equal(c.T, "effects of mail", c.applied("mail"), "[]")
+	m := c.expectParked("2")
+	equal(c.T, "own header", m.Headers["a"], "b")
+	equal(c.T, "digits of the time", len(m.Headers["outbox-enqueued-us"]), 16)
+
+	c.failures.Clear()
+	c.write("events", "replay", "--consumer", "mail", "--all", "--again")
+	c.drain()
+	equal(c.T, "effects of mail", c.applied("mail"), "[2]")
+}
+
+// testDeadOriginal has an original with a generated id, which has no time of enqueueing.
+func (c *correcting[Tx]) testDeadOriginal() {
+	id := uuid.Must(uuid.NewV7())
+	c.fail(errRefused, "1")
+	c.fail(errForGood, "2")
+	c.send(id, "1", 0)
+	c.drain()
+	c.sendChosen(id, "2")
+	c.drain()
+	c.expectLetter("[]")
+	c.expectParked("2")
+}
+
+func TestOriginalThatCommitsLast(t *testing.T) {
+	t.Parallel()
+	for _, independent := range []bool{false, true} {
+		c := newOnPostgreSQL(t, independent)
+		c.fail(errForGood, "2")
+		slow := c.begin()
+		c.enqueue(slow, derivedNumber{N: 1, id: c.id})
+		quick := c.begin()
+		c.enqueue(quick, derivedNumber{N: 2, id: c.id})
+		c.commit(quick)
+		c.commit(slow)
+		equal(t, "effects of mail", c.applied("mail"), "[]")
+		c.expectParked("2")
+	}
+}
+
+// timed returns a message without a key that was enqueued at the given second of a day.
+func timed(id outbox.ID, payload string, second int) *outbox.Message {
+	at := time.Date(2020, 1, 1, 0, 0, second, 0, time.UTC)
+	return &outbox.Message{
+		ID: id, Type: "thing.happened", Version: 1, Topic: "things", Payload: []byte(payload),
+		CreatedAt: at, Headers: map[string]string{"outbox-enqueued-us": fmt.Sprint(at.UnixMicro())},
+	}
+}
+
+// storeWaiting stores messages as another replica does when their handler has failed.
+func (c *correcting[Tx]) storeWaiting(all ...*outbox.Message) {
+	var change inbox.ChangeHeldParams
+	for _, m := range all {
+		change.Add = append(change.Add,
+			inbox.DeadMessage{Message: *m, Consumer: "mail", Blocking: true, Replaying: true})
+	}
+	_, err := c.store.InTx(c.Context(), inbox.InTxParams[Tx]{Run: func(tx Tx) error {
+		_, err := c.store.ChangeHeld(c.Context(), tx, change)
+		return err
+	}})
+	must(c.T, err)
+}
+
+func (c *correcting[Tx]) expectOutcome(h inbox.Handler, m *outbox.Message, want inbox.Outcome) {
+	c.Helper()
+	outcome, err := h.Handle(c.Context(), m)
+	must(c.T, err)
+	equal(c.T, "outcome of "+string(m.Payload), outcome, want)
+}
+
+func (c *correcting[Tx]) testStoredCorrection() {
+	c.fail(errForGood, "2")
+	first, waiting := c.consumer("mail"), uuid.New()
+	c.expectOutcome(first, timed(c.id, "2", 2), inbox.OutcomeParked)
+	c.expectOutcome(first, timed(c.id, "1", 1), inbox.OutcomeParked)
+
+	c.storeWaiting(timed(waiting, "4", 2))
+	second := c.consumer("mail")
+	c.expectOutcome(second, timed(c.id, "1", 1), inbox.OutcomeParked)
+	c.expectOutcome(second, timed(waiting, "3", 1), inbox.OutcomeParked)
+	equal(c.T, "effects of mail", c.applied("mail"), "[]")
+
+	c.expectOutcome(second, timed(c.id, "5", 3), inbox.OutcomeApplied)
+	older := timed(waiting, "6", 1) // a release without the header may have enqueued it last
+	older.Headers = nil
+	c.expectOutcome(second, older, inbox.OutcomeApplied)
+}
+
+// testManyStored has more stored messages than an inbox remembers.
+func (c *correcting[Tx]) testManyStored() {
+	var all []*outbox.Message
+	for range 1001 {
+		all = append(all, timed(uuid.New(), "0", 0))
+	}
+	c.storeWaiting(append(all, timed(c.id, "2", 2))...)
+	mail := c.consumer("mail")
+	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeParked)
+	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
+	equal(c.T, "effects of mail", c.applied("mail"), "[3]")
+}
+
+// searchCounter counts the searches for particular dead messages, and can fail them.
+type searchCounter struct {
+	inbox.Store[pgx.Tx]
+	searches int
+	err      error
+}
+
+func (s *searchCounter) ListDeadMessages(
+	ctx context.Context, p inbox.ListDeadMessagesParams,
+) (inbox.ListDeadMessagesResult, error) {
+	if len(p.Filter.IDs) > 0 {
+		s.searches++
+		if s.err != nil {
+			return inbox.ListDeadMessagesResult{}, s.err
+		}
+	}
+	return s.Store.ListDeadMessages(ctx, p)
+}
+
+// One parked message must not cost a query for every event.
+func TestOnlyStoredIDsAreSearched(t *testing.T) {
+	t.Parallel()
+	c := newOnPostgreSQL(t, false)
+	c.fail(errForGood, "2")
+	c.expectOutcome(c.consumer("mail"), timed(c.id, "2", 2), inbox.OutcomeParked)
+	counter := &searchCounter{Store: c.store}
+	c.store = counter
+	mail := c.consumer("mail")
+	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
+	equal(t, "searches", counter.searches, 0)
+	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeParked)
+	equal(t, "searches", counter.searches, 1)
+
+	counter.err = errRefused
+	_, err := mail.Handle(t.Context(), timed(c.id, "1", 1))
+	equal(t, "a failed search leaves the message with the broker", err != nil, true)
+	equal(t, "effects of mail", c.applied("mail"), "[3]")
+}
