@@ -29,14 +29,6 @@ func corrects(d, row *DeadMessage) bool {
 		!isEarlier(d, row)
 }
 
-// supersedes reports whether row is certain to be a correction of d, so that d can be dropped. An
-// earlier time alone is not enough: see relayed.HasComparableTime.
-func supersedes(row, d *DeadMessage) bool {
-	isCertain := relayed.WasDelayed(&d.Message) ||
-		relayed.IsTimed(&row.Message) && relayed.HasComparableTime(&d.Message)
-	return isCertain && row.ReplayID == uuid.Nil && corrects(row, d) && isEarlier(d, row)
-}
-
 // isEarlier reports whether d was enqueued before row. Databases keep times to the microsecond.
 func isEarlier(d, row *DeadMessage) bool {
 	limit := relayed.EnqueuedAt(&row.Message).Add(-time.Microsecond)
@@ -70,7 +62,7 @@ func (i *Inbox[Tx]) findCorrected(
 		d := &all[n]
 		for _, row := range rows[d.ID] {
 			switch {
-			case d.ReplayID != uuid.Nil && supersedes(row, d):
+			case d.ReplayID != uuid.Nil && row.Number != 0 && supersedes(row, d):
 				return n, replaced, nil // its delivery drops it, whereas a row of its own would run
 			case d.ReplayID != uuid.Nil, !corrects(d, row): // for replays, see withOwnRow
 			case row.Waiting(), row.Blocking && !d.Blocking, row.Number == 0:

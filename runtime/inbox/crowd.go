@@ -109,6 +109,13 @@ func (i *Inbox[Tx]) inTurn(
 	return err
 }
 
+// wait counts a delivery as waiting for a connection, until it calls done.
+func (c *crowd) wait(ctx context.Context) (done func()) {
+	o := &occupant{ctx: ctx, queue: &c.deliveries}
+	c.enter(o) // which refuses only a known event
+	return func() { c.leave(o, false) }
+}
+
 // takeSlot is take for a stored message, whose wait may cancel slow handlers.
 func (i *Inbox[Tx]) takeSlot(ctx context.Context, slots chan struct{}) bool {
 	i.crowd.blocked.Add(1)

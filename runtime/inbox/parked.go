@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -21,8 +20,8 @@ var (
 //
 //   - A shared delivery that the consumer has parked is a duplicate, unless an operator has
 //     republished the message for this consumer.
-//   - An original counts as parked if its correction is dead or waiting. Applying it would make
-//     the correction a duplicate.
+//   - An original is a duplicate if its correction is dead or waiting. For a message that follows
+//     others in a run, withoutSuperseded makes that search.
 //   - A blocked message fails if a command has reserved its key, because the command may be about
 //     to discard the message.
 //
@@ -30,28 +29,31 @@ var (
 // marks a blocked message as a redelivery, because it may have crashed the process, and a relay
 // forgets its attempts when it retries early.
 func (i *Inbox[Tx]) checkRepeat(
-	ctx context.Context, m *outbox.Message,
+	ctx context.Context, m *outbox.Message, p *place,
 ) (_ context.Context, _ Outcome, isSettled bool, _ error) {
 	info := delivery.From(ctx)
 	staysParked := m.OnlyFor == "" && info.Shared
 	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
 		!i.isStored(ctx)
-	mayBeCorrected := relayed.HasComparableTime(m) && !i.isStored(ctx)
+	mayBeCorrected := i.mayBeSuperseded(ctx, m) && !p.follows()
 	if !staysParked && !mayBeBlocked && !mayBeCorrected {
 		return ctx, OutcomeFailed, false, nil
 	}
-	view := i.viewDead(ctx)
-	if !view.isPartial && !view.ids[m.ID] && !(view.hasDead && (staysParked || mayBeBlocked)) {
+	view := i.viewDead(ctx, m)
+	mayBeDead := (staysParked || mayBeBlocked) && (view.hasDead || view.isPartial)
+	if !mayBeDead && !(mayBeCorrected && view.mayCorrect(m)) {
 		return ctx, OutcomeFailed, false, nil
 	}
-	switch row, isSuperseded, ok := i.findRepeated(ctx, m); {
+	rows, ok := searchJointly(ctx, &i.crowd, &i.dead.rows, m.ID, i.findStored)
+	switch row := findRepeated(m, rows); {
 	case !ok && mayBeCorrected && view.ids[m.ID]:
 		return ctx, OutcomeFailed, true, i.failure(m, false, errUncompared)
-	case row != nil && !row.Blocking && staysParked:
+	case mayBeCorrected && isSuperseded(m, rows):
+		i.reportSuperseded(ctx, m)
 		return ctx, OutcomeDuplicate, true, nil
-	case isSuperseded && mayBeCorrected:
-		return ctx, OutcomeParked, true, nil
 	case row == nil:
+	case !row.Blocking && staysParked:
+		return ctx, OutcomeDuplicate, true, nil
 	case row.Blocking && mayBeBlocked && i.isReserved(ctx, row):
 		return ctx, OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
 	case row.Blocking && mayBeBlocked:
@@ -62,19 +64,13 @@ func (i *Inbox[Tx]) checkRepeat(
 
 // findRepeated returns the dead message that m repeats or that corrects m, or nil. It is a separate
 // function, because its large frame would grow every delivery's stack.
-func (i *Inbox[Tx]) findRepeated(
-	ctx context.Context, m *outbox.Message,
-) (_ *DeadMessage, isSuperseded, ok bool) {
-	rows, ok := i.findStored(ctx, m.ID)
+func findRepeated(m *outbox.Message, rows []DeadMessage) *DeadMessage {
 	offered := DeadMessage{Message: *m}
-	for _, row := range rows {
-		if row.Version != m.Version {
-			continue
-		}
-		isSuperseded = supersedes(&row, &offered)
-		if !row.Waiting() && row.RecordID() == m.RecordID() && !corrects(&offered, &row) {
-			return &row, isSuperseded, ok
+	for n, row := range rows {
+		if row.Version == m.Version && row.RecordID() == m.RecordID() && !row.Waiting() &&
+			!corrects(&offered, &row) {
+			return &rows[n]
 		}
 	}
-	return nil, isSuperseded, ok
+	return nil
 }

@@ -15,6 +15,8 @@ type member struct {
 	pass     pass
 	run      *run
 	previous *member // in the run
+	// isDeferred makes the member wait until it is offered again, as the first of a run.
+	isDeferred bool
 	// outcome stays OutcomeFailed while the member is pending. OutcomeParked means that the
 	// handler committed the transaction, and err is then the transaction's error.
 	outcome Outcome
@@ -50,7 +52,8 @@ func (i *Inbox[Tx]) handleInSet(
 		return i.parkCommitted(ctx, m, i.failure(m, true, d.err))
 	case d.outcome != OutcomeFailed:
 		return d.outcome, nil
-	case d.run.retried:
+	case d.run.retried, d.isDeferred:
+		d.run.retried = true
 		return OutcomeFailed, i.failure(m, false, errHeldBack)
 	}
 	d.run.retried = true
@@ -68,7 +71,7 @@ func (i *Inbox[Tx]) handleInSet(
 // those pending that must be handled singly, and their successors. It calls release if it is slow.
 func (i *Inbox[Tx]) applySet(members []*member, release func()) {
 	defer time.AfterFunc(minPatience, release).Stop()
-	i.applyPart(members, time.Now())
+	i.applyPart(i.withoutSuperseded(members), time.Now())
 }
 
 // applyPart is applySet for a part of a set that began at the given time. If the parts fail slowly,

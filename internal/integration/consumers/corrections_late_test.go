@@ -3,12 +3,14 @@ package consumers_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -47,6 +49,13 @@ func (c *correcting[Tx]) testResentOriginal() {
 	m := c.expectParked("2")
 	equal(c.T, "own header", m.Headers["a"], "b")
 	equal(c.T, "digits of the time", len(m.Headers["outbox-enqueued-us"]), 16)
+
+	c.operate("events", "replay", "--consumer", "mail", "--all", "--again",
+		"--write", "--reason", "too early")
+	c.drain()
+	c.write("events", "replay", "--consumer", "mail", "--all")
+	c.drain()
+	equal(c.T, "effects after the correction failed again", c.applied("mail"), "[]")
 
 	c.failures.Clear()
 	c.write("events", "replay", "--consumer", "mail", "--all", "--again")
@@ -117,12 +126,12 @@ func (c *correcting[Tx]) testStoredCorrection() {
 	c.fail(errForGood, "2")
 	first, waiting := c.consumer("mail"), uuid.New()
 	c.expectOutcome(first, timed(c.id, "2", 2), inbox.OutcomeParked)
-	c.expectOutcome(first, timed(c.id, "1", 1), inbox.OutcomeParked)
+	c.expectOutcome(first, timed(c.id, "1", 1), inbox.OutcomeDuplicate)
 
 	c.storeWaiting(timed(waiting, "4", 2))
 	second := c.consumer("mail")
-	c.expectOutcome(second, timed(c.id, "1", 1), inbox.OutcomeParked)
-	c.expectOutcome(second, timed(waiting, "3", 1), inbox.OutcomeParked)
+	c.expectOutcome(second, timed(c.id, "1", 1), inbox.OutcomeDuplicate)
+	c.expectOutcome(second, timed(waiting, "3", 1), inbox.OutcomeDuplicate)
 	equal(c.T, "effects of mail", c.applied("mail"), "[]")
 
 	c.expectOutcome(second, timed(c.id, "5", 3), inbox.OutcomeApplied)
@@ -131,23 +140,52 @@ func (c *correcting[Tx]) testStoredCorrection() {
 	c.expectOutcome(second, older, inbox.OutcomeApplied)
 }
 
-// testManyStored has more stored messages than an inbox remembers.
-func (c *correcting[Tx]) testManyStored() {
+// storeMany stores the correction 2 after more messages than an inbox remembers.
+func (c *correcting[Tx]) storeMany() {
 	var all []*outbox.Message
 	for range 1001 {
 		all = append(all, timed(uuid.New(), "0", 0))
 	}
 	c.storeWaiting(append(all, timed(c.id, "2", 2))...)
+}
+
+func (c *correcting[Tx]) testManyStored() {
+	c.storeMany()
 	mail := c.consumer("mail")
-	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeParked)
+	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeDuplicate)
 	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
 	equal(c.T, "effects of mail", c.applied("mail"), "[3]")
+}
+
+// Events with generated ids need no search, however many untimed messages are stored.
+func TestOnlyTimedMessagesCauseSearches(t *testing.T) {
+	t.Parallel()
+	c := newOnPostgreSQL(t, false)
+	untimed := func(payload string) *outbox.Message {
+		m := timed(uuid.Must(uuid.NewV7()), payload, 1)
+		m.Headers = nil
+		return m
+	}
+	var all []*outbox.Message
+	for range 1500 {
+		all = append(all, untimed("0"))
+	}
+	c.storeWaiting(all...)
+	counter := &searchCounter{Store: c.store}
+	c.store = counter
+	c.expectOutcome(c.consumer("mail"), untimed("3"), inbox.OutcomeApplied)
+	equal(t, "searches", counter.searches, 0)
+
+	original := untimed("1")
+	c.storeWaiting(timed(original.ID, "2", 2))
+	c.expectOutcome(c.consumer("mail"), original, inbox.OutcomeDuplicate)
 }
 
 // searchCounter counts the searches for particular dead messages, and can fail them.
 type searchCounter struct {
 	inbox.Store[pgx.Tx]
 	searches int
+	listed   int // messages, by any call
 	err      error
 }
 
@@ -160,7 +198,9 @@ func (s *searchCounter) ListDeadMessages(
 			return inbox.ListDeadMessagesResult{}, s.err
 		}
 	}
-	return s.Store.ListDeadMessages(ctx, p)
+	r, err := s.Store.ListDeadMessages(ctx, p)
+	s.listed += len(r.Messages)
+	return r, err
 }
 
 // One parked message must not cost a query for every event.
@@ -174,11 +214,71 @@ func TestOnlyStoredIDsAreSearched(t *testing.T) {
 	mail := c.consumer("mail")
 	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
 	equal(t, "searches", counter.searches, 0)
-	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeParked)
+	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeDuplicate)
 	equal(t, "searches", counter.searches, 1)
 
 	counter.err = errRefused
 	_, err := mail.Handle(t.Context(), timed(c.id, "1", 1))
 	equal(t, "a failed search leaves the message with the broker", err != nil, true)
 	equal(t, "effects of mail", c.applied("mail"), "[3]")
+}
+
+// The first message of a run has its own search, and the others share one.
+func TestSetSearchesOnceForItsOriginals(t *testing.T) {
+	t.Parallel()
+	c := newOnPostgreSQL(t, false)
+	c.storeMany()
+	var handled []string
+	route := func(ctx context.Context, _ pgx.Tx, m *outbox.Message) error {
+		return inbox.JoinSet(ctx, m, string(m.Payload),
+			func(_ context.Context, all []inbox.Delivered[string]) error {
+				for _, d := range all {
+					handled = append(handled, d.Event)
+				}
+				return nil
+			})
+	}
+	counter := &searchCounter{Store: c.store}
+	mail := inbox.New("mail", inbox.Store[pgx.Tx](counter),
+		map[string]inbox.Route[pgx.Tx]{"thing.happened@1": route}).Configure(inbox.Config{Set: 10})
+	var attempts []func(context.Context) (inbox.Outcome, error)
+	for _, payload := range []string{"3", "4", "5", "1", "6", "7"} {
+		m := timed(uuid.New(), payload, 1)
+		m.Key = "k"
+		if payload == "1" {
+			m.ID = c.id
+		}
+		attempts = append(attempts,
+			func(ctx context.Context) (inbox.Outcome, error) { return mail.Handle(ctx, m) })
+	}
+	offer := func() {
+		for _, r := range inbox.HandleRun(t.Context(), slices.Values(attempts)) {
+			must(t, r.Err)
+			attempts = attempts[1:]
+		}
+	}
+	offer()
+	equal(t, "searches", counter.searches, 2)
+	equal(t, "handled before the original", handled, []string{"3", "4", "5"})
+	offer()
+	offer()
+	equal(t, "handled", handled, []string{"3", "4", "5", "6", "7"})
+}
+
+// A replica that has already read the dead inbox learns of another replica's correction.
+func TestReplicaLearnsOfACorrection(t *testing.T) {
+	t.Parallel()
+	c := newOnPostgreSQL(t, false)
+	c.fail(errForGood, "2")
+	counter := &searchCounter{Store: c.store}
+	other := c.consumer("mail")
+	c.store = counter
+	mail := c.consumer("mail")
+	c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
+	c.expectOutcome(other, timed(c.id, "2", 2), inbox.OutcomeParked)
+	eventually.True(t, "the replica reads the dead inbox again", func() bool {
+		c.expectOutcome(mail, timed(uuid.New(), "3", 1), inbox.OutcomeApplied)
+		return counter.listed > 0
+	})
+	c.expectOutcome(mail, timed(c.id, "1", 1), inbox.OutcomeDuplicate)
 }
