@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/labstack/echo/v4 v4.1.16
-	github.com/outboxgen/outboxgen v0.0.0-20261231135039-461a560a9dce
+	github.com/outboxgen/outboxgen v0.0.0-20261231171859-a951c2488e2b
 )
 
 require (

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231135039-461a560a9dce
+	github.com/outboxgen/outboxgen v0.0.0-20261231171859-a951c2488e2b
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231135039-461a560a9dce
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231171859-a951c2488e2b
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
