@@ -140,6 +140,38 @@ func (c *correcting[Tx]) testStoredCorrection() {
 	c.expectOutcome(second, older, inbox.OutcomeApplied)
 }
 
+// testResentOriginalFollows has an original from events replay --again behind a failing message.
+// It must stay with the broker, because it would be applied if it waited in a row of its own.
+func (c *correcting[Tx]) testResentOriginalFollows() {
+	correction, failing := timed(c.id, "2", 2), timed(uuid.New(), "3", 3)
+	original := timed(c.id, "1", 1)
+	original.OnlyFor, original.ReplayID = "mail", uuid.New()
+	correction.Key, failing.Key, original.Key = "k", "k", "k"
+	c.fail(errForGood, "2")
+	c.fail(errRefused, "3")
+	mail := c.consumer("mail")
+	retrier := inbox.NewRetrier(mail, inbox.RetryConfig{Attempt: func(
+		ctx context.Context, m *outbox.Message, _ int,
+	) (inbox.Outcome, time.Duration, error) {
+		outcome, err := mail.Handle(ctx, m)
+		return outcome, 0, err
+	}})
+	c.expectOutcome(mail, correction, inbox.OutcomeParked)
+	_, cause := mail.Handle(c.Context(), failing)
+	stored, err := retrier.Store(c.Context(), failing, cause, 0, original)
+	must(c.T, err)
+	equal(c.T, "stored messages", stored, 1)
+
+	c.failures.Clear()
+	eventually.True(c, "the key resumes", func() bool {
+		must(c.T, retrier.RunOnce(c.Context()))
+		return len(c.applied("mail")) > 0
+	})
+	c.expectOutcome(mail, original, inbox.OutcomeDuplicate)
+	equal(c.T, "effects of mail", c.applied("mail"), "[3]")
+	c.expectParked("2")
+}
+
 // storeMany stores the correction 2 after more messages than an inbox remembers.
 func (c *correcting[Tx]) storeMany() {
 	var all []*outbox.Message

@@ -65,6 +65,7 @@ func testCorrectionsOn[Tx any](t *testing.T, e engine[Tx], named func(string) st
 		run(name+" as a copy", true, test)
 	}
 	run("original meets stored correction", false, (*correcting[Tx]).testStoredCorrection)
+	run("resent original behind a failure", false, (*correcting[Tx]).testResentOriginalFollows)
 	run("original among many messages", false, (*correcting[Tx]).testManyStored)
 	run("dead copy keeps its correction", true, (*correcting[Tx]).testCorrectedCopy)
 	run("copies keep the outbox's order", true, (*correcting[Tx]).testEarlyTransaction)
