@@ -119,6 +119,14 @@ func selects(command string, e *event) bool {
 	return len(e.rows) > 0
 }
 
+// selectsOnlyCopies reports whether a discard selects the copies that events replay --again has
+// made of an event, and leaves the event itself listed.
+func selectsOnlyCopies(command string, e *event) bool {
+	own := slices.DeleteFunc(slices.Clone(e.rows),
+		func(row inbox.DeadMessage) bool { return row.RecordID() != e.published })
+	return len(own) > 0 && !selects(command, &event{rows: own})
+}
+
 // command runs an operator command on the step's key, or on all keys, and checks the result.
 func (w *world) command(s step) {
 	is := func(name string) bool { return strings.HasPrefix(s.Do, name) }
@@ -169,7 +177,9 @@ func (w *world) command(s step) {
 	// A command holds the key until it ends, so a slow one is no chance to apply what it selected.
 	if is("inbox discard") && w.simulated && s.Commit == 0 {
 		for _, e := range selected {
-			e.ban = &ban{command: line, from: began.Add(time.Second)}
+			if !selectsOnlyCopies(s.Do, e) {
+				e.ban = &ban{command: line, from: began.Add(time.Second)}
+			}
 		}
 	}
 	w.mu.Unlock()
