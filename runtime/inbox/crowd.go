@@ -39,13 +39,11 @@ type crowd struct {
 	consumer    string
 	cancelAfter time.Duration // see Config.CancelSlowAfter
 
-	blocked atomic.Int32 // stored messages that wait for a semaphore
-	passed  atomic.Bool  // one has got its semaphore since the last review
-
 	mu         sync.Mutex
 	occupants  []*occupant
 	deliveries startQueue
 	retries    startQueue // they have a smaller share, and so can wait while deliveries flow
+	replays    startQueue // at the replayWindow; once they have passed it, they count as retries
 	timer      *time.Timer
 
 	warnedAt time.Time
@@ -57,19 +55,34 @@ type crowd struct {
 
 // startQueue records whether one kind of message gets to start.
 type startQueue struct {
+	blocked atomic.Int32 // messages that wait for a semaphore
+	passed  atomic.Bool  // one has got its semaphore since the last review
+
 	movedAt time.Time // when one last started
 	stuckAt time.Time // since when messages have waited while none started; zero if none waits
 }
 
+// take waits for a semaphore, and lets the crowd see that wait. It reports false if ctx ends first.
+func (q *startQueue) take(ctx context.Context, slots chan struct{}) bool {
+	q.blocked.Add(1)
+	defer q.blocked.Add(-1)
+	if !take(ctx, slots) {
+		return false
+	}
+	q.passed.Store(true)
+	return true
+}
+
 // occupant is a transaction for handlers. It waits for a connection until began is set.
 type occupant struct {
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	event   chance // the first, or zero for several keys
-	queue   *startQueue
-	index   int
-	wasSlow bool
-	began   time.Time
+	ctx      context.Context
+	cancel   context.CancelCauseFunc
+	event    chance // the first, or zero for several keys
+	queue    *startQueue
+	index    int
+	isReplay bool
+	wasSlow  bool
+	began    time.Time
 }
 
 func (o *occupant) hasRun(d time.Duration) bool {
@@ -82,8 +95,8 @@ func (i *Inbox[Tx]) inTurn(
 	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
 ) (err error) {
 	o := &occupant{ctx: ctx, event: event, queue: &i.crowd.deliveries}
-	if i.isStored(ctx) {
-		o.queue = &i.crowd.retries
+	if p := i.ownPass(ctx); p.row != nil {
+		o.queue, o.isReplay = &i.crowd.retries, p.isReplay
 	}
 	if i.crowd.cancelAfter > 0 {
 		o.ctx, o.cancel = context.WithCancelCause(ctx)
@@ -114,14 +127,6 @@ func (c *crowd) wait(ctx context.Context) (done func()) {
 	o := &occupant{ctx: ctx, queue: &c.deliveries}
 	c.enter(o) // which refuses only a known event
 	return func() { c.leave(o, false) }
-}
-
-// takeSlot is take for a stored message, whose wait may cancel slow handlers.
-func (i *Inbox[Tx]) takeSlot(ctx context.Context, slots chan struct{}) bool {
-	i.crowd.blocked.Add(1)
-	defer i.crowd.blocked.Add(-1)
-	defer i.crowd.passed.Store(true)
-	return take(ctx, slots)
 }
 
 // patience returns the time from which a handler counts as slow.
@@ -183,33 +188,48 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	}
 }
 
-// review makes room if deliveries or retries have been waiting for long.
+// review makes room if deliveries, retries or replays have been waiting for long.
 func (c *crowd) review() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	passed := c.passed.Swap(false)
-	waits := map[*startQueue]bool{&c.retries: c.blocked.Load() > 0 && !passed}
+	waits := map[*startQueue]bool{}
+	for _, q := range c.queues() {
+		passed := q.passed.Swap(false)
+		waits[q] = q.blocked.Load() > 0 && !passed
+	}
 	for _, o := range c.occupants {
 		waits[o.queue] = waits[o.queue] || o.began.IsZero()
 		if others := delivery.From(o.ctx).Others; others != nil && !waits[&c.deliveries] {
 			waits[&c.deliveries] = others.AreWaiting()
 		}
 	}
-	for _, q := range []*startQueue{&c.deliveries, &c.retries} {
+	for _, q := range c.queues() {
 		switch {
 		case !waits[q]:
 			q.stuckAt = time.Time{}
 		case q.stuckAt.IsZero():
 			q.stuckAt = time.Now()
 		case time.Since(q.stuckAt) >= c.patience():
+			q.stuckAt = time.Time{}
 			c.makeRoom(q)
-			c.deliveries.stuckAt, c.retries.stuckAt = time.Time{}, time.Time{}
 		}
 	}
 	if len(c.occupants) > 0 {
 		c.timer.Reset(crowdReview)
 	} else {
-		c.timer, c.deliveries.stuckAt, c.retries.stuckAt = nil, time.Time{}, time.Time{}
+		c.timer = nil
+		c.restartWaits()
+	}
+}
+
+func (c *crowd) queues() []*startQueue {
+	return []*startQueue{&c.deliveries, &c.retries, &c.replays}
+}
+
+// restartWaits forgets how long messages have waited. The caller holds mu.
+func (c *crowd) restartWaits() {
+	for _, q := range c.queues() {
+		q.stuckAt = time.Time{}
 	}
 }
 
@@ -222,6 +242,9 @@ func (c *crowd) makeRoom(q *startQueue) {
 	own := slices.DeleteFunc(slices.Clone(slow), func(o *occupant) bool { return o.queue != q })
 	if q == &c.retries && (len(own) >= 2 || time.Since(c.deliveries.movedAt) < c.patience()) {
 		slow = own
+	}
+	if q == &c.replays {
+		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return !o.isReplay })
 	}
 	if len(slow) < 2 {
 		return
@@ -236,6 +259,7 @@ func (c *crowd) makeRoom(q *startQueue) {
 	for _, o := range slow[len(slow)-n:] {
 		o.cancel(errCrowded)
 	}
+	c.restartWaits() // the room may be enough for the other queues too
 }
 
 // warn advises the setting that would make room. The caller holds mu.

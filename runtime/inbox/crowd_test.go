@@ -172,11 +172,39 @@ func TestCrowdReadmitsACancelledEventBesideNewSlowOnes(t *testing.T) {
 func TestCrowdCancelsNothingWhileRetriesGetTheirSlots(t *testing.T) {
 	withCrowd(t, func(c *testCrowd) {
 		all := c.hang(&c.retries, 4)
-		c.blocked.Add(1)
+		c.retries.blocked.Add(1)
 		for range 100 {
-			c.passed.Store(true)
+			c.retries.passed.Store(true)
 			c.wantCancelled(crowdReview/2, all)
 		}
+		c.wantCancelled(cancelAfter+3*crowdReview, all, 2, 3)
+	})
+}
+
+func TestCrowdCancelsOnlyReplaysForAReplayWhileRetriesFlow(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all := slices.Concat(c.hang(&c.retries, 6), c.hang(&c.deliveries, 2))
+		c.mu.Lock()
+		for _, o := range all[:4] {
+			o.isReplay = true
+		}
+		c.mu.Unlock()
+		go c.replays.take(c.Context(), nil)
+		for range cancelAfter/time.Second + 3 {
+			c.retries.take(c.Context(), make(chan struct{}, 1))
+			c.finish(c.hang(&c.retries, 1)[0])
+			time.Sleep(time.Second)
+		}
+		c.wantCancelled(0, all, 2, 3)
+	})
+}
+
+func TestReplayThatCannotGetRoomDoesNotHideWaitingDeliveries(t *testing.T) {
+	withCrowd(t, func(c *testCrowd) {
+		all := c.hang(&c.deliveries, 4)
+		go c.replays.take(c.Context(), nil)
+		c.wantCancelled(cancelAfter/2, all)
+		c.wait(&c.deliveries)
 		c.wantCancelled(cancelAfter+3*crowdReview, all, 2, 3)
 	})
 }

@@ -84,7 +84,7 @@ func TestOnlyGroupsOfSeveralCallsAreSpaced(t *testing.T) {
 func TestKeyThatWasTakenInAdvanceGivesUpWithoutLosingAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := make(chan struct{}, 1)
-		window := newReplayWindow(1, slots)
+		window := newReplayWindow(new(crowd), slots)
 		p := &permit{enter: window.enter, leave: window.leave}
 		slots <- struct{}{}
 		if p.acquireSoon(t.Context()) {

@@ -91,7 +91,7 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 		return nil
 	}
 	for _, slots := range t.slots {
-		if slots != nil && i.takeSlot(ctx, slots) {
+		if slots != nil && i.crowd.retries.take(ctx, slots) {
 			defer func() { <-slots }()
 		}
 	}

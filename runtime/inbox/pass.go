@@ -31,19 +31,24 @@ func (i *Inbox[Tx]) passingHold(ctx context.Context, m *outbox.Message) context.
 	return pass{consumer: i.consumer, event: m.ID}.in(ctx)
 }
 
-// passOf returns m's pass, or the zero value. A handler may give its context to another inbox.
+// ownPass returns ctx's pass, or the zero value. A handler may give its context to another inbox.
+func (i *Inbox[Tx]) ownPass(ctx context.Context) pass {
+	if p, _ := delivery.From(ctx).Pass.(pass); p.consumer == i.consumer {
+		return p
+	}
+	return pass{}
+}
+
+// passOf returns m's pass, or the zero value.
 func (i *Inbox[Tx]) passOf(ctx context.Context, m *outbox.Message) pass {
-	if p, _ := delivery.From(ctx).Pass.(pass); p.consumer == i.consumer && p.event == m.ID {
+	if p := i.ownPass(ctx); p.event == m.ID {
 		return p
 	}
 	return pass{}
 }
 
 // isStored reports whether the message comes from the database, so that the broker has no copy.
-func (i *Inbox[Tx]) isStored(ctx context.Context) bool {
-	p, _ := delivery.From(ctx).Pass.(pass)
-	return p.consumer == i.consumer && p.row != nil
-}
+func (i *Inbox[Tx]) isStored(ctx context.Context) bool { return i.ownPass(ctx).row != nil }
 
 var errRowChanged = evicting(
 	errors.New("a command or another process has changed the stored message"))

@@ -10,8 +10,10 @@ import (
 
 // replayWindow limits how many keys are replayed at a time. An operator may replay many messages
 // whose handlers still hang, and those must not take the slots that waiting messages need. The
-// window therefore starts small, grows with each success, and shrinks after a slow failure.
+// window therefore starts at half of the slots, grows with each success, and shrinks after a slow
+// failure. If hanging replays fill it, the crowd makes room as it does for deliveries.
 type replayWindow struct {
+	crowd  *crowd
 	slots  chan struct{} // of the Retrier; a key needs one of these and a place
 	places chan struct{}
 	spare  int // how many places are withheld while the window is at its smallest
@@ -21,9 +23,9 @@ type replayWindow struct {
 	wanted   int // how many places should be withheld
 }
 
-func newReplayWindow(least int, slots chan struct{}) *replayWindow {
-	w := &replayWindow{slots: slots, places: make(chan struct{}, max(least, cap(slots)-1))}
-	w.spare = cap(w.places) - least
+func newReplayWindow(c *crowd, slots chan struct{}) *replayWindow {
+	w := &replayWindow{crowd: c, slots: slots, places: make(chan struct{}, max(1, cap(slots)-1))}
+	w.spare = cap(w.places) - (cap(slots)+1)/2
 	w.withheld, w.wanted = w.spare, w.spare
 	for range w.spare {
 		w.places <- struct{}{}
@@ -33,10 +35,10 @@ func newReplayWindow(least int, slots chan struct{}) *replayWindow {
 
 // enter reports false if ctx ends first.
 func (w *replayWindow) enter(ctx context.Context) bool {
-	if !take(ctx, w.places) {
+	if !w.crowd.replays.take(ctx, w.places) {
 		return false
 	}
-	if !take(ctx, w.slots) {
+	if !w.crowd.retries.take(ctx, w.slots) {
 		w.freePlace()
 		return false
 	}

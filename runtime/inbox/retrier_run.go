@@ -28,10 +28,11 @@ func (r *Retrier) Run(ctx context.Context) {
 	slots := make(chan struct{}, r.config.Concurrency)
 	slowSlots := make(chan struct{}, max(1, cap(slots)/3))
 	var ahead lookahead
-	enter := func(ctx context.Context) bool { return r.inbox.takeSlot(ctx, slots) }
+	crowd := r.inbox.crowdState()
+	enter := func(ctx context.Context) bool { return crowd.retries.take(ctx, slots) }
 	leave := func() { <-slots }
 	if r.config.Replay != nil {
-		running.Go(func() { r.runReplays(ctx, newReplayWindow(cap(slowSlots), slots)) })
+		running.Go(func() { r.runReplays(ctx, newReplayWindow(crowd, slots)) })
 	}
 	for ctx.Err() == nil {
 		limit := duePage + cap(slots) + maxLookahead + r.slow.count()
