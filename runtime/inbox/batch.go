@@ -37,7 +37,7 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	d := i.batches.enter(ctx, m)
 	now, ok := i.batches.await(d)
 	if !ok {
-		return OutcomeFailed, i.failure(m, false, ctx.Err())
+		return i.failShared(ctx, m, i.failure(m, false, ctx.Err()))
 	}
 	switch len(now.batch) {
 	case 0:
@@ -53,7 +53,7 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 		return OutcomeApplied, nil
 	}
 	if now.failed != nil {
-		return i.fail(ctx, m, now.failed)
+		return i.failShared(ctx, m, now.failed)
 	}
 	outcome, failed := i.apply(ctx, m, i.call)
 	if failed == nil {
@@ -63,7 +63,7 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	if now.wasSlow && !failed.Called && ctx.Err() == context.DeadlineExceeded {
 		failed.Called, failed.Err = true, fmt.Errorf("%w: %w", errShortOfTime, failed.Err)
 	}
-	return i.fail(ctx, m, failed)
+	return i.failShared(ctx, m, failed)
 }
 
 // errShortOfTime marks a timeout that costs no attempt.
@@ -180,13 +180,8 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*batchMember, turns []ticket, giveUp 
 	return nil
 }
 
-func (i *Inbox[Tx]) isBatched(m *outbox.Message) bool {
-	return i.batches != nil && i.batchRefusal() == nil && i.canShare(m)
-}
-
-// canShare reports whether m may share a transaction. An event that needs two claims may not.
-func (i *Inbox[Tx]) canShare(m *outbox.Message) bool {
-	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !hasFormerID(m)
+func (i *Inbox[Tx]) fitsBatch(ctx context.Context, m *outbox.Message) bool {
+	return i.batches != nil && i.batchRefusal() == nil && i.mayJoin(ctx, m)
 }
 
 // batchRefusal returns the reason why Config.Batch or Config.Set has no effect, or nil.

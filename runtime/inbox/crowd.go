@@ -129,6 +129,13 @@ func (c *crowd) wait(ctx context.Context) (done func()) {
 	return func() { c.leave(o, false) }
 }
 
+// hasStartedSince reports whether a transaction for handlers has got a connection since t.
+func (c *crowd) hasStartedSince(t time.Time) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.deliveries.movedAt.After(t) || c.retries.movedAt.After(t)
+}
+
 // patience returns the time from which a handler counts as slow.
 func (c *crowd) patience() time.Duration { return cmp.Or(c.cancelAfter, warnAfter) }
 

@@ -5,15 +5,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 const (
-	maxSets       = 2 // running at a time, for each inbox
-	gatherTime    = time.Millisecond
-	loneTime      = 50 * time.Millisecond // for which a lone message counts as a running set
-	maxRestricted = 10_000
+	maxSets    = 2 // running at a time, for each inbox
+	gatherTime = time.Millisecond
+	loneTime   = 50 * time.Millisecond // for which a lone message counts as a running set
 )
 
 // sets gathers runs into sets. A set contains one type of message, so it needs one handler call.
@@ -22,27 +19,14 @@ type sets struct {
 	apply    func(members []*member, release func())
 	refused  atomic.Pointer[error] // why the store does not support sets
 	patience patience
+	*restrictions
 
 	mu        sync.Mutex
 	waiting   []*run
 	queued    int // messages in waiting
 	running   int
-	gathering bool               // one of the running sets has not taken its runs yet
-	crowded   bool               // the last set had several runs
-	company   map[chance]company // of the events that have delayed others
-}
-
-// chance identifies an event until an operator replays it, which lets it join sets again.
-type chance struct {
-	event   outbox.ID
-	replays int32
-}
-
-func chanceOf(m *outbox.Message, p pass) chance {
-	if p.isReplay {
-		return chance{m.ID, p.row.Replays}
-	}
-	return chance{event: m.ID}
+	gathering bool // one of the running sets has not taken its runs yet
+	crowded   bool // the last set had several runs
 }
 
 // decide returns once r has been in a set, or its first delivery has ended before that.
@@ -132,35 +116,4 @@ func (s *sets) take() (runs []*run, members []*member) {
 	s.queued, s.gathering, s.crowded = s.queued-len(members), false, len(runs) > 1
 	s.startNext()
 	return runs, members
-}
-
-// company says with which others an event may share a set.
-type company int
-
-const (
-	anyKey company = iota
-	ownKey         // it was in a set of several keys that was too slow
-	nobody         // it failed alone, or was in a set that timed out
-)
-
-// restrict keeps an event away from others, which it would probably delay again.
-func (s *sets) restrict(event chance, to company) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.company == nil || len(s.company) >= maxRestricted {
-		s.company = map[chance]company{}
-	}
-	s.company[event] = to
-}
-
-func (s *sets) restrictAll(members []*member, to company) {
-	for _, d := range members {
-		s.restrict(chanceOf(d.message, d.pass), to)
-	}
-}
-
-func (s *sets) companyOf(event chance) company {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.company[event]
 }

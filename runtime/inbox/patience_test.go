@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -85,6 +86,37 @@ func TestSlowKeysGiveUpTheirBatchesAndSets(t *testing.T) {
 			if got, want := s.applied.Load(), 11*(round+1); got != want {
 				s.t.Errorf("round %d: %d quick events were applied, want %d", round, got, want)
 			}
+		}
+	})
+}
+
+func TestShortTimeoutCostsAHealthyMessageAtMostOneDelivery(t *testing.T) {
+	work := func(key string) time.Duration {
+		return map[string]time.Duration{"slow": time.Hour, "quick": time.Millisecond}[key]
+	}
+	eachSharing(t, work, func(s *sharing) {
+		handle := func(m *outbox.Message) error {
+			ctx, cancel := context.WithTimeout(s.t.Context(), 2*time.Second)
+			defer cancel()
+			_, err := s.Handle(ctx, m)
+			return err
+		}
+		var all []*outbox.Message
+		for _, key := range slices.Repeat([]string{"slow", "slow", "slow", "quick"}, 20) {
+			all = append(all, &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: key})
+		}
+		for round := range 2 {
+			for _, m := range all {
+				s.running.Go(func() {
+					err := handle(m)
+					isExcused := round == 0 && errors.Is(err, delivery.ErrDelayed)
+					if m.Key == "quick" && err != nil && !isExcused {
+						s.t.Errorf("round %d: %v", round, err)
+					}
+				})
+				synctest.Wait()
+			}
+			s.running.Wait()
 		}
 	})
 }

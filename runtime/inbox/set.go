@@ -25,11 +25,7 @@ type member struct {
 
 // fitsSet reports whether m may be passed to its handler with other events.
 func (i *Inbox[Tx]) fitsSet(ctx context.Context, m *outbox.Message) bool {
-	if i.sets == nil || i.sets.refused.Load() != nil || !i.canShare(m) {
-		return false
-	}
-	p := i.passOf(ctx, m)
-	return !p.isAlone && i.sets.companyOf(chanceOf(m, p)) != nobody
+	return i.sets != nil && i.sets.refused.Load() == nil && i.mayJoin(ctx, m)
 }
 
 // handleInSet is handle for a message that may share a call of its handler. The first message of a
@@ -64,7 +60,7 @@ func (i *Inbox[Tx]) handleInSet(
 	if failed.Called {
 		i.sets.restrict(chanceOf(m, d.pass), nobody)
 	}
-	return i.fail(ctx, m, failed)
+	return i.failShared(ctx, m, failed)
 }
 
 // applySet applies members in one transaction, and bisects them if the handler fails. It leaves

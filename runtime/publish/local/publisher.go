@@ -120,6 +120,9 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 		if errors.Is(all, relayed.ErrNoStore) || errors.Is(all, delivery.ErrCrowded) {
 			return outbox.RetryAfter(outbox.Held(err), 4*time.Second)
 		}
+		if !slices.ContainsFunc(errs, mayBeOutage) {
+			return outbox.RetryAfter(outbox.Held(err), time.Second)
+		}
 		return outbox.Unreachable(err)
 	}
 	p.logFailure(ctx, m, errs)
@@ -144,6 +147,11 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 		return outbox.RetryAfter(outbox.Held(err), pausing.RetryDelay)
 	}
 	return err
+}
+
+// mayBeOutage reports false if the event only had to wait for another delivery.
+func mayBeOutage(err error) bool {
+	return !errors.Is(err, inbox.ErrInFlight) && !errors.Is(err, delivery.ErrDelayed)
 }
 
 // isFailure reports whether a consumer failed on a version that it knows.

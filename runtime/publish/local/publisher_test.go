@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -216,6 +217,24 @@ func TestAnEventThatStaysBlockedWithoutACallIsNoOutage(t *testing.T) {
 	}).Publish(t.Context(), &outbox.Message{})
 	if err == nil || errors.Is(err, outbox.ErrUnreachable) {
 		t.Errorf("got %v, want an error that holds only the event's key", err)
+	}
+}
+
+func TestWaitingForAnotherDeliveryIsNoOutage(t *testing.T) {
+	t.Parallel()
+	failing := func(err error) handler {
+		return func(context.Context, *outbox.Message) error { return &inbox.HandlerError{Err: err} }
+	}
+	for _, cause := range []error{inbox.ErrInFlight, inbox.ErrHeld, delivery.ErrDelayed} {
+		p := newPublisher(failing(cause))
+		if err := p.Publish(t.Context(), &outbox.Message{}); !errors.Is(err, outbox.ErrHeld) {
+			t.Errorf("got %v, want an error that holds only the event's key", err)
+		}
+		p = newPublisher(failing(cause), failing(inbox.ErrConnectionLost))
+		err := p.Publish(t.Context(), &outbox.Message{})
+		if !errors.Is(err, outbox.ErrUnreachable) {
+			t.Errorf("got %v, want the other consumer's outage", err)
+		}
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/pausing"
@@ -249,7 +250,7 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 	case errors.Is(err, relayed.ErrNoStore): // a 503 would delay the events of all stores
 		h.Set(headerWait, "store-unavailable")
 		delay = 4 * time.Second
-	case errors.Is(err, inbox.ErrInFlight):
+	case errors.Is(err, inbox.ErrInFlight), errors.Is(err, delivery.ErrDelayed):
 		h.Set(headerWait, "in-flight")
 	case errors.Is(err, inbox.ErrBlocked):
 		h.Set(headerWait, waitBlocked)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -20,6 +21,7 @@ func TestOnlyHandlerFailuresCostTheSenderAnAttempt(t *testing.T) {
 		{Err: io.EOF}:                                "unreachable",
 		{Err: inbox.ErrConnectionLost, Called: true}: "unreachable",
 		{Err: inbox.ErrInFlight}:                     "held",
+		{Err: delivery.ErrDelayed}:                   "held",
 		{Err: inbox.ErrUnknownEvent}:                 "held",
 		{Err: inbox.ErrBlocked, Called: true}:        "held",
 	} {

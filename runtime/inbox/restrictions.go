@@ -1,0 +1,94 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+const maxRestricted = 10_000
+
+// restrictions lists the events that must not join just any batch or set, because they have delayed
+// others or have been delayed by them.
+type restrictions struct {
+	mu      sync.Mutex
+	company map[chance]company
+}
+
+// chance identifies an event until an operator replays it, which lets it join others again.
+type chance struct {
+	event   outbox.ID
+	replays int32
+}
+
+func chanceOf(m *outbox.Message, p pass) chance {
+	if p.isReplay {
+		return chance{m.ID, p.row.Replays}
+	}
+	return chance{event: m.ID}
+}
+
+// company says with which others an event may share a transaction.
+type company int
+
+const (
+	anyKey company = iota
+	ownKey         // it was in a set of several keys that was too slow
+	nobody         // it or its set timed out, or a set handler failed on it alone
+)
+
+// restrict keeps an event away from others, which it would probably delay again.
+func (r *restrictions) restrict(event chance, to company) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.company == nil || len(r.company) >= maxRestricted {
+		r.company = map[chance]company{}
+	}
+	r.company[event] = to
+}
+
+func (r *restrictions) restrictAll(members []*member, to company) {
+	for _, d := range members {
+		r.restrict(chanceOf(d.message, d.pass), to)
+	}
+}
+
+func (r *restrictions) companyOf(event chance) company {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.company[event]
+}
+
+// mayJoin reports whether this attempt at m may join a batch or set.
+func (i *Inbox[Tx]) mayJoin(ctx context.Context, m *outbox.Message) bool {
+	p := i.passOf(ctx, m)
+	return i.canShare(m) && !p.isAlone && i.restricted.companyOf(chanceOf(m, p)) != nobody
+}
+
+// canShare reports whether m may share a transaction. An event that needs two claims may not.
+func (i *Inbox[Tx]) canShare(m *outbox.Message) bool {
+	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !hasFormerID(m)
+}
+
+// failShared is fail for a message that was offered to a batch or set. A timeout can end before a
+// slow batch or set gives up, so a message that ran out of time is handled singly from now on.
+// Otherwise the retries of healthy and hanging messages could keep timing out together.
+func (i *Inbox[Tx]) failShared(
+	ctx context.Context, m *outbox.Message, failed *HandlerError,
+) (Outcome, error) {
+	timedOut := ctx.Err() == context.DeadlineExceeded || errors.Is(failed, context.DeadlineExceeded)
+	if timedOut || failed.Err == errCrowded {
+		i.restricted.restrict(chanceOf(m, i.passOf(ctx, m)), nobody)
+	}
+	// A batch or set keeps its place for minPatience. If none has started since then, the cause is
+	// more probably the database.
+	since := delivery.From(ctx).Arrived.Add(-minPatience)
+	if timedOut && !failed.Called && i.crowd.hasStartedSince(since) {
+		failed.Err = relayed.Mark(failed.Err, delivery.ErrDelayed)
+	}
+	return i.fail(ctx, m, failed)
+}
