@@ -217,7 +217,7 @@ func (w *world) checkReplays(l *lane) {
 		}
 		ready := e == first && requested&^e.missed != 0 && w.paused.IsZero() && !l.unsure &&
 			!l.held && !slices.ContainsFunc(l.events, func(e *event) bool { return e.running > 0 })
-		if !ready || e.replayDue.IsZero() {
+		if !ready || e.replayDue.IsZero() || w.awaitsSlowReplays(e) {
 			e.replayDue = time.Now()
 		} else if waited := time.Since(latest(e.replayDue, e.ranAt, w.calm)); waited > promptly {
 			w.fail("progress", "the replay of %v has not started after %v; it is listed as %v",

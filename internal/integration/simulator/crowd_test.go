@@ -23,7 +23,11 @@ func (c chooser) addCrowd(p plan) plan {
 		p.steps = append(c.wave(), p.steps...)
 	}
 	if c.has["crowd"] {
-		p.steps = append(p.steps, step{Do: "crowd", N: pick(c, 4, 8, 16)})
+		crowd := step{Do: "crowd", N: pick(c, 4, 8, 16)}
+		if p.OnFailure == "park" {
+			crowd.With = pick(c, "", "replays")
+		}
+		p.steps = append(p.steps, crowd)
 	}
 	return p
 }
@@ -54,18 +58,26 @@ func (c chooser) wave() (steps []step) {
 	return steps
 }
 
-// crowd restarts the replicas with s.N handlers, and fills those with hanging keys. With
-// cancel_slow_after, a healthy key must then move well before the hanging handlers time out.
-// Without it, the key must move once they have.
+const (
+	// crowdLimit bounds the wait behind a crowd of hanging keys.
+	crowdLimit = 20 * time.Minute
+	// trialInterval is how often a relay starts a further key while its calls hang.
+	trialInterval = 2 * time.Second
+	// replayShare is how many keys a replica with default settings can always replay at a time.
+	replayShare = 7
+)
+
+// crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
+// hanging keys. With cancel_slow_after, a healthy key must then move well before the hanging
+// handlers time out. Without it, the key must move once they have.
 func (w *world) crowd(s step) {
-	if !w.simulated || w.Local { // the simulated local transport has no limit that keys could fill
+	if !w.simulated {
 		return
 	}
 	w.settle()
-	cancels := w.CancelSlowAfter > 0
 	w.locked(func() {
 		w.concurrency, w.HandleTimeout = s.N, 2*time.Minute
-		if cancels {
+		if w.CancelSlowAfter > 0 {
 			w.HandleTimeout = time.Hour
 		}
 	})
@@ -76,18 +88,15 @@ func (w *world) crowd(s step) {
 	w.locked(func() { calm = w.calm })
 	w.pass(time.Until(calm))
 
-	const allowed = 20 * time.Minute
-	w.upset(allowed) // the periodic checks expect a free handler
+	w.upset(crowdLimit) // the periodic checks expect a free handler
 	var keys []string
 	for n := range (s.N + 2) * w.Replicas {
 		keys = append(keys, fmt.Sprint("crowd", n, "y")) // in the store of the key "healthy"
-		w.post(step{Key: keys[n], Versions: v1, Fault: "hang"}, nil)
 	}
-	w.pass(tick)
-	w.awaitHealthy(allowed)
-	if cancels {
-		w.pass(allowed / 2) // until each hanging key has been seen
-		w.awaitHealthy(promptly)
+	if s.With == "replays" {
+		w.crowdReplays(keys)
+	} else {
+		w.crowdDeliveries(keys)
 	}
 	for _, key := range keys {
 		w.repair(key)
@@ -95,35 +104,113 @@ func (w *world) crowd(s step) {
 	w.locked(func() { w.calm = time.Now().Add(recovery) })
 }
 
-// awaitHealthy enqueues a healthy event, and checks that it is applied in time.
-func (w *world) awaitHealthy(allowed time.Duration) {
-	e := w.post(step{Key: "healthy", Versions: v1}, nil)
+func (w *world) crowdDeliveries(keys []string) {
+	healthy, outages := step{Key: "healthy", Versions: v1}, w.reportedOutages.Load()
+	for _, key := range keys {
+		w.post(step{Key: key, Versions: v1, Fault: "hang"}, nil)
+	}
+	w.pass(tick)
+	w.awaitApplied(w.post(healthy, nil), crowdLimit)
+	switch {
+	case w.Local: // its timeout is short, so healthy events meet the retries of the hanging ones
+		round := promptly + time.Duration(len(keys))*trialInterval
+		for range 10 {
+			w.awaitApplied(w.post(healthy, nil), 2*round) // a batch may cost one delivery
+		}
+		if w.reportedOutages.Load() > outages {
+			w.locked(func() { w.fail("progress", "a relay took hanging keys for an outage") })
+		}
+	case w.CancelSlowAfter > 0:
+		w.pass(crowdLimit / 2) // until each hanging key has been seen
+		w.awaitApplied(w.post(healthy, nil), promptly)
+	}
+}
+
+// crowdReplays parks a message of each key, and replays them all. Only the last replay succeeds.
+func (w *world) crowdReplays(keys []string) {
+	var last *event
+	for _, key := range keys {
+		last = w.post(step{Key: key, Versions: v1, Fault: "permanent"}, nil)
+		w.pass(time.Second) // so that they are parked in this order
+	}
+	w.pass(promptly)
+	for _, key := range keys {
+		w.do(step{Do: "break", Key: key, Fault: "hang"})
+	}
+	w.repair(last.key)
+	w.command(step{Do: "inbox replay"})
+	w.awaitApplied(last, crowdLimit)
+}
+
+// awaitApplied checks that an event is applied in time.
+func (w *world) awaitApplied(e *event, allowed time.Duration) {
+	began := time.Now()
 	for applied := false; !applied && w.pass(tick); {
 		w.locked(func() {
 			w.readEffects(e.lane.database)
-			if applied = e.applied(); !applied && time.Since(e.due) > allowed {
+			applied = e.applied()
+			if !applied && time.Since(began) > allowed {
 				w.fail("progress", "%v has waited for %v behind hanging keys", e, allowed)
 			}
 		})
 	}
+	w.log.Debug("applied behind a crowd", "event", e.n, "after", time.Since(began))
 }
 
-func TestKeyThatRecoversDoesNotWaitForOtherSlowRetries(t *testing.T) {
+// awaitsSlowReplays reports whether the replay of e may wait for the replays that are running. With
+// cancel_slow_after, it may if its own handler was slow, and the consumer has cancelled it.
+// Otherwise it may once they fill their share of a replica's handlers. The caller holds w.mu.
+func (w *world) awaitsSlowReplays(e *event) bool {
+	running, replays := 0, 0
+	for _, other := range w.events {
+		running += other.running
+		if other.replayed {
+			replays += other.running
+		}
+	}
+	if w.CancelSlowAfter > 0 {
+		return e.wasCancelled && running > 0
+	}
+	return replays >= replayShare
+}
+
+// mustPass runs a fixed plan.
+func mustPass(t *testing.T, s settings, steps ...step) {
 	requireSynctests(t)
-	p := plan{
-		settings: settings{Replicas: 1, Stores: 1, Release: v1, OnFailure: "park", Unknown: "wait"},
-		steps: []step{
-			{Do: "post", Key: "b", N: 3, Versions: v1, Fault: "hang", Then: 2 * tick},
-		},
-	}
-	for range 5 { // more than the slow retries of a replica with default settings
-		p.steps = append(p.steps, step{Do: "post", N: 1, Versions: v1, Fault: "hang"})
-	}
-	p.steps = append(p.steps,
-		step{Do: "status", Then: 6 * time.Minute}, step{Do: "repair", Key: "b", Then: 2 * promptly})
+	t.Parallel()
+	s.Replicas, s.Stores, s.OnFailure, s.Unknown = 1, 1, "park", "wait"
 	synctest.Test(t, func(t *testing.T) {
-		if f := run(t, onSQLite, p); f != nil {
+		if f := run(t, onSQLite, plan{settings: s, steps: steps}); f != nil {
 			t.Errorf("the check %q fails: %s", f.check, f.reason)
 		}
 	})
+}
+
+func TestKeyThatRecoversDoesNotWaitForOtherSlowRetries(t *testing.T) {
+	steps := []step{{Do: "post", Key: "b", N: 3, Versions: v1, Fault: "hang", Then: 2 * tick}}
+	for range 5 { // more than the slow retries of a replica with default settings
+		steps = append(steps, step{Do: "post", N: 1, Versions: v1, Fault: "hang"})
+	}
+	steps = append(steps,
+		step{Do: "status", Then: 6 * time.Minute}, step{Do: "repair", Key: "b", Then: 2 * promptly})
+	mustPass(t, settings{Release: v1}, steps...)
+}
+
+func TestReplayPassesHangingReplays(t *testing.T) {
+	for _, handlers := range []int{4, 16} {
+		t.Run(fmt.Sprint(handlers), func(t *testing.T) {
+			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
+				step{Do: "crowd", N: handlers, With: "replays"})
+		})
+	}
+}
+
+func TestHealthyKeyPassesHangingKeysWithoutABroker(t *testing.T) {
+	for name, s := range map[string]settings{"single": {}, "batch": {Batch: 10}, "set": {Set: 10}} {
+		t.Run(name, func(t *testing.T) {
+			// With a second consumer, the timeout is shorter than the limit on slow batches.
+			s.Local, s.Refusals, s.Release = true, true, v1
+			mustPass(t, s, step{Do: "crowd", N: 32})
+		})
+	}
 }

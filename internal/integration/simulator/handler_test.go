@@ -27,6 +27,7 @@ func (w *world) handle(
 		w.locked(func() {
 			for _, e := range events {
 				e.running, e.ranAt = e.running-1, time.Now()
+				e.wasCancelled = ctx.Err() == context.Canceled
 			}
 		})
 	})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
-	"log/slog"
 	"net"
 	"slices"
 	"sync"
@@ -262,12 +261,4 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 		set.AddConsumer(bystander, "Bystander", true, newBystander(w, s, config))
 	}
 	return set
-}
-
-func (w *world) newLogger() *slog.Logger {
-	if *verbose {
-		options := &slog.HandlerOptions{Level: slog.LevelDebug}
-		return slog.New(slog.NewTextHandler(w.t.Output(), options))
-	}
-	return slog.New(slog.DiscardHandler)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,6 +50,8 @@ type world struct {
 
 	brokerOutage, readOnly, lostReplies, lostCommits period
 	databaseRejects, brokerRejects                   period // new connections of the replicas
+
+	reportedOutages atomic.Int64 // see outageCounter
 
 	// mu guards the fields below, and all events and lanes. Time must not pass while it is held.
 	mu           sync.Mutex
