@@ -48,9 +48,16 @@ type crowd struct {
 
 	warnedAt time.Time
 
-	slow      map[chance]bool // the events whose last attempt was slow, and did not succeed
-	limit     int             // of slow handlers, from which those events are refused
-	limitedAt time.Time
+	slow map[chance]bool // the events whose last attempt was slow, and did not succeed
+	// Those events are refused at these limits. Replays that only fill their own window must not
+	// keep other messages out.
+	limit, replayLimit slowLimit
+}
+
+// slowLimit is a number of slow handlers. The zero value sets no limit.
+type slowLimit struct {
+	handlers int
+	setAt    time.Time
 }
 
 // startQueue records whether one kind of message gets to start.
@@ -129,13 +136,6 @@ func (c *crowd) wait(ctx context.Context) (done func()) {
 	return func() { c.leave(o, false) }
 }
 
-// hasStartedSince reports whether a transaction for handlers has got a connection since t.
-func (c *crowd) hasStartedSince(t time.Time) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.deliveries.movedAt.After(t) || c.retries.movedAt.After(t)
-}
-
 // patience returns the time from which a handler counts as slow.
 func (c *crowd) patience() time.Duration { return cmp.Or(c.cancelAfter, warnAfter) }
 
@@ -144,8 +144,7 @@ func (c *crowd) enter(o *occupant) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o.wasSlow = c.slow[o.event]
-	// The limit rises gradually, because it may date from a time when there was less room.
-	if o.wasSlow && c.countSlow() >= c.limit+int(time.Since(c.limitedAt)/patienceMemory) {
+	if o.wasSlow && (c.hasReached(&c.limit) || o.isReplay && c.hasReached(&c.replayLimit)) {
 		return false
 	}
 	o.index, c.occupants = len(c.occupants), append(c.occupants, o)
@@ -155,16 +154,19 @@ func (c *crowd) enter(o *occupant) bool {
 	return true
 }
 
-// countSlow counts the slow handlers that were kept, and those that are expected to be slow. It
+// hasReached counts the slow handlers that were kept, and those that are expected to be slow. It
 // leaves out new events, since a steady stream of slow ones would otherwise keep the cancelled
 // events out for ever. The caller holds mu.
-func (c *crowd) countSlow() (n int) {
+func (c *crowd) hasReached(l *slowLimit) bool {
+	n := 0
 	for _, o := range c.occupants {
-		if o.wasSlow || o.hasRun(c.patience()) && o.began.Before(c.limitedAt) {
+		isSlow := o.wasSlow || o.hasRun(c.patience()) && o.began.Before(l.setAt)
+		if isSlow && (o.isReplay || l != &c.replayLimit) {
 			n++
 		}
 	}
-	return n
+	// The limit rises gradually, because it may date from a time when there was less room.
+	return !l.setAt.IsZero() && n >= l.handlers+int(time.Since(l.setAt)/patienceMemory)
 }
 
 func (c *crowd) begin(o *occupant) {
@@ -184,8 +186,9 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	switch {
 	case succeeded:
 		delete(c.slow, o.event)
-		if c.limit > 0 && o.hasRun(c.patience()) { // slow work that finishes may have more room
-			c.limit++
+		if c.cancelAfter > 0 && o.hasRun(c.cancelAfter) { // slow work that finishes gets more room
+			c.limit.handlers++
+			c.replayLimit.handlers++
 		}
 	case c.cancelAfter > 0 && o.hasRun(c.cancelAfter) && o.event != (chance{}):
 		if c.slow == nil || len(c.slow) >= maxRestricted {
@@ -244,25 +247,27 @@ func (c *crowd) restartWaits() {
 func (c *crowd) makeRoom(q *startQueue) {
 	slow := slices.DeleteFunc(slices.Clone(c.occupants),
 		func(o *occupant) bool { return !o.hasRun(c.patience()) || o.ctx.Err() != nil })
+	limit := &c.limit
+	if q == &c.replays {
+		limit = &c.replayLimit
+		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return !o.isReplay })
+	}
 	all := len(slow)
 	// Retries may be waiting only because their share is full, which no delivery can relieve.
 	own := slices.DeleteFunc(slices.Clone(slow), func(o *occupant) bool { return o.queue != q })
 	if q == &c.retries && (len(own) >= 2 || time.Since(c.deliveries.movedAt) < c.patience()) {
 		slow = own
 	}
-	if q == &c.replays {
-		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return !o.isReplay })
-	}
-	if len(slow) < 2 {
-		return
-	}
-	if c.cancelAfter == 0 {
+	// With the setting, the replayWindow would have room for a second replay.
+	if c.cancelAfter == 0 && (len(slow) >= 2 || len(slow) == 1 && q == &c.replays) {
 		c.warn(len(slow))
+	}
+	if c.cancelAfter == 0 || len(slow) < 2 {
 		return
 	}
 	slices.SortFunc(slow, func(a, b *occupant) int { return a.began.Compare(b.began) })
 	n := len(slow) / 2
-	c.limit, c.limitedAt = all-n, time.Now()
+	*limit = slowLimit{all - n, time.Now()}
 	for _, o := range slow[len(slow)-n:] {
 		o.cancel(errCrowded)
 	}

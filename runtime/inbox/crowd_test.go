@@ -103,7 +103,7 @@ func TestCrowdReadmitsACancelledEvent(t *testing.T) {
 			t.Error("one place was freed, but not exactly one event was admitted")
 		}
 		c.mu.Lock()
-		c.limitedAt = c.limitedAt.Add(-patienceMemory)
+		c.limit.setAt = c.limit.setAt.Add(-patienceMemory)
 		c.mu.Unlock()
 		if !admits(7) {
 			t.Error("the limit has not risen")
@@ -196,6 +196,14 @@ func TestCrowdCancelsOnlyReplaysForAReplayWhileRetriesFlow(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		c.wantCancelled(0, all, 2, 3)
+		if c.enter(&occupant{event: all[3].event, isReplay: true}) {
+			t.Fatal("a cancelled replay was admitted before another had ended")
+		}
+		all[5].cancel(context.DeadlineExceeded)
+		synctest.Wait()
+		if c.join(&c.retries, all[5].event) == nil {
+			t.Error("the slow replays keep out the retry of a message that timed out")
+		}
 	})
 }
 

@@ -84,7 +84,7 @@ func TestOnlyGroupsOfSeveralCallsAreSpaced(t *testing.T) {
 func TestKeyThatWasTakenInAdvanceGivesUpWithoutLosingAPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slots := make(chan struct{}, 1)
-		window := newReplayWindow(new(crowd), slots)
+		window := newReplayWindow(new(crowd), 1, slots)
 		p := &permit{enter: window.enter, leave: window.leave}
 		slots <- struct{}{}
 		if p.acquireSoon(t.Context()) {

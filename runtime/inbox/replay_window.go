@@ -10,8 +10,8 @@ import (
 
 // replayWindow limits how many keys are replayed at a time. An operator may replay many messages
 // whose handlers still hang, and those must not take the slots that waiting messages need. The
-// window therefore starts at half of the slots, grows with each success, and shrinks after a slow
-// failure. If hanging replays fill it, the crowd makes room as it does for deliveries.
+// window therefore starts small, grows with each success, and shrinks after a slow failure.
+// If hanging replays fill it, the crowd makes room as it does for deliveries.
 type replayWindow struct {
 	crowd  *crowd
 	slots  chan struct{} // of the Retrier; a key needs one of these and a place
@@ -23,9 +23,13 @@ type replayWindow struct {
 	wanted   int // how many places should be withheld
 }
 
-func newReplayWindow(c *crowd, slots chan struct{}) *replayWindow {
-	w := &replayWindow{crowd: c, slots: slots, places: make(chan struct{}, max(1, cap(slots)-1))}
-	w.spare = cap(w.places) - (cap(slots)+1)/2
+func newReplayWindow(c *crowd, least int, slots chan struct{}) *replayWindow {
+	if c.cancelAfter > 0 {
+		least = max(2, least) // the crowd never cancels the oldest replay
+	}
+	places := make(chan struct{}, max(least, cap(slots)-1))
+	w := &replayWindow{crowd: c, slots: slots, places: places}
+	w.spare = cap(w.places) - least
 	w.withheld, w.wanted = w.spare, w.spare
 	for range w.spare {
 		w.places <- struct{}{}

@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-func TestReplaysThatHangLeaveHalfOfTheSlotsToWaitingMessages(t *testing.T) {
+func TestReplaysThatHangLeaveMostSlotsToWaitingMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newReplayWindow(new(crowd), make(chan struct{}, 14))
+		w := newReplayWindow(new(crowd), 4, make(chan struct{}, 14))
 		// replayAll starts as many keys as the window admits, and returns their number.
 		replayAll := func(work time.Duration, result error) (keys int) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -32,7 +32,7 @@ func TestReplaysThatHangLeaveHalfOfTheSlotsToWaitingMessages(t *testing.T) {
 			replayAll(time.Minute, context.DeadlineExceeded), replayAll(0, nil), replayAll(0, nil),
 			replayAll(time.Minute, context.DeadlineExceeded), replayAll(0, nil),
 		}
-		if want := [...]int{7, 7, 13, 13, 7}; got != want {
+		if want := [...]int{4, 4, 8, 13, 4}; got != want {
 			t.Errorf("the window admitted %v keys, want %v", got, want)
 		}
 	})

@@ -32,7 +32,7 @@ func (r *Retrier) Run(ctx context.Context) {
 	enter := func(ctx context.Context) bool { return crowd.retries.take(ctx, slots) }
 	leave := func() { <-slots }
 	if r.config.Replay != nil {
-		running.Go(func() { r.runReplays(ctx, newReplayWindow(crowd, slots)) })
+		running.Go(func() { r.runReplays(ctx, newReplayWindow(crowd, cap(slowSlots), slots)) })
 	}
 	for ctx.Err() == nil {
 		limit := duePage + cap(slots) + maxLookahead + r.slow.count()
