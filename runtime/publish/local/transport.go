@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
@@ -110,9 +111,16 @@ func (t *Transport) Subscriber(
 	_ context.Context, _ transport.Topology, c transport.Consumer, config subscribe.Config,
 ) (transport.Subscriber, error) {
 	m := &maintainer{gate: t.gateOf(c)}
-	if s, err := subscribe.New(nil, c.Handler, config); err == nil {
+	s, err := subscribe.New(nil, c.Handler, config)
+	if h, ok := c.Handler.(inbox.Maintained); ok && err != nil {
+		// A retention may be too short only for the delays of a broker's redeliveries.
+		delay := h.Config().Retention / 2
+		config.MinRetryDelay, config.MaxRetryDelay = min(delay, time.Second), delay
+		s, err = subscribe.New(nil, c.Handler, config)
+	}
+	if err == nil {
 		m.maintain = s.Maintain
-	} else { // such as a retention that is too short only for a broker's redeliveries
+	} else { // this transport accepts settings that a subscriber refuses
 		m.maintain = func(ctx context.Context) { inbox.Maintain(ctx, config.Logger, c.Handler) }
 	}
 	return m, nil
