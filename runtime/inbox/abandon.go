@@ -68,6 +68,7 @@ func newWatcher() (_ watcher, late context.Context) {
 func (i *Inbox[Tx]) callOrAbandon(
 	ctx context.Context, m *outbox.Message, call func(watcher) error,
 ) error {
+	i.calledAt.Store(time.Now().UnixNano())
 	if i.config.CancelSlowAfter == 0 {
 		return call(nil)
 	}

@@ -121,6 +121,30 @@ func TestShortTimeoutCostsAHealthyMessageAtMostOneDelivery(t *testing.T) {
 	})
 }
 
+// lockedStore is a store whose inbox table is locked, as by a migration.
+type lockedStore struct{ *memStore }
+
+func (lockedStore) Claim(
+	ctx context.Context, _ *memTx, _ inbox.ClaimParams,
+) (inbox.ClaimResult, error) {
+	<-ctx.Done()
+	return inbox.ClaimResult{}, ctx.Err()
+}
+
+func TestTimeoutInTheDatabaseIsNotBlamedOnOtherMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		route := func(context.Context, *memTx, *outbox.Message) error { return nil }
+		i := inbox.New("books", inbox.Store[*memTx](lockedStore{newMemStore()}),
+			map[string]inbox.Route[*memTx]{"x@1": route}).Configure(inbox.Config{Batch: 10})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := i.Handle(ctx, &outbox.Message{ID: uuid.New(), Type: "x", Version: 1})
+		if !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, delivery.ErrDelayed) {
+			t.Errorf("got %v, want a plain timeout", err)
+		}
+	})
+}
+
 func TestBatchesAndSetsThatAreAlwaysSlowMayFinish(t *testing.T) {
 	eachSharing(t, func(string) time.Duration { return 3 * time.Second }, func(s *sharing) {
 		for range 20 {

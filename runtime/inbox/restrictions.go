@@ -3,10 +3,11 @@ package inbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -84,11 +85,17 @@ func (i *Inbox[Tx]) failShared(
 	if timedOut || failed.Err == errCrowded {
 		i.restricted.restrict(chanceOf(m, i.passOf(ctx, m)), nobody)
 	}
-	// A batch or set keeps its place for minPatience. If none has started since then, the cause is
-	// more probably the database.
-	since := delivery.From(ctx).Arrived.Add(-minPatience)
-	if timedOut && !failed.Called && i.crowd.hasStartedSince(since) {
-		failed.Err = relayed.Mark(failed.Err, delivery.ErrDelayed)
+	if timedOut && !failed.Called && i.waitedForHandlers(ctx) {
+		failed.Err = fmt.Errorf("%w: %w", delivery.ErrDelayed, failed.Err)
 	}
 	return i.fail(ctx, m, failed)
+}
+
+// waitedForHandlers reports whether a delivery has used up its time while other handlers may have
+// been running. If none has been called for two timeouts, the database is the more probable cause.
+func (i *Inbox[Tx]) waitedForHandlers(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	timeout := deadline.Sub(delivery.From(ctx).Arrived)
+	return limited && !time.Now().Before(deadline) &&
+		deadline.Sub(time.Unix(0, i.calledAt.Load())) <= 2*timeout
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -64,5 +65,5 @@ func ofHandler(err error) error {
 // returns one, it is that of another message, which it gave to an inbox itself.
 var ofAMessage = []error{
 	ErrInFlight, ErrUnknownVersion, ErrUnexpectedSource, ErrUndecodable, ErrBlocked,
-	ErrConnectionLost, ErrInterrupted,
+	ErrConnectionLost, ErrInterrupted, delivery.ErrDelayed,
 }

@@ -8,6 +8,7 @@ import (
 
 	liveness "github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -165,18 +166,19 @@ func (w worker) publishBatch(
 }
 
 // outcomeOf says what an error of a publisher means. An error that comes once the time is up says
-// that nobody answered, however the publisher puts it.
+// that nobody answered, however the publisher puts it, unless it is the result of a consumer.
 func outcomeOf(ctx context.Context, err error) ledger.Outcome {
 	if err == nil {
 		return ledger.Outcome{Result: ledger.Acknowledged}
 	}
 	o := ledger.Outcome{Err: err, GaveUp: errors.Is(err, ErrPublisherClosed)}
+	isAnswer := errors.Is(err, ErrHeld) || errors.Is(err, relayed.ErrConsumerFailed)
 	switch {
 	case errors.Is(err, ErrUnreachable):
 		o.Result = ledger.Unreachable
 	case errors.Is(err, ErrPermanent):
 		o.Result = ledger.Impossible
-	case !errors.Is(err, ErrHeld) && (timedOut(err) || ctx.Err() == context.DeadlineExceeded):
+	case !isAnswer && (timedOut(err) || ctx.Err() == context.DeadlineExceeded):
 		o.Result = ledger.Silent
 	default:
 		o.Result, o.Held = ledger.Refused, errors.Is(err, ErrHeld)

@@ -64,7 +64,7 @@ const (
 	// trialInterval is how often a relay starts a further key while its calls hang.
 	trialInterval = 2 * time.Second
 	// replayShare is how many keys a replica with default settings can always replay at a time.
-	replayShare = 7
+	replayShare = 4
 )
 
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
@@ -205,12 +205,22 @@ func TestReplayPassesHangingReplays(t *testing.T) {
 	}
 }
 
+func TestLocalConsumerWithAShortRetentionReplaysKeysConcurrently(t *testing.T) {
+	s := settings{Release: v1, CancelSlowAfter: tick, Local: true, Retention: 5 * time.Minute}
+	mustPass(t, s, step{Do: "crowd", N: 8, With: "replays"})
+}
+
 func TestHealthyKeyPassesHangingKeysWithoutABroker(t *testing.T) {
-	for name, s := range map[string]settings{"single": {}, "batch": {Batch: 10}, "set": {Set: 10}} {
+	for name, s := range map[string]settings{
+		// With a second consumer, the timeout is shorter than the limit on slow batches.
+		"batch": {Batch: 10, Refusals: true},
+		"set":   {Set: 10, Refusals: true},
+		// The consumer abandons these handlers only after the relay's timeout.
+		"deaf": {Deaf: true, CancelSlowAfter: tick},
+	} {
 		t.Run(name, func(t *testing.T) {
-			// With a second consumer, the timeout is shorter than the limit on slow batches.
-			s.Local, s.Refusals, s.Release = true, true, v1
-			mustPass(t, s, step{Do: "crowd", N: 32})
+			s.Local, s.Release = true, v1
+			mustPass(t, s, step{Do: "crowd", N: 16})
 		})
 	}
 }

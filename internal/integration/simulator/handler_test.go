@@ -27,7 +27,7 @@ func (w *world) handle(
 		w.locked(func() {
 			for _, e := range events {
 				e.running, e.ranAt = e.running-1, time.Now()
-				e.wasCancelled = ctx.Err() == context.Canceled
+				e.wasCancelled = fault != "" && ctx.Err() == context.Canceled
 			}
 		})
 	})

@@ -70,7 +70,7 @@ type event struct {
 	repeats  bool     // the transport may deliver it again after it was parked
 	running  int
 	ranAt    time.Time
-	// wasCancelled is set if the consumer ended the last call of its handler before the timeout.
+	// wasCancelled is set if the last call of its handler met a fault, and was cancelled.
 	wasCancelled bool
 
 	waited    bool                // it has been a waiting or blocked message

@@ -67,8 +67,8 @@ func NewPublisher(config PublisherConfig, handlers ...inbox.Handler) *Publisher 
 
 // Publish implements outbox.Publisher. It calls the handlers in turn, continuing after a failure. A
 // handler error, including a timeout or an unknown version, costs the event an attempt. An
-// unreachable database does not, nor do a paused consumer and inbox.ErrBlocked, which hold the key
-// for an operator. Errors are logged and stored with the event.
+// unreachable database does not, nor does a wait for another delivery. Nor do a paused consumer and
+// inbox.ErrBlocked, which hold the key for an operator. Errors are stored with the event.
 func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	if err := p.roster.Check(ctx, m); errors.Is(err, presence.ErrIncomplete) {
 		p.log.WarnContext(ctx, "leaving an event to another replica",

@@ -34,6 +34,16 @@ func TestOnlyHandlerFailuresCostTheSenderAnAttempt(t *testing.T) {
 	}
 }
 
+func TestDelayOfOneConsumerDoesNotHideTheOutageOfAnother(t *testing.T) {
+	t.Parallel()
+	r := receiverOf(t, returning(&inbox.HandlerError{Err: delivery.ErrDelayed}),
+		returning(&inbox.HandlerError{Err: inbox.ErrConnectionLost}))
+	got := verdict(publisherTo(t, serve(t, r.ServeHTTP)).Publish(t.Context(), event()))
+	if got != "unreachable" {
+		t.Errorf("got %s, want unreachable", got)
+	}
+}
+
 func TestReceiverTrustsOnlyTheSignedParts(t *testing.T) {
 	t.Parallel()
 	r := receiverOf(t, func(_ context.Context, m *outbox.Message) error {
