@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231171859-a951c2488e2b
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231171859-a951c2488e2b
+	github.com/outboxgen/outboxgen v0.0.0-20261231222737-b1e53d09c1e4
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231222737-b1e53d09c1e4
 )
 
 require (

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231171859-a951c2488e2b
+	github.com/outboxgen/outboxgen v0.0.0-20261231222737-b1e53d09c1e4
 )
 
 require (

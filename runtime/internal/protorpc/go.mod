@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20261231171859-a951c2488e2b
+	github.com/outboxgen/outboxgen v0.0.0-20261231222737-b1e53d09c1e4
 	google.golang.org/protobuf v1.36.12
 )
 

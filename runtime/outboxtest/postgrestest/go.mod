@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231171859-a951c2488e2b
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231222737-b1e53d09c1e4
 )
 
 require (
