@@ -3,6 +3,7 @@
 package tcpproxy
 
 import (
+	"bytes"
 	"io"
 	"net"
 	"sync"
@@ -131,23 +132,36 @@ func (p *Proxy) connect(client net.Conn) {
 	go p.forward(l, p.filter(client), server)
 }
 
+// forward keeps reading while data is delayed. Otherwise the delays would add up, and separate two
+// replies that the server sent together.
 func (p *Proxy) forward(l *link, to io.Writer, from io.Reader) {
 	defer p.end(l)
+	written := make(chan struct{}) // closed once all delayed data has been written
+	close(written)
 	b := make([]byte, 1<<16)
 	for {
 		n, err := from.Read(b)
 		if err != nil {
+			<-written
 			return
 		}
-		delay, silent := p.weather(l)
-		if delay > 0 {
-			<-time.After(delay)
-		}
-		if silent {
-			continue
-		}
-		if _, err := to.Write(b[:n]); err != nil {
-			return
+		switch delay, silent := p.weather(l); {
+		case silent:
+		case delay > 0:
+			data, earlier, done := bytes.Clone(b[:n]), written, make(chan struct{})
+			written = done
+			time.AfterFunc(delay, func() {
+				defer close(done)
+				<-earlier
+				if _, err := to.Write(data); err != nil {
+					p.end(l)
+				}
+			})
+		default:
+			<-written
+			if _, err := to.Write(b[:n]); err != nil {
+				return
+			}
 		}
 	}
 }
