@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231222737-b1e53d09c1e4
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231222737-b1e53d09c1e4
+	github.com/outboxgen/outboxgen v0.0.0-20261231233753-7cefdd5e6457
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231233753-7cefdd5e6457
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231222737-b1e53d09c1e4
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20261231233753-7cefdd5e6457
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
