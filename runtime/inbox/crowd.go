@@ -102,7 +102,7 @@ func (i *Inbox[Tx]) inTurn(
 	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
 ) (err error) {
 	o := &occupant{ctx: ctx, event: event, queue: &i.crowd.deliveries}
-	if p := i.ownPass(ctx); p.row != nil {
+	if p := i.ownPass(ctx); p.row != nil || options.Retry {
 		o.queue, o.isReplay = &i.crowd.retries, p.isReplay
 	}
 	if i.crowd.cancelAfter > 0 {

@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
@@ -82,11 +81,8 @@ func (i *Inbox[Tx]) failShared(
 	ctx context.Context, m *outbox.Message, failed *HandlerError,
 ) (Outcome, error) {
 	timedOut := ctx.Err() == context.DeadlineExceeded || errors.Is(failed, context.DeadlineExceeded)
-	if timedOut || failed.Err == errCrowded {
+	if timedOut || failed.Err == errCrowded || failed.Err == errTooLate {
 		i.restricted.restrict(chanceOf(m, i.passOf(ctx, m)), nobody)
-	}
-	if timedOut && !failed.Called && i.waitedForHandlers(ctx) {
-		failed.Err = fmt.Errorf("%w: %w", delivery.ErrDelayed, failed.Err)
 	}
 	return i.fail(ctx, m, failed)
 }

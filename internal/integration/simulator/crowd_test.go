@@ -10,7 +10,7 @@ import (
 // crowdFeatures is like features, for slow handlers in plans with events or stores.
 var crowdFeatures = map[string]int{
 	"crowd": 15, "cancel": 60, "deaf": 35, "wave": 20,
-	"wrapped": 30,
+	"wrapped": 30, "pool": 60,
 }
 
 // addCrowd may set cancel_slow_after, start with a wave, and append a step in which more keys hang
@@ -26,6 +26,9 @@ func (c chooser) addCrowd(p plan) plan {
 		crowd := step{Do: "crowd", N: pick(c, 4, 8, 16)}
 		if p.OnFailure == "park" {
 			crowd.With = pick(c, "", "replays")
+		}
+		if c.has["pool"] && p.Local {
+			crowd.With = "pool"
 		}
 		p.steps = append(p.steps, crowd)
 	}
@@ -69,7 +72,8 @@ const (
 
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
 // hanging keys. With cancel_slow_after, a healthy key must then move well before the hanging
-// handlers time out. Without it, the key must move once they have.
+// handlers time out. Without it, the key must move once they have. With "pool", the consumer has
+// only a quarter as many connections as handlers, and at least two.
 func (w *world) crowd(s step) {
 	if !w.simulated {
 		return
@@ -81,6 +85,9 @@ func (w *world) crowd(s step) {
 			w.HandleTimeout = time.Hour
 		}
 	})
+	if s.With == "pool" {
+		w.connections.Store(int32(max(2, s.N/4)))
+	}
 	for place := range w.replicas {
 		w.do(step{Do: "deploy", N: place, Versions: both})
 	}
@@ -221,6 +228,15 @@ func TestHealthyKeyPassesHangingKeysWithoutABroker(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s.Local, s.Release = true, v1
 			mustPass(t, s, step{Do: "crowd", N: 16})
+		})
+	}
+}
+
+func TestHealthyKeyPassesHangingKeysThatFillThePool(t *testing.T) {
+	for _, setting := range []time.Duration{0, tick} {
+		t.Run(fmt.Sprint(setting), func(t *testing.T) {
+			s := settings{Release: v1, Local: true, Refusals: true, CancelSlowAfter: setting}
+			mustPass(t, s, step{Do: "crowd", N: 8, With: "pool"})
 		})
 	}
 }

@@ -14,7 +14,7 @@
 //   - progress: an event or replay starts promptly, unless it is behind a faulty one of its key.
 //     If hanging keys take all of a replica's handlers, others start after their timeout or, with
 //     cancel_slow_after, long before it. That holds too for replays, and if the handlers ignore
-//     their context. While connections are free, a relay does not take such keys for an outage.
+//     their context. A relay does not take such keys for an outage, even if they fill the pool.
 //   - attempts: a message is charged only for its own failures, and is not parked without a cause.
 //   - deadline: no handler gets more than the configured timeout, and no delay ends early.
 //   - command: no handler starts or commits for a message that was parked or discarded, none starts

@@ -173,7 +173,7 @@ func (l *link) addFaults(c *pgxpool.Config) {
 }
 
 func hooksOf[Tx any](w *world, s inbox.Store[Tx]) *hooks[Tx] {
-	return &hooks[Tx]{w, func() inbox.Store[Tx] { return s }}
+	return &hooks[Tx]{w: w, inner: func() inbox.Store[Tx] { return s }}
 }
 
 type pgxStore struct {

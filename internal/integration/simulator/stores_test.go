@@ -193,8 +193,9 @@ var onSQLite = engine{
 	create:    createSQLite("sqlite/personal"),
 	newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 		// A generated store runs one transaction at a time, so each needs a store of its own.
+		inner := func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }
 		return sqliteStore{sqlite.NewStore(p.db), p,
-			&hooks[*sql.Tx]{w, func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }}}
+			&hooks[*sql.Tx]{w, inner, newConnections(int(w.connections.Load()))}}
 	}),
 }
 
@@ -252,6 +253,7 @@ type transaction struct {
 type hooks[Tx any] struct {
 	w     *world
 	inner func() inbox.Store[Tx]
+	limit connections
 }
 
 func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
@@ -262,7 +264,11 @@ func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InT
 		defer h.w.locked(func() { delete(h.w.open, tx) })
 		return run(raw)
 	}
-	r, err := h.inner().InTx(ctx, p)
+	var r inbox.InTxResult
+	err := h.limit.with(ctx, p.Options, func() (err error) {
+		r, err = h.inner().InTx(ctx, p)
+		return err
+	})
 	if h.w.simulated && errors.Is(err, errLost) { // SQLite's adapter expects no lost connection
 		err = fmt.Errorf("%w: %w", inbox.ErrConnectionLost, err)
 	}

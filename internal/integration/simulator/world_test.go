@@ -52,6 +52,7 @@ type world struct {
 	databaseRejects, brokerRejects                   period // new connections of the replicas
 
 	reportedOutages atomic.Int64 // see outageCounter
+	connections     atomic.Int32 // of the consumer in stores that are opened from now on, or 0
 
 	// mu guards the fields below, and all events and lanes. Time must not pass while it is held.
 	mu           sync.Mutex

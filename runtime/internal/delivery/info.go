@@ -45,7 +45,7 @@ type Info struct {
 var ErrCrowded = errors.New("the handler ran for longer than cancel_slow_after while other " +
 	"keys were waiting, so the message waits for other slow handlers, at no cost in attempts")
 
-// ErrDelayed marks the timeout of a message that waited for others in or behind a batch or set. The
+// ErrDelayed marks a message that ran out of time while it waited for other messages' handlers. The
 // database works, so a sender should retry the event soon, without delaying the topic.
 var ErrDelayed = errors.New("the message timed out while it waited for other messages")
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
@@ -118,10 +119,10 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	paused, failed := errors.Is(all, relayed.ErrPaused), slices.ContainsFunc(errs, isFailure)
 	if ctx.Err() == context.Canceled || !paused && !slices.ContainsFunc(errs, isEventsFault) {
 		if errors.Is(all, relayed.ErrNoStore) || errors.Is(all, delivery.ErrCrowded) {
-			return outbox.RetryAfter(outbox.Held(err), 4*time.Second)
+			return holdFor(err, 4*time.Second)
 		}
 		if !slices.ContainsFunc(errs, mayBeOutage) {
-			return outbox.RetryAfter(outbox.Held(err), time.Second)
+			return holdFor(err, time.Second)
 		}
 		return outbox.Unreachable(err)
 	}
@@ -147,6 +148,12 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 		return outbox.RetryAfter(outbox.Held(err), pausing.RetryDelay)
 	}
 	return err
+}
+
+// holdFor holds the event's key for about d. The delay varies, because events that were refused
+// together would otherwise return together, and compete for the same connection again.
+func holdFor(err error, d time.Duration) error {
+	return outbox.RetryAfter(outbox.Held(err), d/2+backoff.Jitter(d))
 }
 
 // mayBeOutage reports false if the event only had to wait for another delivery.
