@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231233753-7cefdd5e6457
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231233753-7cefdd5e6457
+	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101022359-38a7c808e13e
 )
 
 require (

@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20261231233753-7cefdd5e6457
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20261231233753-7cefdd5e6457
+	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101022359-38a7c808e13e
 	google.golang.org/grpc v1.81.1
 )
 

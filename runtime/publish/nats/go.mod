@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20261231233753-7cefdd5e6457
+	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
 )
 
 require (
