@@ -74,6 +74,7 @@ type lanes struct {
 	turns   *turns        // nil unless the handler has several stores
 	freed   chan struct{} // has an element if there may be room
 	running sync.WaitGroup
+	tasks   chan func() // on which the idle ones of the running goroutines wait
 
 	account
 	source  Source
@@ -113,7 +114,7 @@ func newLanes(
 	return &lanes{
 		ctx: ctx, handle: handle, ackWait: ackWait, limit: 4 * cap(slots),
 		slots: slots, waiters: new(waiters), freed: make(chan struct{}, 1),
-		stopped: make(chan struct{}), byKey: map[laneKey]*lane{},
+		stopped: make(chan struct{}), byKey: map[laneKey]*lane{}, tasks: make(chan func()),
 		postponed: map[uint64]*postponed{}, routes: map[uint64]route{},
 	}
 }
@@ -166,7 +167,7 @@ func (l *lanes) advance(ctx context.Context, at *lane, key laneKey) {
 	case l.isStopped(), l.isPaused && key.key != "":
 	case at.next():
 		at.current = at.pop()
-		l.running.Go(func() { l.run(ctx, at, key) })
+		l.start(func() { l.run(ctx, at, key) })
 	case at.current == nil && len(at.queue) == 0 && len(at.awaited) == 0:
 		delete(l.byKey, key)
 	}
