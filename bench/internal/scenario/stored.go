@@ -73,7 +73,7 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 		}
 		for _, shape := range backlogShapes(l) {
 			// A round's ratio varies by about 15%, and the goal allows 3%.
-			rates, err := interleave(lab.Pick(l, 41, 1),
+			rates, err := interleave(lab.Pick(l, 81, 1),
 				d.variant(ctx, released, shape, "broker"), d.variant(ctx, today, shape, "broker"))
 			if err != nil {
 				return err
