@@ -1,14 +1,19 @@
 package inbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
+
+// briefWait is enough to open a connection, and too short for a relay to take it for silence.
+const briefWait = 250 * time.Millisecond
 
 var (
 	errTooLate = relayed.Mark(errors.New("other handlers kept the connections until too little "+
@@ -32,8 +37,9 @@ type admission struct {
 	mu          sync.Mutex
 	slow        map[chance]bool // false for an event that has only run out of time while waiting
 	foundAt     time.Time       // when a further event last turned out to be slow
-	usual       time.Duration   // the time of the slowest recent transactions that succeeded
-	running     int             // transactions
+	timedOutAt  time.Time       // when any slow event last timed out
+	usual       time.Duration   // the time of the slowest recent handlers that succeeded
+	running     int             // handlers
 	retrying    int             // those of them that are for slow events
 	retriesHang bool            // no slow event has succeeded since the last timeout
 }
@@ -41,13 +47,14 @@ type admission struct {
 // applicant is a delivery that an admission knows. The methods do nothing if it is nil.
 type applicant struct {
 	*admission
-	event   chance
-	isSlow  bool
-	timeout time.Duration
-	cancel  context.CancelCauseFunc
-	timers  []*time.Timer
-	began   time.Time
-	refusal error
+	event    chance
+	isSlow   bool
+	timeout  time.Duration
+	cancel   context.CancelCauseFunc
+	timers   []*time.Timer
+	hasBegun bool
+	calledAt time.Time
+	refusal  error
 }
 
 // enter returns a context that ends if the delivery should stop waiting for its transaction.
@@ -65,24 +72,27 @@ func (a *admission) enter(ctx context.Context, event chance) (context.Context, *
 	needs := min(2*a.usual, timeout-timeout/10)
 	// A handler needs some time to show that it hangs. While hanging events are being found, a new
 	// event may wait for longer, and so passes those that arrived with them.
-	if hasWaited || time.Since(a.foundAt) > 2*timeout {
+	if hasWaited || !p.isRecent(a.foundAt) {
 		needs = max(needs, timeout/10)
 	}
 	ctx, p.cancel = context.WithCancelCause(ctx)
-	p.refuseAfter(time.Until(deadline)-needs, errTooLate, func() bool { return a.running > 0 })
+	brief := min(briefWait, timeout/10)
+	p.refuseAfter(max(brief, time.Until(deadline)-needs), errTooLate,
+		func() bool { return a.running > 0 })
 	if p.isSlow { // it needs its whole timeout, and must not keep the sender from other keys
-		p.refuseAfter(startupTime, errRetriesHang,
-			func() bool { return a.retrying > 0 && a.retriesHang })
+		p.refuseAfter(brief, errRetriesHang, func() bool { return a.retrying > 0 && a.retriesHang })
 	}
 	return ctx, p
 }
+
+func (p *applicant) isRecent(t time.Time) bool { return time.Since(t) <= 2*p.timeout }
 
 // refuseAfter ends the wait after d, if isBusy then reports true. It calls isBusy with mu held.
 func (p *applicant) refuseAfter(d time.Duration, refusal error, isBusy func() bool) {
 	p.timers = append(p.timers, time.AfterFunc(d, func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if p.began.IsZero() && isBusy() {
+		if !p.hasBegun && isBusy() {
 			p.refusal = refusal
 			p.cancel(refusal)
 		}
@@ -93,18 +103,26 @@ func (p *applicant) refuseAfter(d time.Duration, refusal error, isBusy func() bo
 func (p *applicant) isRetry() bool { return p != nil && p.isSlow }
 
 // begin records that the transaction has its connection, unless the delivery has been refused.
-// A store calls it again when it repeats the transaction after a conflict.
 func (p *applicant) begin() error {
 	if p == nil {
 		return nil
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.refusal == nil && p.began.IsZero() {
-		p.began = time.Now()
-		p.count(1)
-	}
+	p.hasBegun = p.refusal == nil
 	return p.refusal
+}
+
+// call records the first call of the handler. Other deliveries give way only from then on, because
+// a claim that hangs points to an outage.
+func (p *applicant) call() {
+	if p == nil || !p.calledAt.IsZero() {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.calledAt = time.Now()
+	p.count(1)
 }
 
 func (p *applicant) count(n int) {
@@ -115,7 +133,7 @@ func (p *applicant) count(n int) {
 }
 
 // leave records the result of the transaction. It returns the refusal, if any, and otherwise err.
-func (p *applicant) leave(wasCalled bool, err error) error {
+func (p *applicant) leave(err error) error {
 	if p == nil {
 		return err
 	}
@@ -125,17 +143,17 @@ func (p *applicant) leave(wasCalled bool, err error) error {
 	p.cancel(nil)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.refusal != nil {
-		p.remember(p.isSlow)
-		return p.refusal
-	}
-	if !p.began.IsZero() {
+	switch {
+	case !p.calledAt.IsZero():
 		p.count(-1)
+		p.learn(time.Since(p.calledAt), err)
+	case err == nil:
+		delete(p.slow, p.event)
+	case p.refusal == errTooLate, errors.Is(err, context.DeadlineExceeded):
+		// Healthy work can leave a small pool no room for retries. The event then joins that work.
+		p.remember(p.isSlow && (p.retrying > 0 || p.isRecent(p.timedOutAt)))
 	}
-	if wasCalled {
-		p.learn(time.Since(p.began), err)
-	}
-	return err
+	return cmp.Or(p.refusal, err)
 }
 
 // learn records how a call of the handler ended. The caller holds mu.
@@ -152,7 +170,7 @@ func (p *applicant) learn(took time.Duration, err error) {
 		if !p.isSlow {
 			p.foundAt = time.Now()
 		}
-		p.retriesHang = true
+		p.retriesHang, p.timedOutAt = true, time.Now()
 		p.remember(true)
 	default:
 		p.remember(p.isSlow)
@@ -160,8 +178,12 @@ func (p *applicant) learn(took time.Duration, err error) {
 }
 
 func (p *applicant) remember(isSlow bool) {
-	if p.slow == nil || len(p.slow) >= maxRestricted {
+	if p.slow == nil {
 		p.slow = map[chance]bool{}
+	}
+	if len(p.slow) >= maxRestricted {
+		maps.DeleteFunc(p.slow, func(_ chance, isSlow bool) bool { return !isSlow })
+		maps.DeleteFunc(p.slow, func(chance, bool) bool { return len(p.slow) > maxRestricted/2 })
 	}
 	p.slow[p.event] = isSlow
 }

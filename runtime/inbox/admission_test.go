@@ -19,7 +19,7 @@ import (
 
 // pooledStore shares a few connections, as the adapters of database servers do.
 type pooledStore struct {
-	*memStore
+	inbox.Store[*memTx]
 	slots *handlertx.Slots
 }
 
@@ -31,7 +31,7 @@ func (s pooledStore) InTx(
 		return inbox.InTxResult{}, err
 	}
 	defer s.slots.Release(owner)
-	return s.memStore.InTx(ctx, p)
+	return s.Store.InTx(ctx, p)
 }
 
 const shortTimeout = 4500 * time.Millisecond
@@ -127,7 +127,7 @@ func TestEventsThatTimedOutLeaveAConnectionToOthers(t *testing.T) {
 			withSender(t, config, func(s *sender) {
 				const keys = 40
 				s.repeat(keys, time.Hour)
-				time.Sleep(keys * shortTimeout / 2)
+				time.Sleep(keys * shortTimeout)
 				for range 400 {
 					s.repeat(1, 500*time.Millisecond)
 					time.Sleep(600 * time.Millisecond)
@@ -176,6 +176,40 @@ func TestDeliveryWaitsUntilItsDeadlineWhileNoHandlerRuns(t *testing.T) {
 		}
 		time.AfterFunc(shortTimeout-time.Millisecond, func() { s.slots.Release("") })
 		if err := s.deliver(taking(0)); err != nil {
+			s.Error(err)
+		}
+	})
+}
+
+func TestDeliveriesDoNotGiveWayToClaimsThatHang(t *testing.T) {
+	withSender(t, inbox.Config{}, func(s *sender) {
+		route := func(context.Context, *memTx, *outbox.Message) error { return nil }
+		var locked inbox.Store[*memTx] = pooledStore{lockedStore{newMemStore()}, s.slots}
+		s.inbox = inbox.New("books", locked, map[string]inbox.Route[*memTx]{"x@1": route})
+		var running sync.WaitGroup
+		for range 5 {
+			running.Go(func() {
+				if err := s.deliver(taking(0)); err == nil || delivery.GaveWay(err) {
+					s.Errorf("got %v, want a plain timeout", err)
+				}
+			})
+		}
+		running.Wait()
+	})
+}
+
+func TestEventThatTimedOutIsRetriedInAPoolWithoutRoomForRetries(t *testing.T) {
+	withSender(t, inbox.Config{}, func(s *sender) {
+		s.slots.TryTake("another consumer")
+		m := taking(time.Hour)
+		if err := s.deliver(m); !errors.Is(err, context.DeadlineExceeded) {
+			s.Fatalf("got %v, want a timeout", err)
+		}
+		s.isRepaired.Store(true)
+		for range 3 {
+			_ = s.deliver(m) // it finds no room
+		}
+		if err := s.deliver(m); err != nil {
 			s.Error(err)
 		}
 	})

@@ -3,6 +3,7 @@ package inbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -85,6 +86,15 @@ func (i *Inbox[Tx]) failShared(
 		i.restricted.restrict(chanceOf(m, i.passOf(ctx, m)), nobody)
 	}
 	return i.fail(ctx, m, failed)
+}
+
+// markDelayed marks the error of a delivery that timed out because it waited for other handlers.
+func (i *Inbox[Tx]) markDelayed(ctx context.Context, err error) {
+	failed, ok := err.(*HandlerError)
+	timedOut := ok && !failed.Called && errors.Is(err, context.DeadlineExceeded)
+	if timedOut && i.waitedForHandlers(ctx) {
+		failed.Err = fmt.Errorf("%w: %w", delivery.ErrDelayed, failed.Err)
+	}
 }
 
 // waitedForHandlers reports whether a delivery has used up its time while other handlers may have

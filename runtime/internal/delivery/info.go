@@ -49,6 +49,9 @@ var ErrCrowded = errors.New("the handler ran for longer than cancel_slow_after w
 // database works, so a sender should retry the event soon, without delaying the topic.
 var ErrDelayed = errors.New("the message timed out while it waited for other messages")
 
+// GaveWay reports whether a delivery failed only because of other messages' handlers.
+func GaveWay(err error) bool { return errors.Is(err, ErrCrowded) || errors.Is(err, ErrDelayed) }
+
 // Queue is a set of deliveries that share a limit. It is safe for concurrent use.
 type Queue interface {
 	// AreWaiting reports whether the limit keeps any of them from starting.

@@ -128,8 +128,7 @@ func (r *Router) deliver(
 		return failed(fmt.Errorf("the store %s is slow", st.Name))
 	}
 	defer func() {
-		leave(inStore.Err() == nil && outcome != inbox.OutcomeIgnored &&
-			!errors.Is(failure, delivery.ErrCrowded))
+		leave(inStore.Err() == nil && outcome != inbox.OutcomeIgnored && !delivery.GaveWay(failure))
 	}()
 	if err := presence.Admit(inStore); errors.Is(err, presence.ErrIncomplete) {
 		return failed(err)

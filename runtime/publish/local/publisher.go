@@ -118,13 +118,14 @@ func (p *Publisher) result(ctx context.Context, m *outbox.Message, errs []error)
 	err := errors.New(all.Error())
 	paused, failed := errors.Is(all, relayed.ErrPaused), slices.ContainsFunc(errs, isFailure)
 	if ctx.Err() == context.Canceled || !paused && !slices.ContainsFunc(errs, isEventsFault) {
-		if errors.Is(all, relayed.ErrNoStore) || errors.Is(all, delivery.ErrCrowded) {
+		switch lacksStore := errors.Is(all, relayed.ErrNoStore); {
+		case !lacksStore && slices.ContainsFunc(errs, mayBeOutage):
+			return outbox.Unreachable(err)
+		case lacksStore, errors.Is(all, delivery.ErrCrowded):
 			return holdFor(err, 4*time.Second)
-		}
-		if !slices.ContainsFunc(errs, mayBeOutage) {
+		default:
 			return holdFor(err, time.Second)
 		}
-		return outbox.Unreachable(err)
 	}
 	p.logFailure(ctx, m, errs)
 	if errors.Is(all, inbox.ErrUnknownVersion) {
@@ -158,7 +159,7 @@ func holdFor(err error, d time.Duration) error {
 
 // mayBeOutage reports false if the event only had to wait for another delivery.
 func mayBeOutage(err error) bool {
-	return !errors.Is(err, inbox.ErrInFlight) && !errors.Is(err, delivery.ErrDelayed)
+	return !errors.Is(err, inbox.ErrInFlight) && !delivery.GaveWay(err)
 }
 
 // isFailure reports whether a consumer failed on a version that it knows.

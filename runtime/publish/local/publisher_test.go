@@ -225,7 +225,9 @@ func TestWaitingForAnotherDeliveryIsNoOutage(t *testing.T) {
 	failing := func(err error) handler {
 		return func(context.Context, *outbox.Message) error { return &inbox.HandlerError{Err: err} }
 	}
-	for _, cause := range []error{inbox.ErrInFlight, inbox.ErrHeld, delivery.ErrDelayed} {
+	for _, cause := range []error{
+		inbox.ErrInFlight, inbox.ErrHeld, delivery.ErrDelayed, delivery.ErrCrowded,
+	} {
 		p := newPublisher(failing(cause))
 		if err := p.Publish(t.Context(), &outbox.Message{}); !errors.Is(err, outbox.ErrHeld) {
 			t.Errorf("got %v, want an error that holds only the event's key", err)

@@ -171,7 +171,7 @@ func answer(h http.Header, refusals []refusal) (status int) {
 			paused = &r
 		case errors.Is(r.err, inbox.ErrUnknownVersion):
 			unknown = &r
-		case failed == nil, errors.Is(failed.err, delivery.ErrDelayed): // it could hide an outage
+		case failed == nil, delivery.GaveWay(failed.err): // it could hide an outage
 			failed = &r
 		}
 	}

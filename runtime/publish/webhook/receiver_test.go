@@ -37,6 +37,7 @@ func TestOnlyHandlerFailuresCostTheSenderAnAttempt(t *testing.T) {
 func TestDelayOfOneConsumerDoesNotHideTheOutageOfAnother(t *testing.T) {
 	t.Parallel()
 	r := receiverOf(t, returning(&inbox.HandlerError{Err: delivery.ErrDelayed}),
+		returning(&inbox.HandlerError{Err: errors.Join(delivery.ErrCrowded, inbox.ErrInFlight)}),
 		returning(&inbox.HandlerError{Err: inbox.ErrConnectionLost}))
 	got := verdict(publisherTo(t, serve(t, r.ServeHTTP)).Publish(t.Context(), event()))
 	if got != "unreachable" {
