@@ -9,8 +9,8 @@ require (
 	github.com/golang-migrate/migrate/v4 v4.20.1
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/jackc/tern/v2 v2.3.4
-	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101023628-7c1f57ea3361
 )
 
 require (

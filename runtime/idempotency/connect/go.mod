@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101023628-7c1f57ea3361
 )
 
 require (

@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101023628-7c1f57ea3361
 	google.golang.org/grpc v1.81.1
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
+	github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
 	github.com/prometheus/client_golang v1.25.0
 )
 

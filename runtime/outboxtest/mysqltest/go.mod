@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101022359-38a7c808e13e
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101023628-7c1f57ea3361
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

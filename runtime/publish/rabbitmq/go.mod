@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270101022359-38a7c808e13e
+require github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
