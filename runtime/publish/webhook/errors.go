@@ -105,7 +105,7 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 			"if that one serves another URL, give the receivers different names", err))
 	case reason != "":
 		err = outbox.Held(fmt.Errorf("%w: the event is blocked or still being handled, "+
-			"or the replica lacks the event's store", err))
+			"it waits for slow handlers, or the replica lacks the event's store", err))
 	}
 	return outbox.RetryAfter(markConsumers(err, r), delay)
 }
