@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270101023628-7c1f57ea3361
+require github.com/outboxgen/outboxgen v0.0.0-20270101024100-e7a607d024e0
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
