@@ -16,6 +16,8 @@ import (
 const (
 	// deadViewAge is how long an inbox relies on a deadView.
 	deadViewAge = time.Second
+	// renewalAge is when one delivery reads the next view, so that the others need not wait for it.
+	renewalAge = deadViewAge * 4 / 5
 	// briefViewAge replaces deadViewAge for a timed message, which may arrive just after another
 	// replica has parked its correction. A view with many ids costs more, and so lasts longer.
 	briefViewAge = 20 * time.Millisecond
@@ -70,6 +72,8 @@ type deadSearch struct {
 	views joint[struct{}, struct{}]
 	rows  joint[outbox.ID, []DeadMessage]
 
+	renewed atomic.Pointer[deadView] // the last view that a delivery has begun to renew
+
 	mu    sync.Mutex // held while the fields below are changed
 	view  atomic.Pointer[deadView]
 	notes atomic.Int64 // the calls of note
@@ -95,9 +99,14 @@ func (s *deadSearch) note(all ...DeadMessage) {
 	s.view.Store(&next)
 }
 
+// beginRenewal reports true to the first caller after the view has reached renewalAge.
+func (s *deadSearch) beginRenewal(view *deadView) bool {
+	return time.Since(view.at) >= renewalAge && s.renewed.Swap(view) != view
+}
+
 // viewDead returns a view that is recent enough for m or, if none can be read, the last one.
 func (i *Inbox[Tx]) viewDead(ctx context.Context, m *outbox.Message) *deadView {
-	if !i.dead.view.Load().isRecentFor(m) {
+	if view := i.dead.view.Load(); !view.isRecentFor(m) || i.dead.beginRenewal(view) {
 		searchJointly(ctx, &i.crowd, &i.dead.views, struct{}{},
 			func(ctx context.Context, _ []struct{}) (map[struct{}]struct{}, error) {
 				return map[struct{}]struct{}{{}: {}}, i.readDeadView(ctx)

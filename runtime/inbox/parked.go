@@ -64,6 +64,8 @@ func (i *Inbox[Tx]) checkRepeat(
 
 // findRepeated returns the dead message that m repeats or that corrects m, or nil. It is a separate
 // function, because its large frame would grow every delivery's stack.
+//
+//go:noinline
 func findRepeated(m *outbox.Message, rows []DeadMessage) *DeadMessage {
 	offered := DeadMessage{Message: *m}
 	for n, row := range rows {

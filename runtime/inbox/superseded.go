@@ -24,6 +24,9 @@ func supersedes(row, d *DeadMessage) bool {
 	return isComparable && corrects(row, d) && isEarlier(d, row)
 }
 
+// isSuperseded is not inlined, for the same reason as findRepeated.
+//
+//go:noinline
 func isSuperseded(m *outbox.Message, rows []DeadMessage) bool {
 	return slices.ContainsFunc(rows, func(row DeadMessage) bool {
 		return supersedes(&row, &DeadMessage{Message: *m})
