@@ -14,13 +14,19 @@ import (
 
 // mayBeSuperseded reports whether a stored message could be shown to correct m.
 func (i *Inbox[Tx]) mayBeSuperseded(ctx context.Context, m *outbox.Message) bool {
-	return relayed.HasComparableTime(m) && !i.isStored(ctx)
+	return hasComparableTime(m) && !i.isStored(ctx)
 }
+
+// hasComparableTime reports whether m's time can be compared with that of a timed message. An
+// untimed message whose id has the version that the runtime generates counts as the first event of
+// its id. Any other untimed message comes from an earlier release or another system, and may be a
+// correction whose transaction began before its original was enqueued.
+func hasComparableTime(m *outbox.Message) bool { return relayed.IsTimed(m) || m.ID.Version() == 7 }
 
 // supersedes reports whether row is a correction of d, by times that can be compared.
 func supersedes(row, d *DeadMessage) bool {
 	isComparable := relayed.WasDelayed(&d.Message) ||
-		relayed.IsTimed(&row.Message) && relayed.HasComparableTime(&d.Message)
+		relayed.IsTimed(&row.Message) && hasComparableTime(&d.Message)
 	return isComparable && corrects(row, d) && isEarlier(d, row)
 }
 

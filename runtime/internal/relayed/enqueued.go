@@ -26,12 +26,6 @@ func EnqueuedAt(m *storage.Message) time.Time {
 // IsTimed reports whether a message has EnqueuedHeader.
 func IsTimed(m *storage.Message) bool { return m.Headers[EnqueuedHeader] != "" }
 
-// HasComparableTime reports whether m's time can be compared with that of a timed message. An
-// untimed message whose id has the version that the runtime generates counts as the first event of
-// its id. Any other untimed message comes from an earlier release or another system, and may be a
-// correction whose transaction began before its original was enqueued.
-func HasComparableTime(m *storage.Message) bool { return IsTimed(m) || m.ID.Version() == 7 }
-
 // WasDelayed reports whether a message was due after it was enqueued. The queries ensure that for
 // every delayed event, even if its time had passed by the database's clock.
 func WasDelayed(m *storage.Message) bool {
