@@ -6,7 +6,6 @@ import (
 	"database/sql"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -37,10 +36,11 @@ type Slots struct {
 const pollInterval = 50 * time.Millisecond
 
 type owner struct {
-	name    string
-	held    int
-	waiting []waiter
-	account shared.Account // its part of the transactions of several stores, or nil
+	name      string
+	held      int
+	waiting   []waiter
+	account   shared.Account // its part of the transactions of several stores, or nil
+	overtakes map[*owner]int // see noteTurn
 }
 
 type waiter struct {
@@ -148,6 +148,7 @@ func (s *Slots) Pass(name string, value any) bool {
 	next := s.next()
 	s.add(o, 1)
 	if next == o {
+		s.noteTurn(o)
 		o.waiting[0].granted <- value
 		o.waiting = o.waiting[1:]
 	}
@@ -212,7 +213,7 @@ func (s *Slots) owner(name string) *owner {
 			return o
 		}
 	}
-	s.owners = append(s.owners, &owner{name: name})
+	s.owners = append(s.owners, &owner{name: name, overtakes: map[*owner]int{}})
 	return s.owners[len(s.owners)-1]
 }
 
@@ -221,6 +222,7 @@ func (s *Slots) take(o *owner) bool {
 		return false
 	}
 	s.add(o, 1)
+	s.noteTurn(o)
 	return true
 }
 
@@ -247,32 +249,11 @@ func (o *owner) precedes(other *owner) bool {
 	return o.held < other.held
 }
 
-func (o *owner) isConsumer() bool { return isConsumer(o.name) }
-
-func (o *owner) isRetries() bool { return strings.HasSuffix(o.name, retries) }
-
-// retryLimit returns how many slots one consumer's retries may hold, given that they may all hang.
-// They leave an eighth of the slots. They also leave one for the consumer's new messages, and two
-// for each other consumer, which may have retries too. They can always have half of the slots.
-func (s *Slots) retryLimit() int {
-	consumers := map[string]bool{}
-	for _, o := range s.owners {
-		if o.isConsumer() || o.isRetries() {
-			consumers[strings.TrimSuffix(o.name, retries)] = true
-		}
-	}
-	left := max(s.size()/8, 2*len(consumers)-1)
-	if len(consumers) < s.declared { // another consumer may appear
-		left += 2
-	}
-	return max(1, s.size()/2, s.size()-left)
-}
-
 func (s *Slots) admits(o *owner) bool {
 	if o.isRetries() && o.held >= s.retryLimit() || o.account != nil && o.account.Room() == 0 {
 		return false
 	}
-	consumers, queues, endpoints := s.usage()
+	consumers, queues, endpoints, retrying := s.usage()
 	if o.name != "" && !isQueue(o.name) && o.held > 0 && s.forJobs > 0 &&
 		s.used-queues.held >= max(s.size()/2, s.size()-s.forJobs) {
 		return false
@@ -285,11 +266,11 @@ func (s *Slots) admits(o *owner) bool {
 	if seen < s.declared+max(0, s.queues-1) {
 		idle++
 	}
-	kept := 0
+	kept, isOverdue := 0, o.isRetries() && s.isOverdue(o, retrying)
 	switch {
-	case o.name != "" && o.held > 0, o.isRetries() && s.size() > 1:
+	case o.name != "" && o.held > 0, o.isRetries() && s.size() > 1 && !isOverdue:
 		kept = idle
-	case o.isConsumer() && consumers.busy > 1: // many consumers could fill the pool, one slot each
+	case (isConsumer(o.name) || isOverdue) && consumers.busy > 1: // many could fill the pool
 		kept = min(1, queues.idle+endpoints.idle)
 	case isQueue(o.name) && queues.busy > 1: // and so could many queues
 		kept = min(1, consumers.idle+endpoints.idle)
@@ -304,12 +285,14 @@ func (s *Slots) admits(o *owner) bool {
 // usage counts the owners of one kind without and with slots, and the slots that they hold.
 type usage struct{ idle, busy, held int }
 
-func (s *Slots) usage() (consumers, queues, endpoints usage) {
+func (s *Slots) usage() (consumers, queues, endpoints, retrying usage) {
 	for _, o := range s.owners {
 		u := &consumers
 		switch {
-		case o.name == "" || o.isRetries():
+		case o.name == "":
 			continue
+		case o.isRetries():
+			u = &retrying
 		case isQueue(o.name):
 			u = &queues
 		case o.name == Endpoints:
@@ -322,5 +305,5 @@ func (s *Slots) usage() (consumers, queues, endpoints usage) {
 			u.busy++
 		}
 	}
-	return consumers, queues, endpoints
+	return consumers, queues, endpoints, retrying
 }

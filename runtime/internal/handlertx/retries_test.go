@@ -1,0 +1,94 @@
+package handlertx
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// keepBusy runs an owner's transactions, each of the given length, until the test ends. It returns
+// the number that have begun.
+func keepBusy(t *testing.T, s *Slots, name string, length time.Duration) *atomic.Int64 {
+	var begun atomic.Int64
+	for range 4 {
+		go func() {
+			for t.Context().Err() == nil && s.Take(t.Context(), name) == nil {
+				begun.Add(1)
+				select {
+				case <-time.After(length):
+				case <-t.Context().Done():
+				}
+				if !s.Pass(name, nil) {
+					s.Release(name)
+				}
+			}
+		}()
+	}
+	return &begun
+}
+
+// onBusyPools calls f for each small pool and number of consumers, which all have a backlog.
+func onBusyPools(t *testing.T, f func(*testing.T, *Slots, map[string]*atomic.Int64)) {
+	run := func(size, busy int, idle ...string) {
+		t.Run(fmt.Sprintf("%d slots %d busy %d idle", size, busy, len(idle)), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s, begun := slots(size, busy+len(idle), idle...), map[string]*atomic.Int64{}
+				for n := range busy {
+					name := fmt.Sprint(n)
+					begun[name] = keepBusy(t, s, name, time.Second+time.Duration(n))
+					synctest.Wait()
+				}
+				time.Sleep(10 * time.Second)
+				f(t, s, begun)
+			})
+		})
+	}
+	for size := 2; size <= 7; size++ {
+		for busy := 1; busy <= 8; busy++ {
+			run(size, busy)
+			run(size, busy, Jobs, Endpoints)
+		}
+	}
+}
+
+func TestRetriesGetATurnAmongBusyOwners(t *testing.T) {
+	onBusyPools(t, func(t *testing.T, s *Slots, _ map[string]*atomic.Int64) {
+		begun := keepBusy(t, s, "0"+retries, time.Second)
+		time.Sleep(4 * time.Minute)
+		if begun.Load() < 5 {
+			t.Errorf("%d retries began, want at least 5", begun.Load())
+		}
+	})
+}
+
+func TestHangingRetriesStopNoBusyOwner(t *testing.T) {
+	onBusyPools(t, func(t *testing.T, s *Slots, begun map[string]*atomic.Int64) {
+		for name := range begun {
+			keepBusy(t, s, name+retries, time.Hour)
+		}
+		time.Sleep(2 * time.Minute)
+		for name, n := range begun {
+			n.Store(0)
+			time.Sleep(40 * time.Second) // up to 32 transactions wait in order for one slot
+			if n.Load() == 0 {
+				t.Errorf("consumer %s has stopped", name)
+			}
+		}
+	})
+}
+
+func TestRetriesDoNotTakeTheOnlySlotThatMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := slots(3, 3, "a")
+		s.TryTake("b")
+		s.TryTake("c")
+		keepBusy(t, s, "a", time.Second)
+		begun := keepBusy(t, s, "a"+retries, time.Hour)
+		time.Sleep(time.Minute)
+		if begun.Load() > 0 {
+			t.Error("a retry took the only slot whose handlers do not hang")
+		}
+	})
+}
