@@ -1,17 +1,20 @@
 package simulator
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"maps"
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 )
 
 var (
@@ -83,8 +86,7 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			try := func(p plan) (f *failure) {
-				defer time.AfterFunc(eventually.Patience, func() { reportHang(seed) }).Stop()
-				synctest.Test(t, func(t *testing.T) { f = run(t, e, p) })
+				withWatchdog(t, seed, func(t *testing.T) { f = run(t, e, p) })
 				return f
 			}
 			p := plans.planOf(t, seed)
@@ -98,11 +100,36 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 	}
 }
 
-// reportHang ends the process with a dump of all goroutines. A goroutine that waits for a
-// sync.Mutex can stop the simulated clock, and nothing else can end such a run.
-func reportHang(seed uint64) {
-	debug.SetTraceback("all")
-	panic(fmt.Sprintf("seed %d hangs; look for sync.Mutex.Lock below", seed))
+// longestRun is more simulated time than any plan needs.
+const longestRun = 12 * time.Hour
+
+// withWatchdog calls f in simulated time. If the simulated clock stops or passes longestRun, it
+// ends the process with a dump of all goroutines, since nothing else can end such a run. A run may
+// take any amount of real time, which depends on its backlog and on the machine.
+func withWatchdog(t *testing.T, seed uint64, f func(*testing.T)) {
+	abort := func(reason string) {
+		debug.SetTraceback("all")
+		panic(fmt.Sprintf("seed %d %s", seed, reason))
+	}
+	var hasAdvanced atomic.Bool
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	go func() {
+		for simulate.Sleep(ctx, eventually.Patience) == nil {
+			if !hasAdvanced.Swap(false) {
+				abort("has stopped the simulated clock; look for sync.Mutex.Lock below")
+			}
+		}
+	}()
+	synctest.Test(t, func(t *testing.T) {
+		defer time.AfterFunc(longestRun, func() { abort("does not end") }).Stop()
+		go func() {
+			for simulate.Sleep(t.Context(), tick) == nil {
+				hasAdvanced.Store(true)
+			}
+		}()
+		f(t)
+	})
 }
 
 // shorten removes ever smaller groups of steps while the plan fails the same check. A plan that
