@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
@@ -184,6 +185,9 @@ func (w *world) command(s step) {
 	}
 	w.mu.Unlock()
 
+	if s.With == "late" { // as on a busy machine
+		w.pass(s.For)
+	}
 	change := w.change
 	if s.Commit > 0 {
 		change = func(line string) (int, bool) { return w.interruptedChange(s, line) }
@@ -344,4 +348,13 @@ func (w *world) follow(p output) {
 		})
 		w.change(command)
 	}
+}
+
+// No handler sees an event of an unknown version, and this one is listed only while the command
+// runs. The checks must still find the record of its discard.
+func TestChecksFindADiscardedEventThatTheyNeverSawListed(t *testing.T) {
+	mustPass(t, settings{Release: v2},
+		step{Do: "status", Then: time.Second},
+		step{Do: "post", Key: "a", N: 1, Versions: v1},
+		step{Do: "inbox discard --waiting", Key: "a", With: "late", For: 3 * time.Second})
 }

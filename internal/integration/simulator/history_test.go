@@ -38,7 +38,7 @@ type lane struct {
 // fate is what became of an id. A correction shares the fate of the event that it corrects.
 type fate struct {
 	id        outbox.ID
-	published outbox.ID         // the id that the inbox lists, which differs with several stores
+	published outbox.ID         // the id that the inbox lists
 	effects   map[outbox.ID]int // by RecordID, which differs for events replay --again
 	doomed    bool              // a discard command has selected it
 	discarded bool
@@ -194,7 +194,7 @@ func (w *world) observe(d *database) {
 	}
 	var handled []*event
 	for _, e := range mine {
-		if e.doomed && e.published != (outbox.ID{}) && !e.applied() && !e.discarded {
+		if e.doomed && !e.applied() && !e.discarded {
 			r, err := d.store.Handled(w.t.Context(),
 				inbox.HandledParams{Consumer: consumer, Event: e.published})
 			if w.read(err) && r.Handled {

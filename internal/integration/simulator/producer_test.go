@@ -48,7 +48,8 @@ func (w *world) postIn(
 	defer func() { <-w.enqueueing }()
 	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
 	e.refusal, e.isStray = s.With, s.Do == "stray"
-	e.fate = &fate{id: uuid.Must(uuid.NewV7()), effects: map[outbox.ID]int{}}
+	id := uuid.Must(uuid.NewV7())
+	e.fate = &fate{id: id, published: id, effects: map[outbox.ID]int{}}
 	if original != nil {
 		e.fate = original.fate
 	}
