@@ -12,7 +12,7 @@ import (
 func (d *DB) Reserve(
 	ctx context.Context, on func(*Conn) jobstore.Statements,
 ) (jobstore.Reserved, error) {
-	c, err := d.pin(ctx, d.slots.Size()/2)
+	c, err := d.pin(ctx, d.slots.MaxPinned())
 	if err != nil && !errors.Is(err, errSmallPool) {
 		return jobstore.Reserved{}, err
 	}

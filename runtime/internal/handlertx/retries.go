@@ -3,6 +3,7 @@ package handlertx
 import (
 	"slices"
 	"strings"
+	"time"
 )
 
 func (o *owner) isRetries() bool { return strings.HasSuffix(o.name, retries) }
@@ -13,7 +14,7 @@ func (o *owner) isRetries() bool { return strings.HasSuffix(o.name, retries) }
 func (s *Slots) retryLimit() int {
 	consumers := map[string]bool{}
 	for _, o := range s.owners {
-		if isConsumer(o.name) || o.isRetries() {
+		if isConsumer(o.name) {
 			consumers[strings.TrimSuffix(o.name, retries)] = true
 		}
 	}
@@ -24,22 +25,17 @@ func (s *Slots) retryLimit() int {
 	return max(1, s.size()/2, s.size()-left)
 }
 
-// noteTurn records that o begins a transaction ahead of any retries that wait without a slot.
-func (s *Slots) noteTurn(o *owner) {
-	clear(o.overtakes)
-	for _, other := range s.owners {
-		if other.held == 0 && len(other.waiting) > 0 && other.isRetries() && !o.isRetries() {
-			other.overtakes[o]++
-		}
-	}
-}
+// noteEnd records that one of o's transactions has ended.
+func (o *owner) noteEnd() { o.ends = [2]time.Time{o.ends[1], time.Now()} }
 
-// isOverdue reports whether retries may compete for a slot like a consumer that has none. They
-// usually leave spare slots, but owners with a backlog may never leave any. In case the retry
-// hangs, an owner whose transactions keep ending must hold another slot, and all retries together
-// must hold less than half of the slots.
-func (s *Slots) isOverdue(o *owner, retrying usage) bool {
-	const patience = 4 // transactions of one owner
-	isMoving := func(other *owner) bool { return other.held > 0 && o.overtakes[other] >= patience }
-	return retrying.held < s.size()/2 && slices.ContainsFunc(s.owners, isMoving)
+// mayCompete reports whether waiting retries may take a first slot as a consumer would. They
+// usually leave spare slots, but busy owners that hold one slot each may never leave any. In case
+// the retry hangs, one of those owners must have ended two transactions recently. The longer the
+// retry has waited, the slower that owner may be. The store may hold its own slots for ever.
+func (s *Slots) mayCompete(o *owner) bool {
+	return len(o.waiting) > 0 && slices.ContainsFunc(s.owners, func(other *owner) bool {
+		recently := max(time.Second, time.Since(o.waiting[0].since)/2)
+		return other.held == 1 && other.name != "" && !other.isRetries() &&
+			time.Since(other.ends[0]) < recently
+	})
 }

@@ -81,14 +81,47 @@ func TestHangingRetriesStopNoBusyOwner(t *testing.T) {
 
 func TestRetriesDoNotTakeTheOnlySlotThatMoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := slots(3, 3, "a")
+		s := slots(3, 2, "a")
+		for range 10 { // b is healthy before it hangs
+			s.TryTake("b")
+			s.Release("b")
+		}
 		s.TryTake("b")
-		s.TryTake("c")
-		keepBusy(t, s, "a", time.Second)
+		s.TryTake("") // a pinned connection
+		time.Sleep(2 * time.Second)
+		keepBusy(t, s, "", 10*time.Millisecond)
+		keepBusy(t, s, "a", 10*time.Millisecond)
 		begun := keepBusy(t, s, "a"+retries, time.Hour)
 		time.Sleep(time.Minute)
 		if begun.Load() > 0 {
 			t.Error("a retry took the only slot whose handlers do not hang")
 		}
 	})
+}
+
+func TestRetriesKeepPaceBesideThoseOfAnotherConsumerThatHang(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 10 * time.Millisecond
+		s := slots(3, 3)
+		s.TryTake("a" + retries)
+		keepBusy(t, s, "a", length)
+		keepBusy(t, s, "b", length+1)
+		delivered, retried := keepBusy(t, s, "c", length+2), keepBusy(t, s, "c"+retries, length+3)
+		time.Sleep(10 * time.Second)
+		if 2*retried.Load() < delivered.Load() {
+			t.Errorf("%d retries began beside %d deliveries", retried.Load(), delivered.Load())
+		}
+	})
+}
+
+func TestPinnedSlotsLeaveRoomForARetry(t *testing.T) {
+	for size := 1; size <= 20; size++ {
+		s := slots(size, 8, "a", "b", "c", "d", "e", "f", Jobs, Endpoints)
+		for range s.MaxPinned() {
+			s.TryTake("")
+		}
+		if !s.TryTake("a" + retries) {
+			t.Errorf("an idle pool with %d slots has none for a retry", size)
+		}
+	}
 }

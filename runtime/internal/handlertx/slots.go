@@ -36,15 +36,16 @@ type Slots struct {
 const pollInterval = 50 * time.Millisecond
 
 type owner struct {
-	name      string
-	held      int
-	waiting   []waiter
-	account   shared.Account // its part of the transactions of several stores, or nil
-	overtakes map[*owner]int // see noteTurn
+	name    string
+	held    int
+	waiting []waiter
+	account shared.Account // its part of the transactions of several stores, or nil
+	ends    [2]time.Time   // of its last two transactions
 }
 
 type waiter struct {
 	ticket  int64
+	since   time.Time
 	granted chan any // receives nil, or the value of Pass
 }
 
@@ -85,6 +86,9 @@ func (s *Slots) declareQueues(queues jobstore.Queues) {
 // Size returns the number of slots.
 func (s *Slots) Size() int { return s.size() }
 
+// MaxPinned returns how many slots the store may keep for ever. A retry needs two others.
+func (s *Slots) MaxPinned() int { return min(s.size()/2, s.size()-2) }
+
 // Busy reports whether Take would wait.
 func (s *Slots) Busy(name string) bool {
 	s.mu.Lock()
@@ -113,7 +117,7 @@ func (s *Slots) Receive(ctx context.Context, name string) (any, error) {
 		return nil, nil
 	}
 	s.tickets++
-	w := waiter{s.tickets, make(chan any, 1)}
+	w := waiter{s.tickets, time.Now(), make(chan any, 1)}
 	o.waiting = append(o.waiting, w)
 	s.schedulePoll()
 	s.mu.Unlock()
@@ -148,7 +152,7 @@ func (s *Slots) Pass(name string, value any) bool {
 	next := s.next()
 	s.add(o, 1)
 	if next == o {
-		s.noteTurn(o)
+		o.noteEnd()
 		o.waiting[0].granted <- value
 		o.waiting = o.waiting[1:]
 	}
@@ -166,7 +170,9 @@ func (s *Slots) TryTake(name string) bool {
 func (s *Slots) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.add(s.owner(name), -1)
+	o := s.owner(name)
+	o.noteEnd()
+	s.add(o, -1)
 	s.grant()
 }
 
@@ -213,7 +219,7 @@ func (s *Slots) owner(name string) *owner {
 			return o
 		}
 	}
-	s.owners = append(s.owners, &owner{name: name, overtakes: map[*owner]int{}})
+	s.owners = append(s.owners, &owner{name: name})
 	return s.owners[len(s.owners)-1]
 }
 
@@ -222,7 +228,6 @@ func (s *Slots) take(o *owner) bool {
 		return false
 	}
 	s.add(o, 1)
-	s.noteTurn(o)
 	return true
 }
 
@@ -253,7 +258,7 @@ func (s *Slots) admits(o *owner) bool {
 	if o.isRetries() && o.held >= s.retryLimit() || o.account != nil && o.account.Room() == 0 {
 		return false
 	}
-	consumers, queues, endpoints, retrying := s.usage()
+	consumers, queues, endpoints := s.usage()
 	if o.name != "" && !isQueue(o.name) && o.held > 0 && s.forJobs > 0 &&
 		s.used-queues.held >= max(s.size()/2, s.size()-s.forJobs) {
 		return false
@@ -266,11 +271,11 @@ func (s *Slots) admits(o *owner) bool {
 	if seen < s.declared+max(0, s.queues-1) {
 		idle++
 	}
-	kept, isOverdue := 0, o.isRetries() && s.isOverdue(o, retrying)
+	kept := 0
 	switch {
-	case o.name != "" && o.held > 0, o.isRetries() && s.size() > 1 && !isOverdue:
+	case o.name != "" && o.held > 0, o.isRetries() && s.size() > 1 && !s.mayCompete(o):
 		kept = idle
-	case (isConsumer(o.name) || isOverdue) && consumers.busy > 1: // many could fill the pool
+	case isConsumer(o.name) && consumers.busy > 1: // many could fill the pool, with one slot each
 		kept = min(1, queues.idle+endpoints.idle)
 	case isQueue(o.name) && queues.busy > 1: // and so could many queues
 		kept = min(1, consumers.idle+endpoints.idle)
@@ -285,14 +290,12 @@ func (s *Slots) admits(o *owner) bool {
 // usage counts the owners of one kind without and with slots, and the slots that they hold.
 type usage struct{ idle, busy, held int }
 
-func (s *Slots) usage() (consumers, queues, endpoints, retrying usage) {
+func (s *Slots) usage() (consumers, queues, endpoints usage) {
 	for _, o := range s.owners {
 		u := &consumers
 		switch {
-		case o.name == "":
+		case o.name == "" || o.isRetries():
 			continue
-		case o.isRetries():
-			u = &retrying
 		case isQueue(o.name):
 			u = &queues
 		case o.name == Endpoints:
@@ -305,5 +308,5 @@ func (s *Slots) usage() (consumers, queues, endpoints, retrying usage) {
 			u.busy++
 		}
 	}
-	return consumers, queues, endpoints, retrying
+	return consumers, queues, endpoints
 }
