@@ -133,8 +133,11 @@ func (w *world) command(s step) {
 	is := func(name string) bool { return strings.HasPrefix(s.Do, name) }
 	w.mu.Lock()
 	w.observeAll()
-	scope := slices.DeleteFunc(slices.Clone(w.events),
-		func(e *event) bool { return s.Key != "" && e.key != s.Key })
+	inScope := func() []*event {
+		return slices.DeleteFunc(slices.Clone(w.events),
+			func(e *event) bool { return s.Key != "" && e.key != s.Key })
+	}
+	scope := inScope()
 	selected := slices.DeleteFunc(slices.Clone(scope),
 		func(e *event) bool { return !selects(s.Do, e) })
 	line := s.Do
@@ -163,6 +166,7 @@ func (w *world) command(s step) {
 		line += " --consumer " + consumer + []string{"", " --latest"}[w.commands%2]
 	}
 	w.prepare(s.Do, scope, selected)
+	w.operating = s
 	isReplayed := func(row inbox.DeadMessage) bool { return row.Replays > 0 }
 	for _, e := range scope { // park also holds the keys whose replays it withdraws
 		e.lane.held = e.lane.held || is("inbox park") && slices.ContainsFunc(e.rows, isReplayed)
@@ -197,6 +201,8 @@ func (w *world) command(s step) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.observeAll()
+	w.operating = step{}
+	scope = inScope() // a load may have added events
 	now := time.Now()
 	for _, e := range scope {
 		e.lane.held = false
@@ -281,18 +287,7 @@ func (w *world) prepare(command string, scope, selected []*event) {
 	is := func(name string) bool { return strings.HasPrefix(command, name) }
 	w.parked = w.parked || is("inbox park") || is("inbox discard")
 	for _, e := range scope {
-		switch {
-		case is("inbox discard"):
-			e.doomed, e.requested = true, 0
-		case is("inbox park"): // it withdraws replays too
-			e.requested = 0
-		case is("inbox replay") && !e.discarded:
-			e.ban, e.replayed = nil, true
-		case is("events park"):
-			e.freed = true
-		case is("events replay"):
-			e.repeats, e.lane.unsure, e.ban = true, true, nil
-		}
+		e.expect(command)
 	}
 	w.commands++
 	for _, e := range selected {
@@ -301,6 +296,23 @@ func (w *world) prepare(command string, scope, selected []*event) {
 		}
 		e.repeats = e.repeats || is("dead replay")
 		e.discarded = e.discarded || is("dead discard")
+	}
+}
+
+// expect notes that a command may select the event.
+func (e *event) expect(command string) {
+	is := func(name string) bool { return strings.HasPrefix(command, name) }
+	switch {
+	case is("inbox discard"):
+		e.doomed, e.requested = true, 0
+	case is("inbox park"): // it withdraws replays too
+		e.requested = 0
+	case is("inbox replay") && !e.discarded:
+		e.ban, e.replayed = nil, true
+	case is("events park"):
+		e.freed = true
+	case is("events replay"):
+		e.repeats, e.lane.unsure, e.ban = true, true, nil
 	}
 }
 
@@ -353,8 +365,12 @@ func (w *world) follow(p output) {
 // No handler sees an event of an unknown version, and this one is listed only while the command
 // runs. The checks must still find the record of its discard.
 func TestChecksFindADiscardedEventThatTheyNeverSawListed(t *testing.T) {
-	mustPass(t, settings{Release: v2},
-		step{Do: "status", Then: time.Second},
-		step{Do: "post", Key: "a", N: 1, Versions: v1},
-		step{Do: "inbox discard --waiting", Key: "a", With: "late", For: 3 * time.Second})
+	for _, enqueue := range []string{"post", "load"} { // before the command, and during it
+		t.Run(enqueue, func(t *testing.T) {
+			mustPass(t, settings{Release: v2},
+				step{Do: "status", Then: time.Second},
+				step{Do: enqueue, Key: "a", N: 1, Versions: v1, For: time.Second},
+				step{Do: "inbox discard --waiting", Key: "a", With: "late", For: 3 * time.Second})
+		})
+	}
 }

@@ -3,7 +3,6 @@ package simulator
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -186,7 +185,7 @@ func mustPass(t *testing.T, s settings, steps ...step) {
 	requireSynctests(t)
 	t.Parallel()
 	s.Replicas, s.Stores, s.OnFailure, s.Unknown = 1, 1, "park", "wait"
-	synctest.Test(t, func(t *testing.T) {
+	withWatchdog(t, func(t *testing.T) {
 		if f := run(t, onSQLite, plan{settings: s, steps: steps}); f != nil {
 			t.Errorf("the check %q fails: %s", f.check, f.reason)
 		}

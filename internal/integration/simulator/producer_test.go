@@ -107,6 +107,9 @@ func (w *world) add(e, original *event) {
 	e.repeats = time.Now().Before(w.calm) || !w.simulated
 	w.events, e.lane.events = append(w.events, e), append(e.lane.events, e)
 	w.noteReleases(e)
+	if s := w.operating; s.Key == "" || s.Key == e.key {
+		e.expect(s.Do)
+	}
 }
 
 // postHealthy enqueues an event for a key that never has a fault.

@@ -86,7 +86,7 @@ func inSimulatedTime(t *testing.T, plans family, e engine) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			try := func(p plan) (f *failure) {
-				withWatchdog(t, seed, func(t *testing.T) { f = run(t, e, p) })
+				withWatchdog(t, func(t *testing.T) { f = run(t, e, p) })
 				return f
 			}
 			p := plans.planOf(t, seed)
@@ -106,10 +106,10 @@ const longestRun = 12 * time.Hour
 // withWatchdog calls f in simulated time. If the simulated clock stops or passes longestRun, it
 // ends the process with a dump of all goroutines, since nothing else can end such a run. A run may
 // take any amount of real time, which depends on its backlog and on the machine.
-func withWatchdog(t *testing.T, seed uint64, f func(*testing.T)) {
+func withWatchdog(t *testing.T, f func(*testing.T)) {
 	abort := func(reason string) {
 		debug.SetTraceback("all")
-		panic(fmt.Sprintf("seed %d %s", seed, reason))
+		panic(t.Name() + " " + reason)
 	}
 	var hasAdvanced atomic.Bool
 	ctx, stop := context.WithCancel(t.Context())
@@ -122,10 +122,14 @@ func withWatchdog(t *testing.T, seed uint64, f func(*testing.T)) {
 		}
 	}()
 	synctest.Test(t, func(t *testing.T) {
-		defer time.AfterFunc(longestRun, func() { abort("does not end") }).Stop()
+		running, end := context.WithTimeout(context.Background(), longestRun)
+		t.Cleanup(end) // it runs after the cleanups of f
 		go func() {
-			for simulate.Sleep(t.Context(), tick) == nil {
+			for simulate.Sleep(running, tick) == nil {
 				hasAdvanced.Store(true)
+			}
+			if running.Err() == context.DeadlineExceeded {
+				abort("does not end")
 			}
 		}()
 		f(t)

@@ -72,6 +72,7 @@ type world struct {
 	paused       time.Time // when the current pause began
 	crashed      bool
 	parked       bool // a command may have parked messages
+	operating    step // the command that is running, if any
 	commands     int  // the number of commands so far
 	concurrency  int  // of the replicas that start from now on, or 0 for the default
 }
