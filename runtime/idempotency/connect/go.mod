@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101030702-f7db9e583432
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101030702-f7db9e583432
+	github.com/outboxgen/outboxgen v0.0.0-20270101065212-3654673d4436
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101065212-3654673d4436
 )
 
 require (

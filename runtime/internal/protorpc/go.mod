@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101030702-f7db9e583432
+	github.com/outboxgen/outboxgen v0.0.0-20270101065212-3654673d4436
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101030702-f7db9e583432
+	github.com/outboxgen/outboxgen v0.0.0-20270101065212-3654673d4436
 	github.com/prometheus/client_golang v1.25.0
 )
 

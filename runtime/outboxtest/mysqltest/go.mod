@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101030702-f7db9e583432
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101065212-3654673d4436
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270101030702-f7db9e583432
+require github.com/outboxgen/outboxgen v0.0.0-20270101065212-3654673d4436
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
