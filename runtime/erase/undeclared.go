@@ -7,7 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -61,7 +61,7 @@ func (e *eraser) chooseUndeclared(r *candidate, t erasestore.Type) bool {
 
 // envelopeHasUndeclared looks at the part of a message's body that surrounds the payload.
 func envelopeHasUndeclared(r *candidate, f inbox.Format) bool {
-	original := received.OriginalOf(&r.message.Message)
+	original := incoming.OriginalOf(&r.message.Message)
 	if original == nil || bytes.Equal(original.Body(), r.Payload) {
 		return false
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -87,6 +87,6 @@ func hasFormerID(m *outbox.Message) bool {
 
 // sharesFormerID reports whether other events may have the same former id as m.
 func sharesFormerID(m *outbox.Message) bool {
-	o := received.OriginalOf(m)
+	o := incoming.OriginalOf(m)
 	return o != nil && o.SharedID
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/operation"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -176,7 +176,7 @@ func (c *call) printWholeMessage(d *inbox.DeadMessage, now time.Time, reveal boo
 	d.Error = operation.MessageError(&d.Message, d.Error, reveal)
 	payload := c.shown(&d.Message, reveal)
 	var original []byte
-	if o := received.OriginalOf(&d.Message); reveal && o != nil &&
+	if o := incoming.OriginalOf(&d.Message); reveal && o != nil &&
 		!bytes.Equal(o.Body(), d.Payload) {
 		original = o.Body()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -62,7 +63,7 @@ func (s *Subscriber) callHandler(ctx context.Context, d *Delivery) (inbox.Outcom
 
 // adoptedOriginal returns the value of Received for the event that Config.Adopt made from m.
 func adoptedOriginal(event, m *outbox.Message) *received.Original {
-	o := *received.OriginalOf(m)
+	o := *incoming.OriginalOf(m)
 	o.Complete, o.Sum = true, ^received.Checksum(event)
 	return &o
 }

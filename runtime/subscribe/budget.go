@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 )
 
 const (
@@ -89,7 +89,7 @@ func (b *budget) usage() (sum usage) {
 // measure sets the size of a delivery that has a message.
 func (b *budget) measure(d *Delivery) {
 	d.size = deliveryOverhead + len(d.Message.Payload)
-	if o := received.OriginalOf(d.Message); o != nil {
+	if o := incoming.OriginalOf(d.Message); o != nil {
 		d.size += len(o.Body())
 	}
 	for name, value := range d.Message.Headers {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -119,7 +120,7 @@ func (h *holder) add(ctx context.Context, batch ...*Delivery) {
 		if m.admitted {
 			bare := *m.original.Message
 			m.payload, bare.Payload = h.spool.put(bare.Payload), nil
-			if o := received.OriginalOf(&bare); o != nil {
+			if o := incoming.OriginalOf(&bare); o != nil {
 				m.body, bare.Received = h.spool.put(o.Body()), withBody(*o, nil)
 			}
 			m.original.Message = &bare
@@ -219,7 +220,7 @@ func (m *held) load(d *Delivery) (err error) {
 	c := d.Message
 	c.Headers, c.Attributes = maps.Clone(c.Headers), maps.Clone(c.Attributes)
 	c.Payload, err = m.holder.spool.get(m.payload)
-	if o := received.OriginalOf(c); o != nil && err == nil {
+	if o := incoming.OriginalOf(c); o != nil && err == nil {
 		var body []byte
 		body, err = m.holder.spool.get(m.body)
 		c.Received = withBody(*o, body)

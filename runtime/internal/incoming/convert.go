@@ -98,7 +98,7 @@ func setID(m *outbox.Message, p places, f *Format, o *received.Original) error {
 
 // HasBrokerID reports whether the id of an identified message is the broker's.
 func HasBrokerID(m *outbox.Message) bool {
-	o := received.OriginalOf(m)
+	o := OriginalOf(m)
 	return o != nil && m.ID == brokerID(&o.Message) &&
 		(m.Attributes["id"] == "" || m.ID.String() == m.Attributes[external.BrokerID])
 }

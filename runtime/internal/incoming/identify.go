@@ -24,7 +24,7 @@ func (r *Reader) Identify(m *outbox.Message, err error) (*outbox.Message, error)
 	// An external event's producer may use outboxgen too, with a name of its own for the event.
 	_, named := m.Attributes[external.TypeAttribute]
 	matches := named && err == nil || errors.Is(err, cloudevents.ErrForeign)
-	earlier := received.OriginalOf(m)
+	earlier := OriginalOf(m)
 	if earlier == nil && !matches || earlier != nil && earlier.Identified {
 		return m, err
 	}
@@ -175,7 +175,7 @@ func withLikelyKey(p places, all []Format) *outbox.Message {
 // reason to park it. It returns nil if the topic has no formats.
 func (r *Reader) Unmatched(m *outbox.Message) (*outbox.Message, error) {
 	all, known := r.formatsFor(m)
-	p := placesOf(m, received.OriginalOf(m))
+	p := placesOf(m, OriginalOf(m))
 	wireType, reason := undeclaredType(p, all)
 	switch _, doubt := r.choose(p, all, known, true); {
 	case len(all) == 0 && m.Attributes[external.TopicIs] == external.Verified:

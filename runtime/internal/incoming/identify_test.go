@@ -8,7 +8,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -173,7 +172,7 @@ func TestEarlierIDsRemainAsFormerIDs(t *testing.T) {
 		r := New(nil, []Format{f}, nil)
 		m, err := r.Identify(arrived("orders", headers{"id": id, "ce_id": id}, `{}`))
 		if err != nil || m.ID.String() == id || m.FormerID.String() != id ||
-			!received.OriginalOf(m).SharedID {
+			!OriginalOf(m).SharedID {
 			t.Errorf("%v: got %v with the former id %s, %v", f.ID, m, m.FormerID, err)
 		}
 		if HasBrokerID(m) != (f.ID == nil) {

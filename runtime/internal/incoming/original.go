@@ -23,7 +23,7 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	if dead.Type != external.Untyped && !slices.ContainsFunc(r.all, isEvent) {
 		r.oneTopic, r.isDropped = false, true
 	}
-	o := received.OriginalOf(dead)
+	o := OriginalOf(dead)
 	switch {
 	case o == nil && r.Decoders[dead.Topic] != nil && !json.Valid(dead.Payload):
 		o = &received.Original{Message: *dead} // a release without the decoder parked it
@@ -87,7 +87,7 @@ func (r Reader) RereadBody(ctx context.Context, dead *outbox.Message) (*outbox.M
 	err = errors.New("the event has no format")
 	isEvent := func(f Format) bool { return f.Event == m.TypeName() }
 	if n := slices.IndexFunc(r.all, isEvent); n >= 0 {
-		err = r.setPayload(&m, placesOf(decoded, received.OriginalOf(decoded)), &r.all[n])
+		err = r.setPayload(&m, placesOf(decoded, OriginalOf(decoded)), &r.all[n])
 	}
 	if err != nil {
 		return nil, unreadable(err)
@@ -104,4 +104,10 @@ func restoredFrom(o *received.Original, dead *outbox.Message) *outbox.Message {
 		*text = *received.Texts(&was)[n]
 	}
 	return &m
+}
+
+// OriginalOf returns m's original, or nil if m is as it was sent.
+func OriginalOf(m *outbox.Message) *received.Original {
+	o, _ := m.Received.(*received.Original)
+	return o
 }

@@ -12,7 +12,7 @@ const maxStoredBody = 8 << 20
 
 // StoredOriginal returns the stored form of m's original, or nil.
 func StoredOriginal(m *outbox.Message) *received.Stored {
-	o := received.OriginalOf(m)
+	o := OriginalOf(m)
 	if o == nil {
 		return nil
 	}

@@ -21,12 +21,6 @@ type Original struct {
 	Sum        uint32 // the checksum of the result
 }
 
-// OriginalOf returns m's original, or nil if m is as it was sent.
-func OriginalOf(m *storage.Message) *Original {
-	o, _ := m.Received.(*Original)
-	return o
-}
-
 // Body returns the bytes that arrived.
 func (o *Original) Body() []byte { return o.Message.Payload }
 
