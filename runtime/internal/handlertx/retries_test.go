@@ -71,7 +71,7 @@ func TestHangingRetriesStopNoBusyOwner(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 		for name, n := range begun {
 			n.Store(0)
-			time.Sleep(40 * time.Second) // up to 32 transactions wait in order for one slot
+			time.Sleep(20 * time.Second)
 			if n.Load() == 0 {
 				t.Errorf("consumer %s has stopped", name)
 			}
@@ -124,4 +124,23 @@ func TestPinnedSlotsLeaveRoomForARetry(t *testing.T) {
 			t.Errorf("an idle pool with %d slots has none for a retry", size)
 		}
 	}
+}
+
+// Retries that wait for a slot can leave their consumer few places for new messages.
+func TestOwnersTakeTurnsWhateverTheirQueues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 100 * time.Millisecond
+		s := slots(3, 4)
+		s.TryTake("a" + retries)
+		for range 8 {
+			for n, name := range []string{"b", "c", "d"} {
+				keepBusy(t, s, name, length+time.Duration(n))
+			}
+		}
+		begun := keepBusy(t, s, "a", length)
+		time.Sleep(1000 * length)
+		if begun.Load() < 400 {
+			t.Errorf("one of four consumers began %d of 2,000 transactions", begun.Load())
+		}
+	})
 }

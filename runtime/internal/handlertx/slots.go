@@ -38,7 +38,7 @@ const pollInterval = 50 * time.Millisecond
 type owner struct {
 	name    string
 	held    int
-	waiting []waiter
+	waiting []*waiter
 	account shared.Account // its part of the transactions of several stores, or nil
 	ends    [2]time.Time   // of its last two transactions
 }
@@ -117,7 +117,7 @@ func (s *Slots) Receive(ctx context.Context, name string) (any, error) {
 		return nil, nil
 	}
 	s.tickets++
-	w := waiter{s.tickets, time.Now(), make(chan any, 1)}
+	w := &waiter{s.tickets, time.Now(), make(chan any, 1)}
 	o.waiting = append(o.waiting, w)
 	s.schedulePoll()
 	s.mu.Unlock()
@@ -153,8 +153,7 @@ func (s *Slots) Pass(name string, value any) bool {
 	s.add(o, 1)
 	if next == o {
 		o.noteEnd()
-		o.waiting[0].granted <- value
-		o.waiting = o.waiting[1:]
+		s.serve(o, value)
 	}
 	return next == o
 }
@@ -179,8 +178,18 @@ func (s *Slots) Release(name string) {
 // grant gives slots to all waiters that may have one. The caller holds mu.
 func (s *Slots) grant() {
 	for o := s.next(); o != nil && s.take(o); o = s.next() {
-		o.waiting[0].granted <- nil
-		o.waiting = o.waiting[1:]
+		s.serve(o, nil)
+	}
+}
+
+// serve ends o's first wait. Its next waiter gets a new ticket, so that owners take turns whatever
+// the lengths of their queues. The store's own transactions are brief, and keep their tickets.
+func (s *Slots) serve(o *owner, value any) {
+	o.waiting[0].granted <- value
+	o.waiting = o.waiting[1:]
+	if len(o.waiting) > 0 && o.name != "" {
+		s.tickets++
+		o.waiting[0].ticket = s.tickets
 	}
 }
 
@@ -203,14 +212,11 @@ func (s *Slots) poll() {
 }
 
 // withdraw reports false if w has already been given a slot.
-func (s *Slots) withdraw(o *owner, w waiter) bool {
+func (s *Slots) withdraw(o *owner, w *waiter) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	at := slices.Index(o.waiting, w)
-	if at >= 0 {
-		o.waiting = slices.Delete(o.waiting, at, at+1)
-	}
-	return at >= 0
+	o.waiting = slices.DeleteFunc(o.waiting, func(other *waiter) bool { return other == w })
+	return len(w.granted) == 0
 }
 
 func (s *Slots) owner(name string) *owner {
