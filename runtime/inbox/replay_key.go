@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
@@ -26,6 +27,10 @@ type keyReplay[Tx any] struct {
 	// isCareful is set after a crash. Each message is then marked, so that the cause is found.
 	isCareful bool
 	unknown   []*DeadMessage // the page's versions in whose place another is replayed
+
+	// marked is the last message that this replay has marked, as it was before. A command can keep
+	// the replay from removing that mark, which is then no sign of a crash.
+	marked DeadMessage
 }
 
 // replayKey runs the replays of a key from first on, until one does not succeed. Between turns it
@@ -67,6 +72,9 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 		k.first.Number = read[len(read)-1].Number + 1
 		return !isCut && !isLast, err
 	}
+	if d := rows[0]; d.Number == k.marked.Number && strings.HasSuffix(d.Error, nextMark(k.marked)) {
+		d.Error = k.marked.Error
+	}
 	head := *rows[0]
 	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
 		return false, err
@@ -83,19 +91,29 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 		}
 		return false, err
 	}
-	begun := replaymark.Format(replaymark.Parse(head.Error).Starts%replaymark.MaxStarts + 1)
-	if taken, err := k.begin(ctx, head, begun); err != nil || !taken {
+	if taken, err := k.begin(ctx, head, nextMark(head)); err != nil || !taken {
 		return false, err // another process has it
 	}
+	k.marked = head
 	tried := k.tryPage(ctx, &k.turn, page)
 	if len(tried) == 0 {
 		_, err := k.markReplay(ctx, head, true, head.Error)
 		return false, err
 	}
 	more, err = k.settle(ctx, tried)
+	// A command may only have repeated the request, and the next search can be a minute away.
+	if slices.ContainsFunc(tried, func(e *entry) bool { return errors.Is(e.Err, errRowChanged) }) {
+		k.checked = 0 // it may also have requested earlier messages
+		return true, err
+	}
 	k.first.Number, k.limit = tried[len(tried)-1].row.Number+1, k.pageSizeAfter(tried)
 	k.checked = k.first.Number - 1
 	return more && !(isLast && len(tried) == len(rows)), err
+}
+
+// nextMark returns the mark for the next start of d's replay.
+func nextMark(d DeadMessage) string {
+	return replaymark.Format(replaymark.Parse(d.Error).Starts%replaymark.MaxStarts + 1)
 }
 
 // begin marks a replay as begun, and reports false if another process has been faster.

@@ -257,3 +257,42 @@ func TestParkEndsARetryThatIgnoresItsCancellation(t *testing.T) {
 	running.Wait()
 	equal(t, "effects", s.effects(), "[2]")
 }
+
+// marking is a store that reports each replay that has been marked as begun.
+type marking struct {
+	inbox.Store[pgx.Tx] // which lacks the method that marks several replays
+
+	afterMark func(text string)
+}
+
+func (m marking) MarkReplay(
+	ctx context.Context, p inbox.MarkReplayParams,
+) (inbox.MarkReplayResult, error) {
+	if !p.Replaying {
+		defer m.afterMark(p.Error)
+	}
+	return m.Store.MarkReplay(ctx, p)
+}
+
+func TestCommandThatMeetsAReplayDecidesWhetherItContinues(t *testing.T) {
+	t.Parallel()
+	for command, want := range map[string]string{"replay": "[1 2 3 4]", "park": "[]"} {
+		t.Run(command, func(t *testing.T) {
+			s, store := racingSuite(t)
+			s.offer(ofKey("k", 1, 2, 3, 4)...)
+			s.command("park --all")
+			s.command("replay --all")
+			marks := 0
+			i := consumer(marking{store, func(text string) {
+				equal(t, "counts as a first start", strings.Contains(text, "start 1 of"), true)
+				marks++
+				if marks <= 2 {
+					s.command(command + " --all")
+				}
+			}}, parking, s.book)
+			must(t, i.Upkeep(t.Context()))
+			equal(t, "the command has run", marks > 0, true)
+			equal(t, "effects", column(t, s.db, "SELECT n FROM effect ORDER BY seq"), want)
+		})
+	}
+}
