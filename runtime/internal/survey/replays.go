@@ -110,7 +110,7 @@ func (c Consumer) replayProblems() (all []Problem) {
 		return all
 	}
 	next := c.Replays[0]
-	reason := "needs a running release that handles " + next.Type
+	reason := "is waiting for its turn, or needs a running release that handles " + next.Type
 	if next.isReserved {
 		reason = "has " + reservedKey
 	}

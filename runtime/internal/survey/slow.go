@@ -77,8 +77,9 @@ func (h SlowHandler) problem() Problem {
 	case isOverdue(h.Age, h.Timeout):
 		p.Reason += ", and ignores its timeout of " + timeout + "; restart that process"
 	default:
-		p.Reason += "; release the lock or repair the service that the handler waits for. After " +
-			timeout + " the attempt fails, and inbox park can then free the message's key"
+		p.Reason += "; release the lock or repair the service that the handler waits for, or " +
+			"enlarge the pool if it waits for a connection. After " + timeout +
+			" the attempt fails, and inbox park can then free the message's key"
 		p.Command = "inbox list --waiting --consumer " + h.Consumer
 	}
 	return p
