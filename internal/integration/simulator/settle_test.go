@@ -66,7 +66,10 @@ func (w *world) settle() {
 		return
 	}
 	began := time.Now()
-	for err := round(); err != nil && w.pass(2*tick); err = round() {
+	// The operator leaves a backlog time to drain. A command aborts the suspended transactions that
+	// have read its rows, so commands in step with the consumer's searches could stop all replays.
+	interval := func() time.Duration { return 2*tick + time.Duration(len(left)/4)*w.Latency }
+	for err := round(); err != nil && w.pass(interval()); err = round() {
 		w.locked(func() {
 			allowed := 6*time.Minute + time.Duration(2*len(w.events))*w.Latency
 			if waited := time.Since(latest(began, w.calm)); waited > allowed {
