@@ -64,12 +64,15 @@ const startupTime = 100 * time.Millisecond
 // waiting for a connection, a lock or a batch before its handler started.
 func hadItsTime(ctx context.Context, started time.Time) bool {
 	deadline, limited := ctx.Deadline()
-	if !limited || time.Now().Before(deadline) {
-		return true
-	}
+	return !limited || time.Now().Before(deadline) || !isLate(ctx, started)
+}
+
+// isLate reports whether a handler started too late to be blamed for a timeout.
+func isLate(ctx context.Context, started time.Time) bool {
+	deadline, limited := ctx.Deadline()
 	arrived := delivery.From(ctx).Arrived
 	budget := deadline.Sub(arrived)
-	return started.Sub(arrived) <= max(budget/10, min(startupTime, budget/2))
+	return limited && started.Sub(arrived) > max(budget/10, min(startupTime, budget/2))
 }
 
 // withDeadline makes the error of a handler that timed out wrap context.DeadlineExceeded. Drivers

@@ -3,7 +3,6 @@ package inbox
 import (
 	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
@@ -45,6 +43,7 @@ type crowd struct {
 	retries    startQueue // they have a smaller share, and so can wait while deliveries flow
 	replays    startQueue // at the replayWindow; once they have passed it, they count as retries
 	timer      *time.Timer
+	share      retryShare
 
 	warnedAt time.Time
 
@@ -80,55 +79,6 @@ func (q *startQueue) take(ctx context.Context, slots chan struct{}) bool {
 	return true
 }
 
-// occupant is a transaction for handlers. It waits for a connection until began is set.
-type occupant struct {
-	ctx      context.Context
-	cancel   context.CancelCauseFunc
-	event    chance // the first, or zero for several keys
-	queue    *startQueue
-	index    int
-	isReplay bool
-	wasSlow  bool
-	began    time.Time
-}
-
-func (o *occupant) hasRun(d time.Duration) bool {
-	return !o.began.IsZero() && time.Since(o.began) >= d
-}
-
-// inTurn runs a transaction for handlers, starting with that of the given event. It returns
-// errCrowded if the transaction was refused or cancelled for the sake of other keys.
-func (i *Inbox[Tx]) inTurn(
-	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
-) (err error) {
-	o := &occupant{ctx: ctx, event: event, queue: &i.crowd.deliveries}
-	if p := i.ownPass(ctx); p.row != nil || options.Retry {
-		o.queue, o.isReplay = &i.crowd.retries, p.isReplay
-	}
-	if i.crowd.cancelAfter > 0 {
-		o.ctx, o.cancel = context.WithCancelCause(ctx)
-		defer o.cancel(nil)
-	}
-	if !i.crowd.enter(o) {
-		return errCrowded
-	}
-	succeeded := false
-	defer func() { i.crowd.leave(o, succeeded) }() // a handler may end the goroutine
-	_, err = i.store.InTx(o.ctx, InTxParams[Tx]{Options: options, Run: func(tx Tx) error {
-		i.crowd.begin(o)
-		err := run(o.ctx, tx)
-		if o.cancel != nil && errors.Is(err, handlertx.ErrAbandoned) {
-			o.cancel(err) // so that the store interrupts the handler's statement
-		}
-		return err
-	}})
-	succeeded = err == nil
-	if err != nil && context.Cause(o.ctx) == errCrowded && !errors.Is(err, ErrTxEnded) {
-		return errCrowded
-	}
-	return err
-}
-
 // wait counts a delivery as waiting for a connection, until it calls done.
 func (c *crowd) wait(ctx context.Context) (done func()) {
 	o := &occupant{ctx: ctx, queue: &c.deliveries}
@@ -146,6 +96,9 @@ func (c *crowd) enter(o *occupant) bool {
 	o.wasSlow = c.slow[o.event]
 	if o.wasSlow && (c.hasReached(&c.limit) || o.isReplay && c.hasReached(&c.replayLimit)) {
 		return false
+	}
+	if o.inShare {
+		c.share.enter(o)
 	}
 	o.index, c.occupants = len(c.occupants), append(c.occupants, o)
 	if c.timer == nil {
@@ -169,11 +122,18 @@ func (c *crowd) hasReached(l *slowLimit) bool {
 	return !l.setAt.IsZero() && n >= l.handlers+int(time.Since(l.setAt)/patienceMemory)
 }
 
-func (c *crowd) begin(o *occupant) {
+// begin records that o has its connection. It returns an error if o must not use it.
+func (c *crowd) begin(o *occupant) error {
 	now := time.Now()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if o.inShare && o.began.IsZero() {
+		if err := c.share.begin(o); err != nil {
+			return err
+		}
+	}
 	o.began, o.queue.movedAt, o.queue.stuckAt = now, now, time.Time{}
+	return nil
 }
 
 func (c *crowd) leave(o *occupant, succeeded bool) {
@@ -183,6 +143,9 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	c.occupants[last].index = o.index
 	c.occupants[o.index] = c.occupants[last]
 	c.occupants = slices.Delete(c.occupants, last, last+1)
+	if o.inShare && !o.began.IsZero() {
+		c.share.leave(o)
+	}
 	switch {
 	case succeeded:
 		delete(c.slow, o.event)
@@ -198,7 +161,7 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	}
 }
 
-// review makes room if deliveries, retries or replays have been waiting for long.
+// review ends slow loans, and makes room if deliveries, retries or replays have waited for long.
 func (c *crowd) review() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -208,6 +171,9 @@ func (c *crowd) review() {
 		waits[q] = q.blocked.Load() > 0 && !passed
 	}
 	for _, o := range c.occupants {
+		if o.onLoan && o.hasRun(c.cancelAfter) {
+			o.cancel(errCrowded)
+		}
 		waits[o.queue] = waits[o.queue] || o.began.IsZero()
 		if others := delivery.From(o.ctx).Others; others != nil && !waits[&c.deliveries] {
 			waits[&c.deliveries] = others.AreWaiting()
@@ -243,30 +209,50 @@ func (c *crowd) restartWaits() {
 	}
 }
 
-// makeRoom cancels the newer half of the slow handlers. The caller holds mu.
+// makeRoom cancels the newer half of the slow handlers. If there are too few for that, it lets
+// stored messages borrow a connection. The caller holds mu.
 func (c *crowd) makeRoom(q *startQueue) {
-	slow := slices.DeleteFunc(slices.Clone(c.occupants),
-		func(o *occupant) bool { return !o.hasRun(c.patience()) || o.ctx.Err() != nil })
-	limit := &c.limit
-	if q == &c.replays {
-		limit = &c.replayLimit
-		slow = slices.DeleteFunc(slow, func(o *occupant) bool { return !o.isReplay })
+	var slow, waiting []*occupant
+	for _, o := range c.occupants {
+		switch {
+		case q == &c.replays && !o.isReplay:
+		case o.hasRun(c.patience()) && o.ctx.Err() == nil:
+			slow = append(slow, o)
+		case o.awaitsShare() && q != &c.deliveries:
+			waiting = append(waiting, o)
+		}
 	}
-	all := len(slow)
+	all, deliveriesMove := len(slow), time.Since(c.deliveries.movedAt) < c.patience()
 	// Retries may be waiting only because their share is full, which no delivery can relieve.
 	own := slices.DeleteFunc(slices.Clone(slow), func(o *occupant) bool { return o.queue != q })
-	if q == &c.retries && (len(own) >= 2 || time.Since(c.deliveries.movedAt) < c.patience()) {
+	if q == &c.retries && (len(own) >= 2 || deliveriesMove) {
 		slow = own
 	}
-	// With the setting, the replayWindow would have room for a second replay.
-	if c.cancelAfter == 0 && (len(slow) >= 2 || len(slow) == 1 && q == &c.replays) {
-		c.warn(len(slow))
-	}
-	if c.cancelAfter == 0 || len(slow) < 2 {
+	if c.cancelAfter == 0 {
+		// With the setting, the replayWindow would have room for a second replay.
+		if len(slow) >= 2 || len(slow) == 1 && q == &c.replays ||
+			len(waiting) > 0 && (all > 0 || deliveriesMove) {
+			c.warn(all)
+		}
 		return
 	}
 	slices.SortFunc(slow, func(a, b *occupant) int { return a.began.Compare(b.began) })
+	slices.SortFunc(waiting, func(a, b *occupant) int { return a.entered.Compare(b.entered) })
+	if len(slow) < 2 {
+		c.share.lend(waiting)
+		if q.blocked.Load() > 0 { // slow events also take a place while they wait for the share
+			waiting = slices.DeleteFunc(waiting, func(o *occupant) bool { return !o.wasSlow })
+			slow, all = append(slow, waiting...), all+len(waiting)
+		}
+	}
 	n := len(slow) / 2
+	if n == 0 {
+		return
+	}
+	limit := &c.limit
+	if q == &c.replays {
+		limit = &c.replayLimit
+	}
 	*limit = slowLimit{all - n, time.Now()}
 	for _, o := range slow[len(slow)-n:] {
 		o.cancel(errCrowded)

@@ -3,6 +3,7 @@ package inbox
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -66,6 +67,8 @@ type HandlerError struct {
 	Called bool
 
 	key string // of the message, which a wrapper of the inbox may have changed
+
+	waited time.Duration // before the handler was called, or 0 if Called is false
 }
 
 func (e *HandlerError) Error() string {

@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -77,15 +78,20 @@ func (r *Retrier) Run(ctx context.Context) {
 func (r *Retrier) retry(ctx context.Context, h Hold, p *permit) {
 	began := time.Now()
 	stuck, err := r.inbox.retryHold(ctx, h, r.config, p)
+	took := time.Since(began)
+	var failed *HandlerError
+	if stuck != nil && errors.As(stuck.Err, &failed) {
+		took -= failed.waited // a wait for a connection does not make a key slow
+	}
 	// After a short turn without a failure, the hold has ended or another process has taken it.
-	if took := time.Since(began); stuck || took >= turnLength {
-		r.slow.set(h.ID, stuck && took > minPatience)
+	if stuck != nil || took >= turnLength {
+		r.slow.set(h.ID, stuck != nil && took > minPatience)
 	}
 	if err != nil && ctx.Err() == nil {
 		r.config.Logger.WarnContext(ctx, "retrying waiting messages failed",
 			"consumer", h.Consumer, "error", err)
 		pause(ctx, UpkeepInterval, nil)
-	} else if stuck {
+	} else if stuck != nil {
 		pause(ctx, min(max(35*time.Since(began), minFailurePause), maxFailurePause), nil)
 	}
 }

@@ -9,7 +9,7 @@ import (
 // crowdFeatures is like features, for slow handlers in plans with events or stores.
 var crowdFeatures = map[string]int{
 	"crowd": 15, "cancel": 60, "deaf": 35, "wave": 20,
-	"wrapped": 30, "pool": 60,
+	"wrapped": 30, "pool": 60, "share": 50,
 }
 
 // addCrowd may set cancel_slow_after, start with a wave, and append a step in which more keys hang
@@ -28,6 +28,9 @@ func (c chooser) addCrowd(p plan) plan {
 		}
 		if c.has["pool"] && p.Local {
 			crowd.With = "pool"
+		}
+		if c.has["share"] && c.has["cancel"] && p.OnFailure == "park" {
+			crowd.With = "share"
 		}
 		p.steps = append(p.steps, crowd)
 	}
@@ -72,7 +75,8 @@ const (
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
 // hanging keys. With cancel_slow_after, a healthy key must then move well before the hanging
 // handlers time out. Without it, the key must move once they have. With "pool", the consumer has
-// only a quarter as many connections as handlers, and at least two.
+// only a quarter as many connections as handlers, and at least two. With "share", its retries and
+// replays have only one.
 func (w *world) crowd(s step) {
 	if !w.simulated {
 		return
@@ -84,8 +88,11 @@ func (w *world) crowd(s step) {
 			w.HandleTimeout = time.Hour
 		}
 	})
-	if s.With == "pool" {
+	switch s.With {
+	case "pool":
 		w.connections.Store(int32(max(2, s.N/4)))
+	case "share":
+		w.connections.Store(3)
 	}
 	for place := range w.replicas {
 		w.do(step{Do: "deploy", N: place, Versions: both})
@@ -99,9 +106,12 @@ func (w *world) crowd(s step) {
 	for n := range (s.N + 2) * w.Replicas {
 		keys = append(keys, fmt.Sprint("crowd", n, "y")) // in the store of the key "healthy"
 	}
-	if s.With == "replays" {
+	switch s.With {
+	case "replays":
 		w.crowdReplays(keys)
-	} else {
+	case "share":
+		w.crowdStored(keys[:s.N+2])
+	default:
 		w.crowdDeliveries(keys)
 	}
 	for _, key := range keys {
@@ -146,6 +156,37 @@ func (w *world) crowdReplays(keys []string) {
 	w.repair(last.key)
 	w.command(step{Do: "inbox replay"})
 	w.awaitApplied(last, crowdLimit)
+}
+
+// crowdStored makes a message of each key wait, or parks it. The last two keys recover once the
+// retries and replays of the others hang.
+func (w *world) crowdStored(keys []string) {
+	var all []*event
+	for n, key := range keys {
+		fault := "permanent"
+		if n%2 == 1 && !w.Local { // the local transport retries from the outbox
+			fault = "fail"
+		}
+		all = append(all, w.post(step{Key: key, Versions: v1, Fault: fault}, nil))
+	}
+	w.pass(promptly)
+	restart := func() {
+		w.command(step{Do: "inbox retry-now"})
+		w.command(step{Do: "inbox replay"})
+	}
+	hanging, recovering := all[:len(all)-2], all[len(all)-2:]
+	for _, e := range hanging {
+		w.do(step{Do: "break", Key: e.key, Fault: "hang"})
+	}
+	restart()
+	w.pass(5 * time.Minute)
+	for _, e := range recovering {
+		w.repair(e.key)
+	}
+	restart()
+	for _, e := range recovering {
+		w.awaitApplied(e, crowdLimit/2)
+	}
 }
 
 // awaitApplied checks that an event is applied in time.
@@ -207,6 +248,15 @@ func TestReplayPassesHangingReplays(t *testing.T) {
 		t.Run(fmt.Sprint(handlers), func(t *testing.T) {
 			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
 				step{Do: "crowd", N: handlers, With: "replays"})
+		})
+	}
+}
+
+func TestStoredMessagesPassThoseThatHangOnTheirOnlyConnection(t *testing.T) {
+	for _, handlers := range []int{4, 16} {
+		t.Run(fmt.Sprint(handlers), func(t *testing.T) {
+			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
+				step{Do: "crowd", N: handlers, With: "share"})
 		})
 	}
 }

@@ -29,7 +29,7 @@ func SlotOwner(o Options) string {
 	if o.Retry {
 		return o.Owner + retries
 	}
-	return o.Owner + o.queue
+	return o.Owner + o.suffix
 }
 
 // Options describe a transaction. The zero value is for the store's own bookkeeping.
@@ -50,7 +50,7 @@ type Options struct {
 	// Settings lists the custom settings that the pool's hooks set. It is nil if they are unknown.
 	Settings []string
 
-	queue string // set if Owner is Jobs, because each queue takes slots under its own name
+	suffix string // a queue's name, or loan; each takes slots under its own name
 }
 
 // batch reports whether several of a consumer's handlers share the transaction.

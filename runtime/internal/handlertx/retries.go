@@ -14,7 +14,7 @@ func (o *owner) isRetries() bool { return strings.HasSuffix(o.name, retries) }
 func (s *Slots) retryLimit() int {
 	consumers := map[string]bool{}
 	for _, o := range s.owners {
-		if isConsumer(o.name) {
+		if isConsumer(o.name) && !o.isLoan() {
 			consumers[strings.TrimSuffix(o.name, retries)] = true
 		}
 	}

@@ -30,6 +30,8 @@ type Slots struct {
 	owners   []*owner
 	running  map[string]bool // the queues that declareQueues has added
 	polling  bool            // a call of poll is scheduled
+
+	loanPauses int // see pauseLoans
 }
 
 // pollInterval is how often waiters look for transactions that other stores have freed.
@@ -41,6 +43,7 @@ type owner struct {
 	waiting []*waiter
 	account shared.Account // its part of the transactions of several stores, or nil
 	ends    [2]time.Time   // of its last two transactions
+	takenAt time.Time      // when it last took a free slot
 }
 
 type waiter struct {
@@ -149,13 +152,13 @@ func (s *Slots) Pass(name string, value any) bool {
 	defer s.mu.Unlock()
 	o := s.owner(name)
 	s.add(o, -1)
-	next := s.next()
+	passes := s.next() == o && !o.isLoan()
 	s.add(o, 1)
-	if next == o {
+	if passes {
 		o.noteEnd()
 		s.serve(o, value)
 	}
-	return next == o
+	return passes
 }
 
 // TryTake takes a slot if it need not wait.
@@ -172,6 +175,9 @@ func (s *Slots) Release(name string) {
 	o := s.owner(name)
 	o.noteEnd()
 	s.add(o, -1)
+	if o.isLoan() {
+		s.pauseLoans(o.takenAt)
+	}
 	s.grant()
 }
 
@@ -234,6 +240,7 @@ func (s *Slots) take(o *owner) bool {
 		return false
 	}
 	s.add(o, 1)
+	o.takenAt = time.Now()
 	return true
 }
 
@@ -263,6 +270,9 @@ func (o *owner) precedes(other *owner) bool {
 func (s *Slots) admits(o *owner) bool {
 	if o.isRetries() && o.held >= s.retryLimit() || o.account != nil && o.account.Room() == 0 {
 		return false
+	}
+	if o.isLoan() {
+		return o.held == 0 && s.used < s.size() && s.loanPauses == 0
 	}
 	consumers, queues, endpoints := s.usage()
 	if o.name != "" && !isQueue(o.name) && o.held > 0 && s.forJobs > 0 &&

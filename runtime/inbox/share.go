@@ -1,0 +1,70 @@
+package inbox
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// lendingPeriod is how long retries keep borrowing after they were last seen to wait for their
+// share. Another consumer's handlers may have filled the pool, and a crowd does not see those end.
+const lendingPeriod = time.Minute
+
+// errMayBorrow ends a wait for the retries' share, so that the message asks for a loan instead.
+var errMayBorrow = errors.New("inbox: the message may borrow a connection")
+
+// retryShare keeps stored messages moving when slow handlers hold the retries' share of the pool.
+// On a small pool that share is one connection, or none while other consumers' handlers hang, so
+// the crowd has no second handler to cancel. Messages that are not known to be slow then borrow a
+// connection, and the crowd cancels each one that turns out to be slow. The crowd's mu guards it.
+type retryShare struct {
+	lendsUntil time.Time
+	ranShort   map[chance]bool // the events that timed out after a long wait for the share
+}
+
+func (o *occupant) awaitsShare() bool { return o.inShare && o.began.IsZero() && o.ctx.Err() == nil }
+
+// lend lets the occupants that wait for the share borrow instead, and later ones too.
+func (s *retryShare) lend(waiting []*occupant) {
+	for _, o := range waiting {
+		s.lendsUntil = time.Now().Add(lendingPeriod)
+		if !o.wasSlow {
+			o.cancel(errMayBorrow)
+		}
+	}
+}
+
+func (s *retryShare) enter(o *occupant) {
+	o.entered = time.Now()
+	if !o.wasSlow && o.entered.Before(s.lendsUntil) {
+		o.inShare, o.onLoan = false, true
+	}
+}
+
+// begin returns an error if o must give its connection back.
+//
+// A timeout after a long wait costs no attempt. Two hanging messages that take turns would each
+// wait for the other, and never be parked, and two slow ones would never finish. After such a
+// timeout, a message therefore passes up one late turn, which lets the next message start on time.
+func (s *retryShare) begin(o *occupant) error {
+	if err := context.Cause(o.ctx); err != nil {
+		return err
+	}
+	ranShort := s.ranShort[o.event]
+	delete(s.ranShort, o.event)
+	if ranShort && isLate(o.ctx, time.Now()) {
+		return errRetriesHang
+	}
+	return nil
+}
+
+// leave records the end of a transaction that has begun.
+func (s *retryShare) leave(o *occupant) {
+	s.lendsUntil = time.Time{}
+	if !hadItsTime(o.ctx, o.began) {
+		if s.ranShort == nil || len(s.ranShort) >= maxRestricted {
+			s.ranShort = map[chance]bool{}
+		}
+		s.ranShort[o.event] = true
+	}
+}
