@@ -171,8 +171,8 @@ func (c *crowd) review() {
 		waits[q] = q.blocked.Load() > 0 && !passed
 	}
 	for _, o := range c.occupants {
-		if o.onLoan && o.hasRun(c.cancelAfter) {
-			o.cancel(errCrowded)
+		if o.hasRun(c.patience()) {
+			c.share.review(o)
 		}
 		waits[o.queue] = waits[o.queue] || o.began.IsZero()
 		if others := delivery.From(o.ctx).Others; others != nil && !waits[&c.deliveries] {

@@ -2,6 +2,7 @@ package inbox
 
 import (
 	"context"
+	"log"
 	"log/slog"
 	"slices"
 	"strings"
@@ -111,21 +112,29 @@ func TestCrowdReadmitsACancelledEvent(t *testing.T) {
 	})
 }
 
+func captureLog(t *testing.T) *strings.Builder {
+	text, logger, writer := new(strings.Builder), slog.Default(), log.Writer()
+	t.Cleanup(func() {
+		slog.SetDefault(logger)
+		log.SetOutput(writer)
+	})
+	slog.SetDefault(slog.New(slog.NewTextHandler(text, nil)))
+	return text
+}
+
 func TestCrowdOnlyWarnsByDefault(t *testing.T) {
-	var log strings.Builder
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	log := captureLog(t)
 	withCrowd(t, func(c *testCrowd) {
 		c.cancelAfter = 0
 		all := c.hang(&c.deliveries, 8)
 		c.wantCancelled(time.Minute, all)
 		if log.Len() > 0 {
-			t.Errorf("no message is waiting, but the log has %s", &log)
+			t.Errorf("no message is waiting, but the log has %s", log)
 		}
 		c.wait(&c.deliveries)
 		c.wantCancelled(patienceMemory, all)
 		if strings.Count(log.String(), "cancel_slow_after for the consumer\" consumer=books") != 1 {
-			t.Errorf("the log is %q, want one warning that names the setting", &log)
+			t.Errorf("the log is %q, want one warning that names the setting", log)
 		}
 		all[0].cancel(context.DeadlineExceeded)
 		synctest.Wait()

@@ -28,7 +28,7 @@ func (o *occupant) hasRun(d time.Duration) bool {
 }
 
 // inTurn runs a transaction for handlers, starting with that of the given event. It returns
-// errCrowded or errRetriesHang if the transaction was refused or cancelled for the sake of others.
+// errCrowded or errLateTurn if the transaction was refused or cancelled for the sake of others.
 func (i *Inbox[Tx]) inTurn(
 	ctx context.Context, event chance, options TxOptions, run func(context.Context, Tx) error,
 ) error {
@@ -55,7 +55,7 @@ func (i *Inbox[Tx]) occupy(
 		return errCrowded
 	}
 	if o.onLoan {
-		options = handlertx.OnLoan(options)
+		options = handlertx.OnLoan(options, func(canLend bool) { i.crowd.decline(o, canLend) })
 	}
 	succeeded := false
 	defer func() { i.crowd.leave(o, succeeded) }() // a handler may end the goroutine

@@ -4,14 +4,20 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
-// lendingPeriod is how long retries keep borrowing after they were last seen to wait for their
-// share. Another consumer's handlers may have filled the pool, and a crowd does not see those end.
+// lendingPeriod is how long retries may borrow after their share was last seen to be stuck. It is
+// needed because a crowd does not see other consumers' handlers end, and the pool may stay busy.
 const lendingPeriod = time.Minute
 
 // errMayBorrow ends a wait for the retries' share, so that the message asks for a loan instead.
 var errMayBorrow = errors.New("inbox: the message may borrow a connection")
+
+var errLateTurn = relayed.Mark(errors.New("the handler timed out after a long wait for a "+
+	"connection, and would start late again, so the message waits, at no cost in attempts"),
+	errCrowded)
 
 // retryShare keeps stored messages moving when slow handlers hold the retries' share of the pool.
 // On a small pool that share is one connection, or none while other consumers' handlers hang, so
@@ -19,6 +25,7 @@ var errMayBorrow = errors.New("inbox: the message may borrow a connection")
 // connection, and the crowd cancels each one that turns out to be slow. The crowd's mu guards it.
 type retryShare struct {
 	lendsUntil time.Time
+	cannotLend bool            // the store has only one connection for handlers
 	ranShort   map[chance]bool // the events that timed out after a long wait for the share
 }
 
@@ -28,9 +35,26 @@ func (o *occupant) awaitsShare() bool { return o.inShare && o.began.IsZero() && 
 func (s *retryShare) lend(waiting []*occupant) {
 	for _, o := range waiting {
 		s.lendsUntil = time.Now().Add(lendingPeriod)
-		if !o.wasSlow {
+		if !o.wasSlow && !s.cannotLend {
 			o.cancel(errMayBorrow)
 		}
+	}
+}
+
+// decline records that the store has put a borrower in the share.
+func (c *crowd) decline(o *occupant, canLend bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o.inShare, o.onLoan = true, false
+	c.share.lendsUntil, c.share.cannotLend = time.Time{}, !canLend
+}
+
+// review ends the loan of a slow handler, or prolongs the lending if the handler has the share.
+func (s *retryShare) review(slow *occupant) {
+	if slow.onLoan {
+		slow.cancel(errCrowded)
+	} else if slow.inShare && time.Now().Before(s.lendsUntil) {
+		s.lendsUntil = time.Now().Add(lendingPeriod)
 	}
 }
 
@@ -53,7 +77,7 @@ func (s *retryShare) begin(o *occupant) error {
 	ranShort := s.ranShort[o.event]
 	delete(s.ranShort, o.event)
 	if ranShort && isLate(o.ctx, time.Now()) {
-		return errRetriesHang
+		return errLateTurn
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package inbox
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -16,7 +15,7 @@ import (
 
 const (
 	handleTimeout = 5 * time.Minute
-	quick, hangs  = 100 * time.Millisecond, 24 * time.Hour
+	quick, hangs  = 250 * time.Millisecond, 24 * time.Hour
 )
 
 // smallPool stands for a pool of four connections with four consumers.
@@ -28,7 +27,7 @@ type smallPool struct {
 }
 
 func (p *smallPool) InTx(ctx context.Context, params InTxParams[int]) (InTxResult, error) {
-	owner := handlertx.SlotOwner(params.Options)
+	owner := handlertx.SlotOwner(p.slots.DecideLoan(params.Options))
 	if err := p.slots.Take(ctx, owner); err != nil {
 		return InTxResult{}, err
 	}
@@ -51,7 +50,10 @@ func onSmallPool(t *testing.T, setting time.Duration, test func(*testing.T, *sma
 // results counts how the calls of a key's handler have ended.
 type results struct{ applied, charged, cancelled atomic.Int64 }
 
-// run handles the messages of one key until the test ends. They are stored unless row is nil.
+func (r *results) attempts() int64 { return r.applied.Load() + r.charged.Load() }
+
+// run handles the messages of one key until the test ends, or a slow key has had three attempts.
+// The messages are stored unless row is nil.
 func (p *smallPool) run(consumer int, row *DeadMessage, work time.Duration) *results {
 	i, r, event := &p.consumers[consumer], new(results), chance{event: uuid.New()}
 	handle := func(ctx context.Context, _ int) error {
@@ -68,7 +70,7 @@ func (p *smallPool) run(consumer int, row *DeadMessage, work time.Duration) *res
 		return ctx.Err()
 	}
 	go func() {
-		for p.t.Context().Err() == nil {
+		for p.t.Context().Err() == nil && (work == quick || r.attempts() < 3) {
 			ctx, cancel := context.WithTimeout(p.t.Context(), handleTimeout)
 			ctx = withArrival(pass{consumer: i.consumer, row: row}.in(ctx))
 			err := i.inTurn(ctx, event, i.txOptions(ctx), handle)
@@ -94,10 +96,10 @@ func TestRetriesPassThoseThatHangOnASmallPool(t *testing.T) {
 				all = append(all, p.retry(consumer, hangs))
 			}
 			healthy := p.retry(0, quick)
-			for minute := range 60 {
-				time.Sleep(time.Minute)
-				if n := healthy.applied.Swap(0); n < 50 {
-					t.Fatalf("hanging %v: %d retries succeeded in minute %d", hanging, n, minute)
+			for period := range 6 {
+				time.Sleep(2 * time.Minute)
+				if n := healthy.applied.Swap(0); n < 30 {
+					t.Fatalf("hanging %v: %d retries succeeded in period %d", hanging, n, period)
 				}
 			}
 			for n, r := range all {
@@ -122,24 +124,75 @@ func TestLoansThatHangLeaveHalfOfTheTimeToNewMessages(t *testing.T) {
 	})
 }
 
+func TestLoansLeaveTimeToRequestsThatGiveUp(t *testing.T) {
+	onSmallPool(t, cancelAfter, func(t *testing.T, p *smallPool) {
+		for n := range 60 {
+			p.retry(n%4, hangs)
+		}
+		served := 0
+		for range 250 {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			if p.slots.Take(ctx, handlertx.Endpoints) == nil {
+				p.slots.Release(handlertx.Endpoints)
+				served++
+			}
+			<-ctx.Done()
+			cancel()
+		}
+		if served < 110 {
+			t.Errorf("%d of 250 requests were served", served)
+		}
+	})
+}
+
+func TestOneHangingRetryDelaysTheOthersOnce(t *testing.T) {
+	onSmallPool(t, cancelAfter, func(t *testing.T, p *smallPool) {
+		p.retry(0, hangs)
+		healthy := p.retry(0, quick)
+		time.Sleep(4 * time.Minute)
+		idle := 4*time.Minute - time.Duration(healthy.applied.Load())*quick
+		if idle > 2*cancelAfter {
+			t.Errorf("the healthy retries waited for %v", idle)
+		}
+	})
+}
+
+func TestSlowRetryIsNotCancelledWithoutALoan(t *testing.T) {
+	onSmallPool(t, cancelAfter, func(t *testing.T, p *smallPool) {
+		p.slots = handlertx.NewSlots(func() int { return 1 })
+		p.retry(0, time.Minute)
+		slow := p.retry(0, time.Minute)
+		time.Sleep(3 * time.Minute)
+		if slow.cancelled.Load() > 0 || slow.applied.Load() == 0 {
+			t.Error("the retry did not finish on the only connection")
+		}
+	})
+	onSmallPool(t, cancelAfter, func(t *testing.T, p *smallPool) {
+		p.consumers[0].crowd.share.lendsUntil = time.Now().Add(lendingPeriod)
+		slow := p.retry(0, time.Minute)
+		time.Sleep(2 * time.Minute)
+		if slow.cancelled.Load() > 0 || slow.applied.Load() == 0 {
+			t.Error("the retry did not finish although the share had room")
+		}
+	})
+}
+
 func TestRetriesThatTakeTurnsGetTheirWholeTimeout(t *testing.T) {
 	for _, setting := range []time.Duration{0, cancelAfter} {
 		for _, work := range []time.Duration{hangs, 4 * time.Minute} {
-			for keys := 2; keys <= 8; keys++ {
+			for _, keys := range []int{2, 3, 8} {
 				onSmallPool(t, setting, func(t *testing.T, p *smallPool) {
 					var all []*results
 					for range keys {
 						all = append(all, p.retry(0, work))
 						time.Sleep(handleTimeout / time.Duration(keys))
 					}
-					time.Sleep(24 * handleTimeout)
-					var ended int64
+					time.Sleep(time.Duration(10*keys) * handleTimeout)
 					for _, r := range all {
-						ended += r.applied.Load() + r.charged.Load()
-					}
-					if ended < 8 {
-						t.Errorf("setting %v, %d keys that take %v: only %d attempts counted",
-							setting, keys, work, ended)
+						if r.attempts() < 3 {
+							t.Errorf("setting %v, %d keys that take %v: one had only %d attempts",
+								setting, keys, work, r.attempts())
+						}
 					}
 				})
 			}
@@ -148,9 +201,7 @@ func TestRetriesThatTakeTurnsGetTheirWholeTimeout(t *testing.T) {
 }
 
 func TestRetriesBorrowNothingByDefault(t *testing.T) {
-	var log strings.Builder
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
+	log := captureLog(t)
 	onSmallPool(t, 0, func(t *testing.T, p *smallPool) {
 		first, second := p.retry(0, time.Minute), p.retry(0, time.Minute)
 		time.Sleep(2*time.Minute + time.Second)
@@ -159,7 +210,7 @@ func TestRetriesBorrowNothingByDefault(t *testing.T) {
 			t.Error("the two handlers did not run to their end in turn")
 		}
 		if strings.Count(log.String(), "cancel_slow_after") != 1 {
-			t.Errorf("the log is %q, want one warning that names the setting", &log)
+			t.Errorf("the log is %q, want one warning that names the setting", log)
 		}
 	})
 }

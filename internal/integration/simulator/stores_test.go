@@ -266,6 +266,11 @@ func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InT
 	}
 	var r inbox.InTxResult
 	err := h.limit.with(ctx, p.Options, func() (err error) {
+		if o := p.Options; h.limit.all != nil { // SQLite's adapter would decline a loan
+			p.Options = inbox.TxOptions{
+				Owner: o.Owner, Isolation: o.Isolation, Repeatable: o.Repeatable, Set: o.Set,
+			}
+		}
 		r, err = h.inner().InTx(ctx, p)
 		return err
 	})

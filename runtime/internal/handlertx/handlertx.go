@@ -64,6 +64,7 @@ func (r Runner[T]) Run(ctx context.Context, o Options, w Work[T]) error {
 	if err := CheckIsolation(o.Isolation); err != nil {
 		return err
 	}
+	o = r.Slots.DecideLoan(o)
 	if r.Slots != nil {
 		if err := r.Slots.Take(ctx, SlotOwner(o)); err != nil {
 			return err

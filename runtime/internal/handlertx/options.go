@@ -51,6 +51,8 @@ type Options struct {
 	Settings []string
 
 	suffix string // a queue's name, or loan; each takes slots under its own name
+
+	declined func(canLend bool) // see OnLoan
 }
 
 // batch reports whether several of a consumer's handlers share the transaction.

@@ -44,6 +44,7 @@ type owner struct {
 	account shared.Account // its part of the transactions of several stores, or nil
 	ends    [2]time.Time   // of its last two transactions
 	takenAt time.Time      // when it last took a free slot
+	askedAt time.Time      // since when it has asked in vain, even if its waiters have given up
 }
 
 type waiter struct {
@@ -121,7 +122,7 @@ func (s *Slots) Receive(ctx context.Context, name string) (any, error) {
 	}
 	s.tickets++
 	w := &waiter{s.tickets, time.Now(), make(chan any, 1)}
-	o.waiting = append(o.waiting, w)
+	o.waiting, o.askedAt = append(o.waiting, w), cmp.Or(o.askedAt, w.since)
 	s.schedulePoll()
 	s.mu.Unlock()
 	select {
@@ -192,7 +193,10 @@ func (s *Slots) grant() {
 // the lengths of their queues. The store's own transactions are brief, and keep their tickets.
 func (s *Slots) serve(o *owner, value any) {
 	o.waiting[0].granted <- value
-	o.waiting = o.waiting[1:]
+	o.waiting, o.askedAt = o.waiting[1:], time.Time{}
+	if len(o.waiting) > 0 {
+		o.askedAt = time.Now()
+	}
 	if len(o.waiting) > 0 && o.name != "" {
 		s.tickets++
 		o.waiting[0].ticket = s.tickets
@@ -240,7 +244,7 @@ func (s *Slots) take(o *owner) bool {
 		return false
 	}
 	s.add(o, 1)
-	o.takenAt = time.Now()
+	o.takenAt, o.askedAt = time.Now(), time.Time{}
 	return true
 }
 
