@@ -4,8 +4,8 @@ go 1.26.0
 
 require (
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101071824-a76c9b8be6ba
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101071824-a76c9b8be6ba
+	github.com/outboxgen/outboxgen v0.0.0-20270101103729-710cd09b801c
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101103729-710cd09b801c
 	google.golang.org/grpc v1.81.1
 )
 

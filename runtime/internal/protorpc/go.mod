@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101071824-a76c9b8be6ba
+	github.com/outboxgen/outboxgen v0.0.0-20270101103729-710cd09b801c
 	google.golang.org/protobuf v1.36.12
 )
 

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/observe/prometheus
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101071824-a76c9b8be6ba
+	github.com/outboxgen/outboxgen v0.0.0-20270101103729-710cd09b801c
 	github.com/prometheus/client_golang v1.25.0
 )
 

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101071824-a76c9b8be6ba
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101103729-710cd09b801c
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1
-	github.com/outboxgen/outboxgen v0.0.0-20270101071824-a76c9b8be6ba
+	github.com/outboxgen/outboxgen v0.0.0-20270101103729-710cd09b801c
 )
 
 require (
