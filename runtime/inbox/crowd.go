@@ -232,7 +232,7 @@ func (c *crowd) makeRoom(q *startQueue) {
 		// With the setting, the replayWindow would have room for a second replay.
 		if len(slow) >= 2 || len(slow) == 1 && q == &c.replays ||
 			len(waiting) > 0 && (all > 0 || deliveriesMove) {
-			c.warn(all)
+			c.warn()
 		}
 		return
 	}
@@ -261,11 +261,23 @@ func (c *crowd) makeRoom(q *startQueue) {
 }
 
 // warn advises the setting that would make room. The caller holds mu.
-func (c *crowd) warn(slow int) {
+func (c *crowd) warn() {
 	if time.Since(c.warnedAt) < patienceMemory {
 		return
 	}
 	c.warnedAt = time.Now()
+	slow := 0
+	for _, o := range c.occupants {
+		if o.hasRun(warnAfter) {
+			slow++
+		}
+	}
+	if slow == 0 {
+		slog.Warn("inbox: other work leaves no connection for retries and replays; enlarge the "+
+			"pool, or set cancel_slow_after for the consumer, so that they can borrow one",
+			"consumer", c.consumer)
+		return
+	}
 	slog.Warn("inbox: slow handlers keep other keys waiting until their timeout; "+
 		"to cancel some of them sooner, set cancel_slow_after for the consumer",
 		"consumer", c.consumer, "handlers", slow)

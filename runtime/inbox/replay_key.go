@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
@@ -27,10 +26,6 @@ type keyReplay[Tx any] struct {
 	// isCareful is set after a crash. Each message is then marked, so that the cause is found.
 	isCareful bool
 	unknown   []*DeadMessage // the page's versions in whose place another is replayed
-
-	// marked is the last message that this replay has marked, as it was before. A command can keep
-	// the replay from removing that mark, which is then no sign of a crash.
-	marked DeadMessage
 }
 
 // replayKey runs the replays of a key from first on, until one does not succeed. Between turns it
@@ -72,9 +67,6 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 		k.first.Number = read[len(read)-1].Number + 1
 		return !isCut && !isLast, err
 	}
-	if d := rows[0]; d.Number == k.marked.Number && strings.HasSuffix(d.Error, nextMark(k.marked)) {
-		d.Error = k.marked.Error
-	}
 	head := *rows[0]
 	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
 		return false, err
@@ -94,11 +86,9 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if taken, err := k.begin(ctx, head, nextMark(head)); err != nil || !taken {
 		return false, err // another process has it
 	}
-	k.marked = head
 	tried := k.tryPage(ctx, &k.turn, page)
 	if len(tried) == 0 {
-		_, err := k.markReplay(ctx, head, true, head.Error)
-		return false, err
+		return false, k.undoStart(ctx, head)
 	}
 	more, err = k.settle(ctx, tried)
 	// A command may only have repeated the request, and the next search can be a minute away.
@@ -266,7 +256,7 @@ func (k *keyReplay[Tx]) settleFailure(
 	var failed *HandlerError
 	if !errors.As(e.Err, &failed) || !failed.isTheMessages(ctx) {
 		if isMarked {
-			_, err = k.markReplay(ctx, d, true, d.Error)
+			err = k.undoStart(ctx, d)
 		}
 		if errors.Is(e.Err, ErrInFlight) || errors.Is(e.Err, ErrUnknownVersion) {
 			return false, err

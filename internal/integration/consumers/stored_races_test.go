@@ -296,3 +296,42 @@ func TestCommandThatMeetsAReplayDecidesWhetherItContinues(t *testing.T) {
 		})
 	}
 }
+
+// unconnected is a store whose handlers wait for a connection in vain.
+type unconnected struct {
+	inbox.Store[pgx.Tx]
+
+	wait func()
+}
+
+func (u unconnected) InTx(
+	ctx context.Context, p inbox.InTxParams[pgx.Tx],
+) (inbox.InTxResult, error) {
+	if !p.Options.Retry {
+		return u.Store.InTx(ctx, p)
+	}
+	u.wait()
+	return inbox.InTxResult{}, inbox.ErrInFlight
+}
+
+func TestWaitForAConnectionDoesNotCountAsACrashOfAReplay(t *testing.T) {
+	t.Parallel()
+	s, store := racingSuite(t)
+	s.offer(ofKey("k", 1)...)
+	s.command("park --all")
+	s.command("replay --all")
+	before, waits := s.dead(inbox.Filter{})[0], 0
+	i := consumer(unconnected{store, func() { // as a replica does that finds no claim
+		d := s.dead(inbox.Filter{})[0]
+		_, err := store.MarkReplay(t.Context(), inbox.MarkReplayParams{
+			Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: true, Error: d.Error,
+		})
+		must(t, err)
+		waits++
+	}}, parking, s.book)
+	must(t, i.Upkeep(t.Context()))
+	equal(t, "waits", waits, 1)
+	after := s.dead(inbox.Filter{})[0]
+	equal(t, "the replay is requested", after.Replaying, true)
+	equal(t, "the error", after.Error, before.Error)
+}
