@@ -70,6 +70,9 @@ const (
 	trialInterval = 2 * time.Second
 	// replayShare is how many keys a replica with default settings can always replay at a time.
 	replayShare = 4
+	// storeConnections is a consumer's part of the pool of 10 that each of several stores gets. No
+	// adapter lets handlers take a whole pool, which would make the store seem to be down.
+	storeConnections = 8
 )
 
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
@@ -93,6 +96,10 @@ func (w *world) crowd(s step) {
 		w.connections.Store(int32(max(2, s.N/4)))
 	case "share":
 		w.connections.Store(3)
+	default:
+		if w.Stores > 1 {
+			w.connections.Store(storeConnections)
+		}
 	}
 	for place := range w.replicas {
 		w.do(step{Do: "deploy", N: place, Versions: both})
