@@ -297,7 +297,7 @@ func TestCommandThatMeetsAReplayDecidesWhetherItContinues(t *testing.T) {
 	}
 }
 
-// unconnected is a store whose handlers wait for a connection in vain.
+// unconnected is a store whose retries and replays never get a connection.
 type unconnected struct {
 	inbox.Store[pgx.Tx]
 

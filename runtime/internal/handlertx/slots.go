@@ -44,7 +44,7 @@ type owner struct {
 	account shared.Account // its part of the transactions of several stores, or nil
 	ends    [2]time.Time   // of its last two transactions
 	takenAt time.Time      // when it last took a free slot
-	askedAt time.Time      // since when it has asked in vain, even if its waiters have given up
+	askedAt time.Time      // when its wait for a slot began, even if its waiters have given up
 }
 
 type waiter struct {
