@@ -5,8 +5,8 @@ go 1.25.0
 require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101104117-c7dfd17bdad9
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101104117-c7dfd17bdad9
+	github.com/outboxgen/outboxgen v0.0.0-20270101131544-953d9cbd6203
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101131544-953d9cbd6203
 )
 
 require (

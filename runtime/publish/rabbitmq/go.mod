@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270101104117-c7dfd17bdad9
+require github.com/outboxgen/outboxgen v0.0.0-20270101131544-953d9cbd6203
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
