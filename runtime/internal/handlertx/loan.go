@@ -40,6 +40,9 @@ func (s *Slots) pauseLoans(lentAt time.Time) {
 		if (o.held == 0 || o.name == "") && !o.askedAt.IsZero() && !o.isLoan() {
 			pause = max(pause, min(time.Since(o.askedAt), time.Since(lentAt)))
 		}
+		if len(o.waiting) == 0 { // its waiters have given up, so later loans do not delay it
+			o.askedAt = time.Time{}
+		}
 	}
 	if pause == 0 {
 		return

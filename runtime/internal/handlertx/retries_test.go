@@ -1,6 +1,7 @@
 package handlertx
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -141,6 +142,25 @@ func TestOwnersTakeTurnsWhateverTheirQueues(t *testing.T) {
 		time.Sleep(1000 * length)
 		if begun.Load() < 400 {
 			t.Errorf("one of four consumers began %d of 2,000 transactions", begun.Load())
+		}
+	})
+}
+
+func TestOwnerThatHasGivenUpPausesLoansOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := slots(2, 3)
+		s.TryTake("a")
+		s.TryTake("b" + loan)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if s.Take(ctx, Endpoints) == nil {
+			t.Fatal("a full pool had a slot")
+		}
+		s.Release("b" + loan)
+		begun := keepBusy(t, s, "b"+loan, time.Second)
+		time.Sleep(time.Minute)
+		if begun.Load() < 58 {
+			t.Errorf("%d loans began, want at least 58", begun.Load())
 		}
 	})
 }
