@@ -86,6 +86,8 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if taken, err := k.begin(ctx, head, nextMark(head)); err != nil || !taken {
 		return false, err // another process has it
 	}
+	k.replays.running.Store(head.Number, nil)
+	defer k.replays.running.Delete(head.Number)
 	tried := k.tryPage(ctx, &k.turn, page)
 	if len(tried) == 0 {
 		return false, k.undoStart(ctx, head)
@@ -263,17 +265,17 @@ func (k *keyReplay[Tx]) settleFailure(
 		}
 		return false, errors.Join(e.Err, err)
 	}
-	text := storedError(ctx, e.message, failed.Err)
-	if !isMarked {
-		_, err = k.markReplay(ctx, d, false, text)
-	}
 	for _, version := range k.versionsOf(e) {
 		_, failure := k.markReplay(ctx, *version, false, errVersionParked.Error())
 		err = cmp.Or(err, failure)
 	}
 	d.Attempts++
-	d.Error = errorAfterReplay(d, text)
-	if _, failure := k.record(ctx, 0, d, e.row); !errors.Is(failure, errRowChanged) {
+	d.Error = errorAfterReplay(d, storedError(ctx, e.message, failed.Err))
+	_, failure := k.record(ctx, 0, d, e.row)
+	if failure == nil {
+		failure = k.endReplay(ctx, d)
+	}
+	if !errors.Is(failure, errRowChanged) {
 		err = cmp.Or(err, failure)
 	}
 	return k.isOlder && !d.Blocking, err // see Inbox.mayPass

@@ -31,6 +31,8 @@ func (c chooser) addCrowd(p plan) plan {
 		}
 		if c.has["share"] && c.has["cancel"] && p.OnFailure == "park" {
 			crowd.With = "share"
+		} else if c.has["share"] && crowd.With == "replays" {
+			crowd.With = "failures"
 		}
 		p.steps = append(p.steps, crowd)
 	}
@@ -78,8 +80,8 @@ const (
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
 // hanging keys. With cancel_slow_after, a healthy key must then move well before the hanging
 // handlers time out. Without it, the key must move once they have. With "pool", the consumer has
-// only a quarter as many connections as handlers, and at least two. With "share", its retries and
-// replays have only one.
+// only a quarter as many connections as handlers, and at least two. With "share" or "failures", its
+// retries and replays have only one.
 func (w *world) crowd(s step) {
 	if !w.simulated {
 		return
@@ -94,7 +96,7 @@ func (w *world) crowd(s step) {
 	switch s.With {
 	case "pool":
 		w.connections.Store(int32(max(2, s.N/4)))
-	case "share":
+	case "share", "failures":
 		w.connections.Store(3)
 	default:
 		if w.Stores > 1 {
@@ -118,6 +120,8 @@ func (w *world) crowd(s step) {
 		w.crowdReplays(keys)
 	case "share":
 		w.crowdStored(keys[:s.N+2])
+	case "failures":
+		w.crowdFailures(keys[:s.N+2])
 	default:
 		w.crowdDeliveries(keys)
 	}
@@ -196,6 +200,31 @@ func (w *world) crowdStored(keys []string) {
 	}
 }
 
+// crowdFailures parks a message of each key, and replays them all. The replays fail slowly, and so
+// wait for each other's connection. Each must run, and then stay parked.
+func (w *world) crowdFailures(keys []string) {
+	before := map[*event]int{}
+	for _, key := range keys {
+		before[w.post(step{Key: key, Versions: v1, Fault: "permanent"}, nil)] = 0
+	}
+	w.pass(promptly)
+	w.locked(func() {
+		for e := range before {
+			before[e], e.fault = e.failures, "late"
+		}
+	})
+	w.command(step{Do: "inbox replay"})
+	w.pass(crowdLimit / 2)
+	w.locked(func() {
+		for e, failures := range before {
+			if e.failures == failures || time.Since(e.ranAt) < promptly {
+				w.fail("command", "one request replayed %v %d times, most recently %v ago",
+					e, e.failures-failures, time.Since(e.ranAt))
+			}
+		}
+	})
+}
+
 // awaitApplied checks that an event is applied in time.
 func (w *world) awaitApplied(e *event, allowed time.Duration) {
 	began := time.Now()
@@ -232,7 +261,7 @@ func (w *world) awaitsSlowReplays(e *event) bool {
 func mustPass(t *testing.T, s settings, steps ...step) {
 	requireSynctests(t)
 	t.Parallel()
-	s.Replicas, s.Stores, s.OnFailure, s.Unknown = 1, 1, "park", "wait"
+	s.Replicas, s.Stores, s.OnFailure, s.Unknown = max(1, s.Replicas), 1, "park", "wait"
 	withWatchdog(t, func(t *testing.T) {
 		if f := run(t, onSQLite, plan{settings: s, steps: steps}); f != nil {
 			t.Errorf("the check %q fails: %s", f.check, f.reason)
@@ -264,6 +293,15 @@ func TestStoredMessagesPassThoseThatHangOnTheirOnlyConnection(t *testing.T) {
 		t.Run(fmt.Sprint(handlers), func(t *testing.T) {
 			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
 				step{Do: "crowd", N: handlers, With: "share"})
+		})
+	}
+}
+
+func TestReplaysThatFailAfterWaitingForAConnectionStayParked(t *testing.T) {
+	for replicas := 1; replicas <= 2; replicas++ {
+		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
+			mustPass(t, settings{Release: v1, Replicas: replicas},
+				step{Do: "crowd", N: 16, With: "failures"})
 		})
 	}
 }

@@ -55,7 +55,7 @@ func (w *world) handle(
 	if err := tx.exec(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
 		return err
 	}
-	work := w.Latency
+	work, result := w.Latency, error(nil)
 	switch fault {
 	case "fail":
 		return errBroken
@@ -70,6 +70,8 @@ func (w *world) handle(
 		return tx.Commit(ctx)
 	case "rollback":
 		return tx.Rollback(ctx)
+	case "late":
+		work, result = 8*time.Second, errBroken
 	case "slow":
 		work = w.scaled(promptly + 4*tick)
 	case "hang":
@@ -79,7 +81,7 @@ func (w *world) handle(
 		work = 24 * time.Hour
 	}
 	if work == 0 || isolated {
-		return nil
+		return result
 	}
 	if w.simulated {
 		if err := tx.exec(ctx, suspend); err != nil {
@@ -104,7 +106,7 @@ func (w *world) handle(
 		}
 		_ = tx.exec(context.WithoutCancel(ctx), "INSERT INTO effect (invocation) VALUES "+rows[1:])
 	}
-	return ctx.Err()
+	return cmp.Or(ctx.Err(), result)
 }
 
 // repairOf returns a channel that is closed when the key is next repaired. The caller holds w.mu.
