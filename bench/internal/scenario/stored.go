@@ -72,8 +72,13 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 			return err
 		}
 		for _, shape := range backlogShapes(l) {
-			// A round's ratio varies by about 15%, and the goal allows 3%.
-			rates, err := interleave(lab.Pick(l, 81, 1),
+			// A round's ratio varies by about 15%, and the goal allows 3%. Single messages are
+			// closer to the goal than sets, and so need more rounds.
+			rounds := 161
+			if shape.sets {
+				rounds = 81
+			}
+			rates, err := interleave(lab.Pick(l, rounds, 1),
 				d.variant(ctx, released, shape, "broker"), d.variant(ctx, today, shape, "broker"))
 			if err != nil {
 				return err

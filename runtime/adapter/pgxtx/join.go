@@ -2,10 +2,12 @@ package pgxtx
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/pgsession"
 )
@@ -89,12 +91,22 @@ func (t *tx) checkArguments(ctx context.Context, queries []*pgx.QueuedQuery) (bo
 		if known == nil || len(t.pending) == 0 {
 			return false, nil
 		}
-		if builder.Build(t.conn.TypeMap(), known, args) != nil {
+		if !fitPlainly(known, args) && builder.Build(t.conn.TypeMap(), known, args) != nil {
 			delete(t.parameters, sql) // in case the schema has changed
 			return false, nil
 		}
 	}
 	return true, nil
+}
+
+// fitPlainly reports whether args are only texts and UUIDs for parameters of those types, as in a
+// claim. Such arguments can always be encoded, so checkArguments need not try it.
+func fitPlainly(statement *pgconn.StatementDescription, args []any) bool {
+	return slices.EqualFunc(statement.ParamOIDs, args, func(oid uint32, arg any) bool {
+		_, isText := arg.(string)
+		_, isUUID := arg.(pgtype.UUID)
+		return isText && oid == pgtype.TextOID || isUUID && oid == pgtype.UUIDOID
+	})
 }
 
 // maxDescriptions limits connState.parameters. It is the default size of pgx's own caches.

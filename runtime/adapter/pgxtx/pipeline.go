@@ -12,6 +12,9 @@ import (
 // add holds a statement back. If it fails, the transaction accepts no more; but see mayRecover.
 func (t *tx) add(sql string, args ...any) *pgx.QueuedQuery {
 	q := &pgx.QueuedQuery{SQL: sql, Arguments: args}
+	if t.pending == nil {
+		t.pending = make([]*pgx.QueuedQuery, 0, 4) // enough for most round trips
+	}
 	t.pending = append(t.pending, q)
 	return q
 }
