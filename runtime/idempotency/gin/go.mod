@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101131544-953d9cbd6203
+	github.com/outboxgen/outboxgen v0.0.0-20270101150659-c4e16205e4c7
 )
 
 require (
