@@ -29,7 +29,8 @@ var errCrowded = evicting(delivery.ErrCrowded)
 // crowd keeps hanging handlers from taking all of a consumer's connections or concurrency. It does
 // not know those limits, and notices instead that messages wait while none starts. It then cancels
 // the newer half of the slow handlers, at no cost in attempts. Their messages may start again
-// once a handler that was kept has ended. The oldest handler is always kept, so slow work finishes.
+// once a handler that was kept has ended, or for a recheck. The oldest handler is always kept, so
+// slow work finishes.
 //
 // Without Config.CancelSlowAfter it logs a warning instead, because programs that were written for
 // earlier releases rely on their handlers getting the whole timeout.
@@ -44,6 +45,7 @@ type crowd struct {
 	replays    startQueue // at the replayWindow; once they have passed it, they count as retries
 	timer      *time.Timer
 	share      retryShare
+	recheck    recheck
 
 	warnedAt time.Time
 
@@ -89,12 +91,12 @@ func (c *crowd) wait(ctx context.Context) (done func()) {
 // patience returns the time from which a handler counts as slow.
 func (c *crowd) patience() time.Duration { return cmp.Or(c.cancelAfter, warnAfter) }
 
-// enter reports false if o's event was slow before, and slow handlers have reached their limit.
+// enter reports false if o's event was slow before, and must wait for other slow handlers.
 func (c *crowd) enter(o *occupant) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	o.wasSlow = c.slow[o.event]
-	if o.wasSlow && (c.hasReached(&c.limit) || o.isReplay && c.hasReached(&c.replayLimit)) {
+	if o.wasSlow && !c.admitSlow(o) {
 		return false
 	}
 	if o.inShare {
@@ -107,14 +109,19 @@ func (c *crowd) enter(o *occupant) bool {
 	return true
 }
 
+// exceedsLimit reports whether other slow handlers leave no room for o. The caller holds mu.
+func (c *crowd) exceedsLimit(o *occupant) bool {
+	return c.hasReached(&c.limit, o) || o.isReplay && c.hasReached(&c.replayLimit, o)
+}
+
 // hasReached counts the slow handlers that were kept, and those that are expected to be slow. It
 // leaves out new events, since a steady stream of slow ones would otherwise keep the cancelled
 // events out for ever. The caller holds mu.
-func (c *crowd) hasReached(l *slowLimit) bool {
+func (c *crowd) hasReached(l *slowLimit, except *occupant) bool {
 	n := 0
 	for _, o := range c.occupants {
 		isSlow := o.wasSlow || o.hasRun(c.patience()) && o.began.Before(l.setAt)
-		if isSlow && (o.isReplay || l != &c.replayLimit) {
+		if isSlow && o != except && (o.isReplay || l != &c.replayLimit) {
 			n++
 		}
 	}
@@ -146,6 +153,9 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 	if o.inShare && !o.began.IsZero() {
 		c.share.leave(o)
 	}
+	if o.wasSlow && !o.began.IsZero() {
+		c.noteRecovery(o, succeeded)
+	}
 	switch {
 	case succeeded:
 		delete(c.slow, o.event)
@@ -165,6 +175,9 @@ func (c *crowd) leave(o *occupant, succeeded bool) {
 func (c *crowd) review() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.cancelAfter > 0 { // first, so that makeRoom does not count the handlers that this cancels
+		c.reviewRechecks()
+	}
 	waits := map[*startQueue]bool{}
 	for _, q := range c.queues() {
 		passed := q.passed.Swap(false)
@@ -253,6 +266,10 @@ func (c *crowd) makeRoom(q *startQueue) {
 	if q == &c.replays {
 		limit = &c.replayLimit
 	}
+	if time.Since(limit.setAt) >= 2*c.recheckInterval() { // later rounds must not put rechecks off
+		c.recheck.lastAt = time.Now()
+	}
+	c.endRecovery()
 	*limit = slowLimit{all - n, time.Now()}
 	for _, o := range slow[len(slow)-n:] {
 		o.cancel(errCrowded)

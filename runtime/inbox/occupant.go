@@ -21,6 +21,10 @@ type occupant struct {
 	wasSlow  bool
 	entered  time.Time // set if inShare is
 	began    time.Time
+
+	hasSlowSlot bool // see permit.hasSlowSlot
+	isRecheck   bool // it was slow, but need not wait for other slow handlers
+	isOverLimit bool // it exceeds a slowLimit, and so is cancelled if it is slow again
 }
 
 func (o *occupant) hasRun(d time.Duration) bool {
@@ -46,6 +50,7 @@ func (i *Inbox[Tx]) occupy(
 	o := &occupant{ctx: ctx, event: event, queue: &i.crowd.deliveries}
 	if p := i.ownPass(ctx); p.row != nil || options.Retry {
 		o.queue, o.isReplay, o.inShare = &i.crowd.retries, p.isReplay, p.row != nil && options.Retry
+		o.hasSlowSlot = p.hasSlowSlot
 	}
 	if i.crowd.cancelAfter > 0 {
 		o.ctx, o.cancel = context.WithCancelCause(ctx)

@@ -129,6 +129,7 @@ func (i *Inbox[Tx]) tryRun(ctx context.Context, t *turn, page []*entry) []*entry
 }
 
 func (t *turn) attempt(ctx context.Context, e *entry) (outcome Outcome, err error) {
+	e.hasSlowSlot = t.permit != nil && t.permit.hasSlowSlot
 	outcome, e.delay, err = t.try(e.in(ctx), e.message, e.number)
 	return outcome, err
 }

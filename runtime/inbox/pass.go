@@ -19,6 +19,8 @@ type pass struct {
 	row      *DeadMessage // set if the message comes from the database, not from the broker
 	isReplay bool
 	isAlone  bool // it would probably fail the others in a set or batch
+
+	hasSlowSlot bool // see permit.hasSlowSlot
 }
 
 func (p pass) in(ctx context.Context) context.Context {

@@ -10,6 +10,8 @@ import (
 // for pages of messages, but not for the joint calls of a lone message. A nil permit always has a
 // slot. A permit belongs to one goroutine.
 type permit struct {
+	hasSlowSlot bool // the key also has one of the Retrier's slots for slowHolds
+
 	enter     func(context.Context) bool
 	leave     func()
 	lookahead *lookahead

@@ -27,13 +27,18 @@ func (r *Retrier) Run(ctx context.Context) {
 	defer running.Wait()
 	var busy sync.Map // by Hold.ID, since an attempt can outlast its lease
 	slots := make(chan struct{}, r.config.Concurrency)
-	slowSlots := make(chan struct{}, max(1, cap(slots)/3))
-	var ahead lookahead
 	crowd := r.inbox.crowdState()
+	third := max(1, cap(slots)/3)
+	slowCount := third
+	if crowd.cancelAfter > 0 { // a recheck needs a slot besides that of the oldest handler
+		slowCount = min(max(2, third), cap(slots))
+	}
+	slowSlots := make(chan struct{}, slowCount)
+	var ahead lookahead
 	enter := func(ctx context.Context) bool { return crowd.retries.take(ctx, slots) }
 	leave := func() { <-slots }
 	if r.config.Replay != nil {
-		running.Go(func() { r.runReplays(ctx, newReplayWindow(crowd, cap(slowSlots), slots)) })
+		running.Go(func() { r.runReplays(ctx, newReplayWindow(crowd, third, slots)) })
 	}
 	for ctx.Err() == nil {
 		limit := duePage + cap(slots) + maxLookahead + r.slow.count()
@@ -48,9 +53,10 @@ func (r *Retrier) Run(ctx context.Context) {
 			}
 			isSlow := r.slow.has(h.ID)
 			if isSlow && len(slowSlots) == cap(slowSlots) {
+				crowd.recheck.lacksSlot.Store(true)
 				continue
 			}
-			p := &permit{enter: enter, leave: leave, lookahead: &ahead}
+			p := &permit{enter: enter, leave: leave, lookahead: &ahead, hasSlowSlot: isSlow}
 			if !p.start(ctx) {
 				return
 			}

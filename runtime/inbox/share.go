@@ -25,8 +25,10 @@ var errLateTurn = relayed.Mark(errors.New("the handler timed out after a long wa
 // connection, and the crowd cancels each one that turns out to be slow. The crowd's mu guards it.
 type retryShare struct {
 	lendsUntil time.Time
-	cannotLend bool            // the store has only one connection for handlers
-	ranShort   map[chance]bool // the events that timed out after a long wait for the share
+	cannotLend bool // the store has only one connection for handlers
+	// ranShort has the events that timed out after a long wait for the share. The value is false
+	// once the event has passed up a turn.
+	ranShort map[chance]bool
 }
 
 func (o *occupant) awaitsShare() bool { return o.inShare && o.began.IsZero() && o.ctx.Err() == nil }
@@ -60,7 +62,7 @@ func (s *retryShare) review(slow *occupant) {
 
 func (s *retryShare) enter(o *occupant) {
 	o.entered = time.Now()
-	if !o.wasSlow && o.entered.Before(s.lendsUntil) {
+	if o.isRecheck || !o.wasSlow && o.entered.Before(s.lendsUntil) {
 		o.inShare, o.onLoan = false, true
 	}
 }
@@ -74,11 +76,11 @@ func (s *retryShare) begin(o *occupant) error {
 	if err := context.Cause(o.ctx); err != nil {
 		return err
 	}
-	ranShort := s.ranShort[o.event]
-	delete(s.ranShort, o.event)
-	if ranShort && isLate(o.ctx, time.Now()) {
+	if s.ranShort[o.event] && isLate(o.ctx, time.Now()) {
+		s.ranShort[o.event] = false
 		return errLateTurn
 	}
+	delete(s.ranShort, o.event)
 	return nil
 }
 
@@ -90,5 +92,8 @@ func (s *retryShare) leave(o *occupant) {
 			s.ranShort = map[chance]bool{}
 		}
 		s.ranShort[o.event] = true
+		for event := range s.ranShort { // the turns that they passed up have been wasted
+			s.ranShort[event] = true
+		}
 	}
 }

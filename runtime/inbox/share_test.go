@@ -102,9 +102,13 @@ func TestRetriesPassThoseThatHangOnASmallPool(t *testing.T) {
 					t.Fatalf("hanging %v: %d retries succeeded in period %d", hanging, n, period)
 				}
 			}
+			rechecks := map[int]time.Duration{} // by consumer
 			for n, r := range all {
-				if r.cancelled.Load() > int64(min(n, 1)) {
-					t.Errorf("hanging %v: key %d: %d cancellations", hanging, n, r.cancelled.Load())
+				rechecks[hanging[n]] += time.Duration(r.cancelled.Load() - int64(min(n, 1)))
+			}
+			for consumer, n := range rechecks {
+				if n*recheckFactor*cancelAfter > 12*time.Minute || len(all) == 1 && n > 0 {
+					t.Errorf("hanging %v: consumer %d made %d rechecks", hanging, consumer, n)
 				}
 			}
 		})
@@ -180,7 +184,7 @@ func TestSlowRetryIsNotCancelledWithoutALoan(t *testing.T) {
 func TestRetriesThatTakeTurnsGetTheirWholeTimeout(t *testing.T) {
 	for _, setting := range []time.Duration{0, cancelAfter} {
 		for _, work := range []time.Duration{hangs, 4 * time.Minute} {
-			for _, keys := range []int{2, 3, 8} {
+			for _, keys := range []int{2, 3, 5, 8, 13} {
 				onSmallPool(t, setting, func(t *testing.T, p *smallPool) {
 					var all []*results
 					for range keys {

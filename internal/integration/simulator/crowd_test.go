@@ -2,6 +2,7 @@ package simulator
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 )
@@ -33,6 +34,8 @@ func (c chooser) addCrowd(p plan) plan {
 			crowd.With = "share"
 		} else if c.has["share"] && crowd.With == "replays" {
 			crowd.With = "failures"
+		} else if c.has["pool"] && c.has["cancel"] && crowd.With == "" && p.MaxAttempts == 0 {
+			crowd.With = "retries"
 		}
 		p.steps = append(p.steps, crowd)
 	}
@@ -120,10 +123,15 @@ func (w *world) crowd(s step) {
 		w.crowdReplays(keys)
 	case "share":
 		w.crowdStored(keys[:s.N+2])
+	case "retries":
+		w.crowdRetries(keys)
 	case "failures":
 		w.crowdFailures(keys[:s.N+2])
 	default:
 		w.crowdDeliveries(keys)
+	}
+	if w.CancelSlowAfter > 0 && !w.Local && s.With != "failures" {
+		w.repairBehindHandlers(keys)
 	}
 	for _, key := range keys {
 		w.repair(key)
@@ -197,6 +205,46 @@ func (w *world) crowdStored(keys []string) {
 	restart()
 	for _, e := range recovering {
 		w.awaitApplied(e, crowdLimit/2)
+	}
+}
+
+// crowdRetries makes a message of each key fail slowly, and then hang in its retry.
+func (w *world) crowdRetries(keys []string) {
+	for _, key := range keys {
+		w.post(step{Key: key, Versions: v1, Fault: "late"}, nil)
+	}
+	w.pass(promptly)
+	for _, key := range keys {
+		w.do(step{Do: "break", Key: key, Fault: "hang"})
+	}
+	w.command(step{Do: "inbox retry-now"})
+	w.pass(promptly)
+}
+
+// repairBehindHandlers repairs the keys, while their running handlers continue to hang, as on a
+// dead connection. The other keys must not wait for the timeout of those handlers.
+func (w *world) repairBehindHandlers(keys []string) {
+	w.upset(crowdLimit)
+	var waiting []*event
+	w.locked(func() {
+		for _, key := range keys {
+			w.repairLaterCalls(key)
+		}
+		for _, e := range w.events {
+			if e.running == 0 && slices.Contains(keys, e.key) {
+				waiting = append(waiting, e)
+			}
+		}
+	})
+	w.command(step{Do: "inbox retry-now"})
+	for began := time.Now(); len(waiting) > 0 && w.pass(tick); {
+		w.locked(func() {
+			w.readEffects(waiting[0].lane.database)
+			waiting = slices.DeleteFunc(waiting, (*event).applied)
+			if len(waiting) > 0 && time.Since(began) > crowdLimit/4 {
+				w.fail("progress", "%v is repaired, but waits behind hanging handlers", waiting[0])
+			}
+		})
 	}
 }
 
@@ -294,6 +342,17 @@ func TestStoredMessagesPassThoseThatHangOnTheirOnlyConnection(t *testing.T) {
 			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
 				step{Do: "crowd", N: handlers, With: "share"})
 		})
+	}
+}
+
+func TestRepairedKeysPassHandlersThatStillHang(t *testing.T) {
+	for _, with := range []string{"deliveries", "retries"} {
+		for _, handlers := range []int{4, 16} {
+			t.Run(fmt.Sprint(with, handlers), func(t *testing.T) {
+				mustPass(t, settings{Release: v1, CancelSlowAfter: tick},
+					step{Do: "crowd", N: handlers, With: with})
+			})
+		}
 	}
 }
 

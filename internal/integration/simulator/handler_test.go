@@ -121,14 +121,19 @@ func (w *world) repairOf(key string) <-chan struct{} {
 func (w *world) repair(key string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.repairLaterCalls(key)
+	if repaired := w.repairs[key]; repaired != nil {
+		close(repaired)
+	}
+	delete(w.repairs, key)
+}
+
+// repairLaterCalls is like repair, but leaves running handlers hanging. The caller holds w.mu.
+func (w *world) repairLaterCalls(key string) {
 	for _, e := range w.events {
 		if e.key == key {
 			e.fault, e.refusal = "", ""
 		}
 	}
-	if repaired := w.repairs[key]; repaired != nil {
-		close(repaired)
-	}
-	delete(w.repairs, key)
 	delete(w.broken, key)
 }
