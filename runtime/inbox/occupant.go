@@ -31,6 +31,11 @@ func (o *occupant) hasRun(d time.Duration) bool {
 	return !o.began.IsZero() && time.Since(o.began) >= d
 }
 
+// isNewerThan reports whether other began before o, and is still running.
+func (o *occupant) isNewerThan(other *occupant) bool {
+	return !other.began.IsZero() && other.began.Before(o.began) && other.ctx.Err() == nil
+}
+
 // inTurn runs a transaction for handlers, starting with that of the given event. It returns
 // errCrowded or errLateTurn if the transaction was refused or cancelled for the sake of others.
 func (i *Inbox[Tx]) inTurn(

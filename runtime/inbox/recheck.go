@@ -1,6 +1,7 @@
 package inbox
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -19,9 +20,11 @@ const (
 type recheck struct {
 	lacksSlot atomic.Bool // the Retrier has passed over a slow key since the last review
 
-	chosen    chance    // the event that has left the queue for the share to take its turn
-	lastAt    time.Time // when the current interval began
-	recovered bool      // an event that was slow has succeeded quickly, so all others get a turn
+	chosen chance    // the event that has left the queue for the share to take its turn
+	lastAt time.Time // when the current interval began
+	// recoveredAt is when an event that was slow last succeeded quickly, or zero if another has
+	// been slow since.
+	recoveredAt time.Time
 
 	tried map[chance]bool // the events that have had a turn in this round
 }
@@ -29,6 +32,9 @@ type recheck struct {
 func (c *crowd) recheckInterval() time.Duration {
 	return max(minRecheckInterval, recheckFactor*c.cancelAfter)
 }
+
+// isRecovering reports whether all events that were slow get a turn. The caller holds mu.
+func (c *crowd) isRecovering() bool { return time.Since(c.recheck.recoveredAt) < patienceMemory }
 
 // takeRecheck reports whether o's turn is due, and if so uses it up. An event that has had a turn
 // waits longer, so that the others come first. The caller holds mu.
@@ -54,7 +60,7 @@ func (c *crowd) admitSlow(o *occupant) bool {
 	if o.event == c.recheck.chosen {
 		c.recheck.chosen = chance{}
 		o.isRecheck = true
-	} else if c.recheck.recovered {
+	} else if c.isRecovering() {
 		o.isRecheck = true
 	} else if o.isOverLimit {
 		o.isRecheck = c.takeRecheck(o)
@@ -73,7 +79,7 @@ func (c *crowd) reviewRechecks() {
 				first = o
 			}
 		case !o.hasRun(c.cancelAfter) || o.ctx.Err() != nil:
-		case o.isOverLimit && c.exceedsLimit(o):
+		case o.isOverLimit && c.exceedsLimit(o) && slices.ContainsFunc(c.occupants, o.isNewerThan):
 			o.cancel(errCrowded)
 		case o.isOverLimit: // a handler that was kept has ended meanwhile
 			o.isOverLimit = false
@@ -87,7 +93,7 @@ func (c *crowd) reviewRechecks() {
 	lacksSlot := c.recheck.lacksSlot.Swap(false)
 	switch interval := c.recheckInterval(); {
 	case first != nil:
-		if c.recheck.recovered || time.Since(first.entered) >= interval && c.takeRecheck(first) {
+		if c.isRecovering() || time.Since(first.entered) >= interval && c.takeRecheck(first) {
 			c.recheck.chosen = first.event
 			first.cancel(errMayBorrow)
 		}
@@ -104,7 +110,7 @@ func (c *crowd) noteRecovery(o *occupant, succeeded bool) {
 	case o.hasRun(c.cancelAfter):
 		c.endRecovery()
 	case succeeded:
-		c.recheck.recovered = true
+		c.recheck.recoveredAt = time.Now()
 	case o.isRecheck: // a quick failure says nothing about the other events
 		c.recheck.lastAt = time.Now().Add(-c.recheckInterval())
 	}
@@ -113,10 +119,10 @@ func (c *crowd) noteRecovery(o *occupant, succeeded bool) {
 // endRecovery withdraws the turns that a success has given to other events. They may hang too, and
 // healthy messages would queue behind them. The caller holds mu.
 func (c *crowd) endRecovery() {
-	if !c.recheck.recovered {
+	if !c.isRecovering() {
 		return
 	}
-	c.recheck.recovered = false
+	c.recheck.recoveredAt = time.Time{}
 	for _, o := range c.occupants {
 		if o.isRecheck && o.began.IsZero() {
 			o.cancel(errCrowded)

@@ -68,3 +68,19 @@ func TestRecoveryAdmitsAllEventsUntilOneIsSlow(t *testing.T) {
 		}
 	})
 }
+
+func TestRecheckThatHasBecomeTheOldestHandlerIsKept(t *testing.T) {
+	withCancelled(t, func(c *testCrowd, kept, cancelled []*occupant) {
+		c.mu.Lock()
+		c.limit.handlers = 1
+		c.mu.Unlock()
+		c.finish(c.awaitRecheck(cancelled))
+		older := c.awaitRecheck(cancelled[1:])
+		time.Sleep(time.Millisecond)
+		newer := c.awaitRecheck(cancelled[2:])
+		for _, o := range kept {
+			o.cancel(context.DeadlineExceeded)
+		}
+		c.wantCancelled(time.Minute, []*occupant{older, newer}, 1)
+	})
+}

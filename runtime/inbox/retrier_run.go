@@ -31,7 +31,7 @@ func (r *Retrier) Run(ctx context.Context) {
 	third := max(1, cap(slots)/3)
 	slowCount := third
 	if crowd.cancelAfter > 0 { // a recheck needs a slot besides that of the oldest handler
-		slowCount = min(max(2, third), cap(slots))
+		slowCount = max(third, min(2, cap(slots)-1))
 	}
 	slowSlots := make(chan struct{}, slowCount)
 	var ahead lookahead

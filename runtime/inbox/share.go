@@ -72,6 +72,7 @@ func (s *retryShare) enter(o *occupant) {
 // A timeout after a long wait costs no attempt. Two hanging messages that take turns would each
 // wait for the other, and never be parked, and two slow ones would never finish. After such a
 // timeout, a message therefore passes up one late turn, which lets the next message start on time.
+// It passes up another whenever a late start has timed out.
 func (s *retryShare) begin(o *occupant) error {
 	if err := context.Cause(o.ctx); err != nil {
 		return err

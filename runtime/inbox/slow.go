@@ -7,7 +7,7 @@ import (
 )
 
 // slowHolds lists the holds whose last attempt in this process took long and failed. They may hang
-// again, so they get only a third of a Retrier's slots, and leave the rest to keys that recover.
+// again, so they get about a third of a Retrier's slots, and leave the rest to keys that recover.
 type slowHolds struct {
 	mu  sync.Mutex
 	ids map[outbox.ID]bool
