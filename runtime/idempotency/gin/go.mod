@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/gin-gonic/gin v1.5.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101150659-c4e16205e4c7
+	github.com/outboxgen/outboxgen v0.0.0-20270101193247-dff60a918d7f
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101150659-c4e16205e4c7
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101193247-dff60a918d7f
 
 require (
 	dario.cat/mergo v1.0.2 // indirect

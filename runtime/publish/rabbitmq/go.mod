@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270101150659-c4e16205e4c7
+require github.com/outboxgen/outboxgen v0.0.0-20270101193247-dff60a918d7f
 
 require (
 	github.com/google/uuid v1.6.0 // indirect
