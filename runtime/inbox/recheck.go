@@ -19,6 +19,7 @@ const (
 // slowLimit, the retryShare or a Retrier's slots for slow keys. The crowd's mu guards it.
 type recheck struct {
 	lacksSlot atomic.Bool // the Retrier has passed over a slow key since the last review
+	isOverdue atomic.Bool // a slow key has had its slot for a whole interval
 
 	chosen chance    // the event that has left the queue for the share to take its turn
 	lastAt time.Time // when the current interval began
@@ -31,6 +32,19 @@ type recheck struct {
 
 func (c *crowd) recheckInterval() time.Duration {
 	return max(minRecheckInterval, recheckFactor*c.cancelAfter)
+}
+
+// slotsForRecheck returns how many of a Retrier's slots the slow keys need, so that a recheck has
+// one besides that of the oldest handler. Until a recheck is due, they leave one to healthy keys.
+func (c *crowd) slotsForRecheck(slots int) int {
+	switch {
+	case c.cancelAfter == 0:
+		return 0
+	case c.recheck.isOverdue.Load():
+		return min(2, slots)
+	default:
+		return min(2, slots-1)
+	}
 }
 
 // isRecovering reports whether all events that were slow get a turn. The caller holds mu.
@@ -71,7 +85,7 @@ func (c *crowd) admitSlow(o *occupant) bool {
 // reviewRechecks gives a turn to a message that waits for the share or a slot. The caller holds mu.
 func (c *crowd) reviewRechecks() {
 	var first, newest *occupant // in the queue for the share, and among the slow retries
-	slowRetries := 0
+	slowRetries, isOverdue, interval := 0, false, c.recheckInterval()
 	for _, o := range c.occupants {
 		switch {
 		case o.wasSlow && o.awaitsShare() && !c.share.cannotLend:
@@ -85,13 +99,15 @@ func (c *crowd) reviewRechecks() {
 			o.isOverLimit = false
 		case o.hasSlowSlot:
 			slowRetries++
+			isOverdue = isOverdue || o.hasRun(interval)
 			if newest == nil || o.began.After(newest.began) {
 				newest = o
 			}
 		}
 	}
+	c.recheck.isOverdue.Store(isOverdue)
 	lacksSlot := c.recheck.lacksSlot.Swap(false)
-	switch interval := c.recheckInterval(); {
+	switch {
 	case first != nil:
 		if c.isRecovering() || time.Since(first.entered) >= interval && c.takeRecheck(first) {
 			c.recheck.chosen = first.event

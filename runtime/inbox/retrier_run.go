@@ -29,11 +29,7 @@ func (r *Retrier) Run(ctx context.Context) {
 	slots := make(chan struct{}, r.config.Concurrency)
 	crowd := r.inbox.crowdState()
 	third := max(1, cap(slots)/3)
-	slowCount := third
-	if crowd.cancelAfter > 0 { // a recheck needs a slot besides that of the oldest handler
-		slowCount = max(third, min(2, cap(slots)-1))
-	}
-	slowSlots := make(chan struct{}, slowCount)
+	slowSlots := make(chan struct{}, cap(slots))
 	var ahead lookahead
 	enter := func(ctx context.Context) bool { return crowd.retries.take(ctx, slots) }
 	leave := func() { <-slots }
@@ -52,7 +48,7 @@ func (r *Retrier) Run(ctx context.Context) {
 				continue
 			}
 			isSlow := r.slow.has(h.ID)
-			if isSlow && len(slowSlots) == cap(slowSlots) {
+			if isSlow && len(slowSlots) >= max(third, crowd.slotsForRecheck(cap(slots))) {
 				crowd.recheck.lacksSlot.Store(true)
 				continue
 			}

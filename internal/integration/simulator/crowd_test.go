@@ -309,7 +309,8 @@ func (w *world) awaitsSlowReplays(e *event) bool {
 func mustPass(t *testing.T, s settings, steps ...step) {
 	requireSynctests(t)
 	t.Parallel()
-	s.Replicas, s.Stores, s.OnFailure, s.Unknown = max(1, s.Replicas), 1, "park", "wait"
+	s.Replicas, s.Stores = max(1, s.Replicas), max(1, s.Stores)
+	s.OnFailure, s.Unknown = "park", "wait"
 	withWatchdog(t, func(t *testing.T) {
 		if f := run(t, onSQLite, plan{settings: s, steps: steps}); f != nil {
 			t.Errorf("the check %q fails: %s", f.check, f.reason)
@@ -354,6 +355,11 @@ func TestRepairedKeysPassHandlersThatStillHang(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestRepairedKeysPassAHangingRetryInAStoreWithTwoSlots(t *testing.T) {
+	mustPass(t, settings{Release: v1, CancelSlowAfter: 2 * tick, Stores: 2},
+		step{Do: "crowd", N: 4, With: "retries"})
 }
 
 func TestReplaysThatFailAfterWaitingForAConnectionStayParked(t *testing.T) {
