@@ -8,9 +8,9 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/nats-io/nats.go v1.53.1
 	github.com/ncruces/go-sqlite3 v0.37.0
-	github.com/outboxgen/outboxgen v0.0.0-20270101193247-dff60a918d7f
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101193247-dff60a918d7f
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270101193247-dff60a918d7f
+	github.com/outboxgen/outboxgen v0.0.0-20270101204224-65d025999f7d
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101204224-65d025999f7d
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270101204224-65d025999f7d
 )
 
 require (

@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/outboxtest/mysqltest
 
 go 1.26.0
 
-require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101193247-dff60a918d7f
+require github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270101204224-65d025999f7d
 
 require (
 	dario.cat/mergo v1.0.2 // indirect
