@@ -106,13 +106,16 @@ func TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt(t *testing.T) {
 		return err
 	}
 	oldReader := func() *reader { return s.subscribeTo(everything, s.oldReader()) }
+	// With a catalogue, the inbox announces its events as a generated one does. The old release
+	// would otherwise park them after a minute, although the new one is running.
+	config := inbox.Config{Catalogue: inbox.Catalogue{Service: next.Service}}
 	newReader := func() *reader {
 		return s.subscribeTo(everything, inbox.New("invoices", s.newStore,
 			map[string]inbox.Route[pgx.Tx]{"invoice.written@1": inbox.RouteTo(func(
 				ctx context.Context, tx pgx.Tx, _ *outbox.Message, e next.InvoiceWrittenV1,
 			) error {
 				return writeInvoice(ctx, tx, "new", e.OrderID)
-			})}))
+			})}).Configure(config))
 	}
 	first := oldReader()
 	s.place(orders, write)
