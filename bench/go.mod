@@ -112,6 +112,7 @@ require (
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
 	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270101204224-65d025999f7d
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270101204224-65d025999f7d // indirect
@@ -176,3 +177,5 @@ replace github.com/outboxgen/outboxgen/runtime/idempotency/grpc => ../runtime/id
 replace github.com/outboxgen/outboxgen/runtime/idempotency/connect => ../runtime/idempotency/connect
 
 replace github.com/outboxgen/outboxgen/runtime/publish/pubsub => ../runtime/publish/pubsub
+
+replace github.com/outboxgen/outboxgen/internal/integration/brokerenv => ../internal/integration/brokerenv

@@ -1,4 +1,4 @@
-<!-- The jars that "testdeps.sh kafka" fetches. internal/testenv/apachekafka/docker.go names the same version. -->
+<!-- The jars that "testdeps.sh kafka" fetches. internal/integration/brokerenv/apachekafka/docker.go names the same version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>outboxgen</groupId>

@@ -26,6 +26,7 @@ require (
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-sqlite3-wasm/v6 v6.5.35401 // indirect
 	github.com/ncruces/julianday v1.0.0 // indirect
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270101204224-65d025999f7d
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // indirect
 	golang.org/x/crypto v0.58.0 // indirect
 	golang.org/x/mod v0.42.0 // indirect
@@ -40,3 +41,5 @@ replace (
 	github.com/outboxgen/outboxgen/internal/testenv => ../../internal/testenv
 	github.com/outboxgen/outboxgen/runtime/publish/nats => ../../runtime/publish/nats
 )
+
+replace github.com/outboxgen/outboxgen/internal/integration/brokerenv => ../../internal/integration/brokerenv

@@ -183,6 +183,7 @@ require (
 	github.com/outboxgen/outboxgen/examples v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270101204224-65d025999f7d
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20270101204224-65d025999f7d
 	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20270101204224-65d025999f7d
@@ -268,3 +269,5 @@ replace github.com/outboxgen/outboxgen/runtime/idempotency/gin => ../../runtime/
 replace github.com/outboxgen/outboxgen/runtime/idempotency/echo => ../../runtime/idempotency/echo
 
 replace github.com/outboxgen/outboxgen/runtime/publish/pubsub => ../../runtime/publish/pubsub
+
+replace github.com/outboxgen/outboxgen/internal/integration/brokerenv => ./brokerenv

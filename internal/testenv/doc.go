@@ -1,21 +1,13 @@
-// Package testenv has the servers that tests and the demo run on, in its subpackages
+// Package testenv provides databases for tests. Package postgresenv gives each test a new database
+// on a PostgreSQL server, and package mysqlenv does the same on MariaDB and MySQL.
 //
-//   - [github.com/outboxgen/outboxgen/internal/testenv/postgresenv], a PostgreSQL server with a new
-//     database for each test;
-//   - [github.com/outboxgen/outboxgen/internal/testenv/mysqlenv], the same for MariaDB and MySQL;
-//   - [github.com/outboxgen/outboxgen/internal/testenv/natsenv], a NATS JetStream server inside the
-//     process;
-//   - [github.com/outboxgen/outboxgen/internal/testenv/kafkaenv], a Kafka cluster inside the
-//     process;
-//   - [github.com/outboxgen/outboxgen/internal/testenv/apachekafka], real Apache Kafka brokers.
+// Users get this module's requirements through postgrestest and mysqltest, so it must not require
+// the client of any broker. The test brokers are in internal/integration/brokerenv.
 //
-// [github.com/outboxgen/outboxgen/internal/testenv/waiting] runs tests that mostly wait for them.
-//
-// In a test, that is one line:
+// A test gets a database in one line:
 //
 //	pool := postgresenv.Open(t)      // *pgxpool.Pool on a database of the test's own
 //	db := postgresenv.New(t)         // the same as a URL, for another process or driver: db.URL
-//	url := natsenv.New(t).URL()      // JetStream on a free loopback port
 //
 // and outside of a test:
 //
@@ -39,11 +31,4 @@
 // fetched programs, even where Docker is available. A private PostgreSQL has trust authentication
 // and no fsync. Under root it runs as postgres or nobody, who must be able to read .testdeps/.
 // MySQL's initialised data directory is cached under outboxgen/ in the user's cache directory.
-//
-// # Emulators
-//
-// Unlike Kafka, kfake can expire a member that is waiting for a rebalance and stall the group, so
-// the fault suite sets a short RebalanceTimeout. Package motoenv fails a test that breaks an AWS
-// limit that moto ignores, serialises requests, and corrects the order in which moto redelivers
-// expired messages.
 package testenv

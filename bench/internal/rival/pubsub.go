@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/reader"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	"github.com/outboxgen/outboxgen/runtime/transport"

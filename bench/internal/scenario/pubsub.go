@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/reader"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/bench/internal/rival"
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 )
 
 // pubSub publishes a backlog to the tests' double of Pub/Sub, through the relay and through the

@@ -12,7 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/bench/internal/report"
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 )
 
 // release is the commit against which healthy delivery is measured.

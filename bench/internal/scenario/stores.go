@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/host"
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	"golang.org/x/sync/errgroup"

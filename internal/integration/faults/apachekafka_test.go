@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"

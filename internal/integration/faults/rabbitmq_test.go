@@ -8,7 +8,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"

@@ -20,7 +20,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 

@@ -16,11 +16,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
-	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 )
 

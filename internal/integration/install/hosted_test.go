@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
 

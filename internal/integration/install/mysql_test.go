@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 )
 
 func TestServersMySQLExampleAndRelayRunAsScaffolded(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 )

@@ -11,7 +11,7 @@ import (
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
 	"google.golang.org/grpc"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	"github.com/outboxgen/outboxgen/runtime/transport"

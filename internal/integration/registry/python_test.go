@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 )
 
 func runPython(t *testing.T, tool string, args ...string) {

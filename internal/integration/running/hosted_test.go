@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 )
 
 func testLimitedTopic(t *testing.T, s *service) {

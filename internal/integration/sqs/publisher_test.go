@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
 )

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transporttest"
-	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"

@@ -20,8 +20,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
-	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -10,9 +10,9 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
-	"github.com/outboxgen/outboxgen/internal/testenv/motoenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/pubsubenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"

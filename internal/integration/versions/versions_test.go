@@ -18,9 +18,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	old "github.com/outboxgen/outboxgen/internal/integration/adoption/events"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	next "github.com/outboxgen/outboxgen/internal/integration/registry/events"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

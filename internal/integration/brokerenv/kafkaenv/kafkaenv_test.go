@@ -9,7 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 )
 
 func connect(t *testing.T, addresses []string, options ...kgo.Opt) *kgo.Client {

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 )
 
 func connect(t *testing.T, url string) jetstream.JetStream {

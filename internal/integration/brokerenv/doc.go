@@ -1,0 +1,11 @@
+// Package brokerenv provides brokers for tests, benchmarks and the demo. Packages natsenv, kafkaenv
+// and pubsubenv run a broker inside the process. Packages apachekafka, rabbitmqenv and motoenv
+// start the programs that scripts/testdeps.sh installs.
+//
+// # Emulators
+//
+// Unlike Kafka, kfake can expire a member that is waiting for a rebalance and stall the group, so
+// the fault suite sets a short RebalanceTimeout. Package motoenv fails a test that breaks an AWS
+// limit that moto ignores, serialises requests, and corrects the order in which moto redelivers
+// expired messages.
+package brokerenv
