@@ -78,7 +78,7 @@ var imports = []struct {
 		"github.com/google/uuid", root + "/runtime/internal/external",
 		root + "/runtime/inbox", root + "/runtime/outbox", root + "/runtime/payload",
 		root + "/runtime/health", root + "/runtime/internal/broker",
-		root + "/runtime/internal/pausing", root + "/runtime/internal/goexit",
+		root + "/runtime/internal/upper/pausing", root + "/runtime/internal/goexit",
 		root + "/runtime/internal/incoming", root + "/runtime/internal/relayed"}},
 	{"runtime/jobs", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/cron"}},

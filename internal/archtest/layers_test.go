@@ -16,10 +16,9 @@ var layers = []struct{ name, packages string }{
 		cloudevents reconcile internal/incoming internal/presence
 		internal/features`},
 	{"engines", `inbox jobs idempotency`},
-	{"delivery", `subscribe transport publish internal/pausing internal/broker/report`},
+	{"delivery", `subscribe transport publish internal/upper/pausing internal/broker/report`},
 	{"services and tools", `stores service operate console erase outboxtest jobs/jobstest
-		idempotency/idempotencytest internal/multistore internal/offline internal/survey
-		internal/operation internal/storelist login`},
+		idempotency/idempotencytest internal/upper login`},
 }
 
 // engineLayer is the index of the engines in layers.

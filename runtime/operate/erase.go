@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/erase"
-	"github.com/outboxgen/outboxgen/runtime/internal/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 )
 
 // erasureJSON is how --json prints an erasure.

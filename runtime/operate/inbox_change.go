@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 )
 
 // runInboxChange changes the dead or waiting messages that the flags select.

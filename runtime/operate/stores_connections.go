@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/internal/offline"
-	"github.com/outboxgen/outboxgen/runtime/internal/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 )
 
 // serverLimits collects the limits on connections of the stores' servers, for verify.

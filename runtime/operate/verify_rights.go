@@ -6,7 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
-	"github.com/outboxgen/outboxgen/runtime/internal/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 )
 
 // rights warns of missing grants that let a rolling deploy lose events. They are not problems,

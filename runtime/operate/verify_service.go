@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
-	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/transport"

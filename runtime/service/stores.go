@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"

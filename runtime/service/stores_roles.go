@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
-	"github.com/outboxgen/outboxgen/runtime/internal/multistore"
-	"github.com/outboxgen/outboxgen/runtime/internal/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/storelist"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/storelist"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
