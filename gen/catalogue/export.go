@@ -1,7 +1,6 @@
 package catalogue
 
 import (
-	"io/fs"
 	"path"
 	"slices"
 
@@ -27,13 +26,13 @@ var exportTable = table[Catalogue]{what: "export", keys: []key[Catalogue]{
 }}
 
 func exportKey(format, extension string) key[Catalogue] {
-	doc := "a " + extension + " file below the catalogue, such as docs/events" + extension
+	doc := "a " + extension + " file relative to the catalogue, such as docs/events" + extension
 	if extension == "" {
-		doc = "a directory below the catalogue, such as schemas"
+		doc = "a directory relative to the catalogue, such as schemas"
 	}
 	decode := func(d *decoder, p source.Pair, c *Catalogue) {
 		name := p.Value.Text
-		if !fs.ValidPath(name) || !dirPattern.MatchString(name) || path.Ext(name) != extension {
+		if path.Clean(name) != name || !dirPattern.MatchString(name) || path.Ext(name) != extension {
 			d.add(diag.New(diag.DirPath, p.Value.Pos, "%q is not a valid output file", name).
 				WithHelp("name %s", doc))
 			return

@@ -208,7 +208,7 @@ func (d *decoder) importName(n *source.Node) bool {
 	return true
 }
 
-// dir checks a directory below the catalogue.
+// dir checks a directory relative to the catalogue. Package gen confines it to the repository.
 func (d *decoder) dir(p source.Pair, into *string) bool {
 	dir, help := p.Value.Text, ""
 	switch {
@@ -216,8 +216,6 @@ func (d *decoder) dir(p source.Pair, into *string) bool {
 		help = "use forward slashes, even on Windows"
 	case strings.HasPrefix(dir, "/") || strings.Contains(dir, ":"):
 		help = "write it relative to the catalogue"
-	case strings.Contains("/"+dir+"/", "/../"):
-		help = "it must be inside the catalogue's directory; move the catalogue up"
 	case dir != "" && path.Clean(dir) != dir:
 		help = "write " + path.Clean(dir)
 	case len(dir) > maxTopic:
@@ -241,7 +239,7 @@ func (d *decoder) goDir(p source.Pair, into *string) {
 	for elem := range strings.SplitSeq(p.Value.Text, "/") {
 		help := gomod.ImportPathProblem(elem)
 		switch {
-		case elem == ".":
+		case elem == ".", elem == "..":
 			continue
 		case elem == "vendor" || elem == "testdata" || strings.ContainsAny(elem[:1], "._"):
 			help = "choose a directory without " + elem

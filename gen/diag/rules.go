@@ -123,11 +123,13 @@ const (
 	MigrationDuplicate = "MIGRATION_DUPLICATE"
 	MigrationOrder     = "MIGRATION_ORDER"
 	MigrationBehind    = "MIGRATION_BEHIND"
+	MigrationBaseline  = "MIGRATION_BASELINE"
 	MigrationSQLC      = "MIGRATION_SQLC"
 	MigrationSum       = "MIGRATION_SUM"
 	SQLCompile         = "SQL_COMPILE"
 	OutputStale        = "OUTPUT_STALE"
 	OutputOrphan       = "OUTPUT_ORPHAN"
+	OutputDraft        = "OUTPUT_DRAFT"
 	OutputShared       = "OUTPUT_SHARED"
 	OutputCollision    = "OUTPUT_COLLISION"
 	OutputUnchecked    = "OUTPUT_UNCHECKED"
@@ -274,7 +276,7 @@ var rules = []Rule{
 		"service must be a URI reference, because it is the CloudEvents source"},
 	{GoPackage, CategoryNames, Error, "go.package must name an importable package"},
 	{DirPath, CategoryNames, Error,
-		"a directory must be a clean, slash-separated path below the catalogue"},
+		"a directory must be a clean, slash-separated path within the repository"},
 	{DatabaseName, CategoryNames, Error,
 		"the schema and prefix must form SQL names that need no quotes"},
 	{TopicName, CategoryNames, Error, "a topic must be valid on every broker"},
@@ -345,6 +347,8 @@ var rules = []Rule{
 	{MigrationOrder, CategoryOutput, Warning, "a migration should follow those it depends on"},
 	{MigrationBehind, CategoryOutput, Error,
 		"a new migration must follow those of the base branch (check --against)"},
+	{MigrationBaseline, CategoryOutput, Error,
+		"a file of squashed migrations must insert the rows that those migrations inserted"},
 	{MigrationSQLC, CategoryOutput, Warning,
 		"outboxgen's tables and yours should have distinct names in sqlc's output"},
 	{MigrationSum, CategoryOutput, Error, "atlas.sum must match the migrations"},
@@ -354,6 +358,8 @@ var rules = []Rule{
 	{OutputStale, CategoryOutput, Error, "generated files must match the catalogue (check)"},
 	{OutputOrphan, CategoryOutput, Warning,
 		"a file marked as generated should belong to the catalogue"},
+	{OutputDraft, CategoryOutput, Warning,
+		"the lock should not remember what was never released (check --against)"},
 	{OutputShared, CategoryOutput, Error, "catalogues must not share an output directory"},
 	{OutputCollision, CategoryOutput, Error,
 		"other Go files in the output directory must use its package and distinct names"},
