@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -47,4 +48,9 @@ func cleanSet(members []*member, err error) error {
 // storedError returns the text to store for a failure of m.
 func storedError(ctx context.Context, m *outbox.Message, err error) string {
 	return scrub.Stored(ctx, err, sourceOf(m))
+}
+
+// reportParked gives the transport the error of a parked message, as "inbox list" would show it.
+func reportParked(ctx context.Context, d DeadMessage) {
+	delivery.From(ctx).Parked.Set(scrub.Shown(d.Error, sourceOf(&d.Message), false))
 }

@@ -65,5 +65,6 @@ func (i *Inbox[Tx]) parkCommitted(
 		failed.Err = fmt.Errorf("%w (the failure could not be recorded: %v)", failed.Err, err)
 		return OutcomeFailed, failed
 	}
+	reportParked(ctx, d)
 	return OutcomeParked, nil
 }

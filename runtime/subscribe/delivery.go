@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -113,6 +114,7 @@ type Delivery struct {
 	route   route
 	began   time.Time     // of its attempt
 	handler inbox.Handler // if set, it replaces the subscriber's
+	parked  delivery.Reason
 }
 
 // Receipt reports the outcome of a delivery to the broker. Exactly one of Ack, Nack, Release and

@@ -90,7 +90,7 @@ func TestWhatAConsumerGivesUpOnIsAcknowledgedOrComesBackLate(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if text := log.String(); strings.Count(text, "no stock") != 3 ||
-		strings.Count(text, "gave up on an event, which is in the dead inbox") != 2 {
+		strings.Count(text, "gave up on an event and parked the message") != 2 {
 		t.Errorf("got log:\n%s", text)
 	}
 }

@@ -14,7 +14,7 @@ func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {
 		const write = " --write --reason test"
 		first, second, name := w.park(), w.park(), sample.Consumers[0]
 		w.printStatus().has("error: " + errRefused.Error()[:7])
-		w.command("inbox replay --consumer " + name + write).has("2 dead messages")
+		w.command("inbox replay --consumer " + name + write).has("2 messages")
 		w.printStatus().has("replays are pending")
 
 		calls := 0

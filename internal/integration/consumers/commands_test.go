@@ -84,7 +84,7 @@ func TestDiscardAfterAKilledCommandCountsNoAppliedMessage(t *testing.T) {
 		"INSERT INTO inbox (consumer, event_id) VALUES ('books', $1)", all[1].ID)
 	must(t, err)
 
-	equal(t, "result", s.command("discard --all"), "2 dead messages were discarded.\n")
+	equal(t, "result", s.command("discard --all"), "2 messages were discarded.\n")
 	s.offer(all[3])
 	equal(t, "a key is reserved", strings.Contains(s.status(), reservedKey), false)
 }

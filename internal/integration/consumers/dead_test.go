@@ -3,9 +3,11 @@ package consumers_test
 import (
 	"context"
 	"crypto/rand"
+	"log/slog"
 	"math"
 	"reflect"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 )
 
 var (
@@ -230,4 +233,15 @@ func (s *suite[Tx]) testLostReplyIsRefunded() {
 	m, i := message(1), consumer(&losingReply[Tx]{Store: s.store}, parking, s.book)
 	expect(s.T, i, m, inbox.ErrConnectionLost)
 	expect(s.T, i, m, inbox.OutcomeApplied)
+}
+
+func (s *suite[Tx]) testParkingIsLogged() {
+	var log strings.Builder
+	config := outboxlocal.PublisherConfig{Logger: slog.New(slog.NewTextHandler(&log, nil))}
+	p := outboxlocal.NewPublisher(config, consumer(s.store, parking, s.refuse))
+	must(s.T, p.Publish(s.Context(), message(1)))
+	_, line, _ := strings.Cut(log.String(), "parked the message")
+	if !strings.Contains(line, errRefused.Error()) {
+		s.Errorf("got the log %q, want the handler's error", log.String())
+	}
 }

@@ -165,7 +165,7 @@ func TestDiscardDoesNotCountAReplayThatOvertakesIt(t *testing.T) {
 			SELECT consumer, event_id FROM inbox_dead WHERE event_id = $1`, all[0].ID)
 		must(t, err) // the first replay has committed, and its page has not ended
 	})}
-	equal(t, "result", s.command("discard --all"), "2 dead messages were discarded.\n")
+	equal(t, "result", s.command("discard --all"), "2 messages were discarded.\n")
 	equal(t, "stored messages", len(s.dead(inbox.Filter{State: inbox.StateAny})), 0)
 }
 

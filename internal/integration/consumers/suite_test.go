@@ -33,6 +33,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 		"discarded replay counts for its event":   (*suite[Tx]).testDiscardedReplay,
 		"pause outlasts the pruning of attempts":  (*suite[Tx]).testPause,
 		"overrunning costs an attempt":            (*suite[Tx]).testOverrun,
+		"parking is logged with its error":        (*suite[Tx]).testParkingIsLogged,
 		"crashing message stays blocked":          (*suite[Tx]).testCrashBlocks,
 		"redelivery keeps age and pending replay": (*suite[Tx]).testRedeliveredDead,
 		"any message is parked and replayed":      (*suite[Tx]).testOddMessages,

@@ -123,7 +123,7 @@ func TestSlowDiscardDoesNotCountWhatAReplayHasApplied(t *testing.T) {
 		w.Command(operate.ExitOK, "inbox replay --all"+write)
 		command.Wait()
 		simulate.Pass(15 * time.Second)
-		output.Has(fmt.Sprintf("^%d dead messages were discarded",
+		output.Has(fmt.Sprintf("^%d messages were discarded",
 			100-store.Int("SELECT count(*) FROM effect")))
 	})
 }

@@ -98,7 +98,7 @@ func TestStoreStaysAwakeForALongReplay(t *testing.T) {
 		w.Start()
 		event := a.Event()
 		simulate.Pass(time.Minute)
-		w.Command(0, "inbox replay --all --store a"+write).Has("1 dead message")
+		w.Command(0, "inbox replay --all --store a"+write).Has("1 message")
 		a.Await(event)
 		w.Want("calls", calls.Load(), 2)
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
+	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -152,7 +153,7 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 		return err
 	}
 	e.pacer.note(response)
-	return p.judge(e, response)
+	return scrub.Safe(p.judge(e, response)) // The error quotes only the status.
 }
 
 // send signs and sends a request, and discards the body of the response. It bypasses http.Client,
