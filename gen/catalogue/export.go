@@ -32,7 +32,8 @@ func exportKey(format, extension string) key[Catalogue] {
 	}
 	decode := func(d *decoder, p source.Pair, c *Catalogue) {
 		name := p.Value.Text
-		if path.Clean(name) != name || !dirPattern.MatchString(name) || path.Ext(name) != extension {
+		if path.Clean(name) != name || !dirPattern.MatchString(name) ||
+			path.Ext(name) != extension {
 			d.add(diag.New(diag.DirPath, p.Value.Pos, "%q is not a valid output file", name).
 				WithHelp("name %s", doc))
 			return
