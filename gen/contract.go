@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
@@ -26,7 +27,8 @@ func (g *generator) addContract() {
 	text := fmt.Sprintf("<!-- %s -->\n# Contract of %s\n\nOther services rely on these "+
 		"definitions. `outboxgen diff` explains how a change affects them.\n\n```text\n%s```\n",
 		output.Marker, g.catalogue.Service, contractBlocks(g.catalogue, g.next.Model))
-	if before, err := fs.ReadFile(g.Dir, name); err == nil && sameLines(string(before), text) {
+	before, _ := fs.ReadFile(g.Dir, name) // It may not exist yet.
+	if _, before = canonical.CutHeader(before); sameLines(string(before), text) {
 		text = string(before) // A merge may have left them in another order, or a line twice.
 	}
 	g.add(name, []byte(text), output.Marker)

@@ -31,15 +31,17 @@ type Input struct {
 	// Dir is the catalogue's directory, which holds its includes, lock, migrations, copies of
 	// imports and earlier sqlc output.
 	Dir fs.FS
+	// Reaches reports whether a path that starts with ".." may be written. Dir must then be able to
+	// read it. If Reaches is nil, all output stays below Dir.
+	Reaches func(name string) bool
 	// Fetch returns another service's catalogue when its copy is missing or incomplete. If it is
 	// nil, nothing is fetched.
 	Fetch func(ctx context.Context, from catalogue.Location) (*catalogue.Text, error)
 	// Update lists the imports to fetch even if they have a copy.
 	Update []string
-	// ImportPath returns the import path of the package in a directory below Dir.
+	// ImportPath returns the import path of the package in a directory relative to Dir.
 	ImportPath func(dir string) (string, error)
-	// Neighbours returns the other catalogues that may write into a directory below the catalogue's
-	// own.
+	// Neighbours returns the other catalogues that may write into an output directory.
 	Neighbours func(dir string) ([]Neighbour, error)
 	// OwnSQLC returns the packages that the service's own sqlc generates from a directory of
 	// migrations. It may be nil.
@@ -85,7 +87,10 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 			maps.Copy(r.Sources, i.Copy.Files)
 		}
 	}
-	if c == nil {
+	if c != nil {
+		r.Diagnostics.Add(in.checkPaths(c, text)...)
+	}
+	if c == nil || r.Diagnostics.HasErrors() {
 		r.recallAll(old)
 		return r, nil
 	}
@@ -102,6 +107,7 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		text: text,
 	}
 	g.next.Model.Remember(old.Model)
+	g.forgetSample()
 	emitted := parallel.Start(g.emitGo) // which takes longest
 	if old.Catalogue != "" {
 		r.Changes = compat.Compare(old.Model, g.next.Model)
@@ -286,7 +292,7 @@ func (g *generator) leaveOldPlaces() {
 		moved := len(g.next.Migrations) > 0 && !slices.ContainsFunc(g.next.Migrations,
 			func(n lock.Migration) bool { return n.File == m.File })
 		data, err := fs.ReadFile(g.Dir, m.File)
-		if moved && err == nil && output.Hash(data) == m.Hash &&
+		if moved && !m.Baseline && err == nil && output.Hash(data) == m.Hash &&
 			!slices.Contains(g.plan.Stale, m.File) {
 			g.plan.Stale = append(g.plan.Stale, m.File)
 		}
@@ -303,7 +309,7 @@ func (g *generator) add(name string, data []byte, marker string) {
 func (g *generator) finish() error {
 	slices.SortFunc(g.plan.Files, func(a, b output.File) int { return cmp.Compare(a.Path, b.Path) })
 	for _, name := range sortedKeys(g.old.Files) {
-		if _, ok := g.next.Files[name]; !ok {
+		if _, ok := g.next.Files[name]; !ok && !g.hasOwnAttributes(name) {
 			g.plan.Stale = append(g.plan.Stale, name)
 		}
 	}

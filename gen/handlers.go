@@ -14,6 +14,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/beside"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/templates"
 )
@@ -122,8 +123,9 @@ func (g *generator) addHandlers() error {
 	v, name := newHandlersView(g.catalogue, others), path.Join(dir, handlersFile)
 	// Fields follow the catalogue's order, so that branches merge. Mere reordering is ignored.
 	before, _ := fs.ReadFile(g.Dir, name)
+	_, before = canonical.CutHeader(before)
 	data, err := v.orderedAs(before).render()
-	if err == nil && !output.Same(before, data) {
+	if err == nil && !canonical.Equal(name, before, data) {
 		data, err = v.render()
 	}
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
@@ -146,10 +147,14 @@ func (in Input) fetch(
 	return in.Fetch(ctx, l)
 }
 
-// isEdited reports whether somebody has changed the copy of an import since it was written.
+// isEdited reports whether somebody has changed more than the layout of an import's copy since it
+// was written.
 func isEdited(i *catalogue.Import, old *lock.Lock) bool {
-	return old != nil && old.Files[i.CopyName()] != "" &&
-		output.Hash(i.Copy.Files[i.Copy.Name]) != old.Files[i.CopyName()]
+	if old == nil || old.Files[i.CopyName()] == "" {
+		return false
+	}
+	written, data := old.Files[i.CopyName()], i.Copy.Files[i.Copy.Name]
+	return output.Hash(data) != written && output.Hash(canonical.YAML(data)) != written
 }
 
 // isFrom reports whether the copy of an import was made from where its catalogue is now.

@@ -1,6 +1,7 @@
 package gen
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"path"
@@ -55,7 +56,25 @@ func (g *generator) checkNeighbours() error {
 			return &problems{list: diag.List{d}}
 		}
 	}
-	return g.checkStranger()
+	return cmp.Or(g.checkCopiedLock(), g.checkStranger())
+}
+
+// checkCopiedLock refuses a lock that was copied with another catalogue and still points at that
+// catalogue's package, because this run would remove the package as obsolete.
+func (g *generator) checkCopiedLock() error {
+	former := g.old.Model.Go.Dir
+	if !leadsUp(former) || former == g.catalogue.Go.Dir {
+		return nil
+	}
+	neighbours, err := g.neighbours(former)
+	for _, n := range neighbours {
+		if n.Has(n.Lock.Model.Go.Dir, former) {
+			return &problems{list: diag.List{diag.New(diag.OutputShared, g.catalogue.Go.Pos,
+				"%s lists the files of %s", g.display(lock.Name), n.Catalogue).
+				WithHelp("if you copied the lock with the catalogue, delete the copy")}}
+		}
+	}
+	return err
 }
 
 var serviceConstant = regexp.MustCompile(`(?m)^\tService += (".*")$`)

@@ -60,6 +60,8 @@ type Migration struct {
 	// Statements is the hash of the SQL that it runs, without comments, white space and the tool's
 	// annotations.
 	Statements string `json:"statements"`
+	// Baseline reports that File is the team's own, into which the migration has been squashed.
+	Baseline bool `json:"baseline,omitempty"`
 }
 
 // New returns a lock for a catalogue in a file of the given name.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/sql"
@@ -20,8 +21,9 @@ type step struct {
 	text       []byte          // the file
 	undo       []byte          // the file of the way down, if that has one of its own
 	statements string          // the hash of the SQL that it runs, without the service's name
-	written    []string        // the same with the name, as it is and as it was
-	down       [][]byte        // the accepted forms of the statements that undo it, bare
+	written    [][]byte        // its accepted tokens, with the present or former service's name
+	down       [][]byte        // the accepted forms of the tokens that undo it
+	tokens     []byte          // its statements in canonical form
 	up         []byte          // its statements, bare
 	name       string          // in its file's name, such as outbox_2
 	parts      []*step         // the steps that it stands for, if it combines several
@@ -75,9 +77,9 @@ func (p *planner) newStep(known *lock.Migration, all ...sql.Migration) (*step, e
 		return up[1:]
 	}
 	up, nameless := render(c.Service), render("")
-	former := up
+	var former []byte
 	if p.Service != c.Service {
-		former = render(p.Service)
+		former = canonical.Statements(render(p.Service))
 	}
 	var downs, guarded [][]byte
 	for _, m := range slices.Backward(all) {
@@ -87,7 +89,7 @@ func (p *planner) newStep(known *lock.Migration, all ...sql.Migration) (*step, e
 	}
 	s := &step{
 		Migration: all[0], name: all[0].ID(), known: known,
-		statements: output.Hash(bare(nameless)), up: trimmed(up),
+		statements: output.Hash(bare(nameless)), up: trimmed(up), tokens: canonical.Statements(up),
 	}
 	// A file is the same migration with or without the locks and the guard, which earlier releases
 	// did not write.
@@ -97,9 +99,12 @@ func (p *planner) newStep(known *lock.Migration, all ...sql.Migration) (*step, e
 		{lockUp, slices.Concat(lockDown, joinDown(c.Database, guarded))},
 	} {
 		up, down := slices.Concat(form.lock, up), form.down
-		s.written = append(s.written,
-			output.Hash(bare(up)), output.Hash(bare(slices.Concat(form.lock, former))))
-		s.down = append(s.down, trimmed(down))
+		locks := canonical.Statements(form.lock)
+		s.written = append(s.written, slices.Concat(locks, s.tokens))
+		if former != nil {
+			s.written = append(s.written, slices.Concat(locks, former))
+		}
+		s.down = append(s.down, canonical.Statements(down))
 		// A deleted file is restored in the form that the lock records.
 		text, undo := t.files(up, down)
 		if known == nil || known.Hash != output.Hash(s.text) || bytes.Equal(text, s.text) {
@@ -121,7 +126,7 @@ func (t tool) files(up, down []byte) (text, undo []byte) {
 	return text, undo
 }
 
-// isUndoneBy reports whether bare statements are the step's down statements.
+// isUndoneBy reports whether canonical statements are the step's down statements.
 func (s *step) isUndoneBy(down []byte) bool {
 	return slices.ContainsFunc(s.down, func(d []byte) bool { return bytes.Equal(d, down) })
 }

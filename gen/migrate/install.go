@@ -12,23 +12,22 @@ import (
 // An install migration is its steps joined in order. Since steps never change, every later release
 // can tell from the file alone which steps it contains.
 func (p *planner) combine() error {
+	install, err := p.findInstall()
+	if err != nil {
+		return err
+	}
+	if install == nil {
+		if found, err := p.findBaseline(); found || err != nil {
+			return err
+		}
+	}
 	if found, err := p.findLegacy(); found || err != nil {
 		return err
 	}
-	first := p.steps[0]
-	for _, f := range p.files {
-		parts := p.stepsIn(f)
-		if len(parts) == 1 {
-			continue
-		}
-		s, err := p.newInstall(parts)
-		if err != nil {
-			return err
-		}
-		if s.isIn(f) {
-			return p.replaceParts(s)
-		}
+	if install != nil {
+		return p.replaceParts(install)
 	}
+	first := p.steps[0]
 	parts := p.recordedWith(first)
 	if p.Combine && len(p.Known) == 0 && !slices.ContainsFunc(p.files, func(f file) bool {
 		return p.isKnown(f) || p.looksLike(first, f)
@@ -37,7 +36,7 @@ func (p *planner) combine() error {
 	}
 	// The team may have replaced the recorded file by the step files of another branch.
 	if len(parts) < 2 || slices.ContainsFunc(p.files, func(f file) bool {
-		return bytes.Equal(f.bare, first.up)
+		return bytes.Equal(f.tokens, first.tokens)
 	}) {
 		return nil
 	}
@@ -48,10 +47,24 @@ func (p *planner) combine() error {
 	return p.replaceParts(s)
 }
 
+// findInstall returns the step for the install migration on disk, or nil if there is none.
+func (p *planner) findInstall() (*step, error) {
+	for _, f := range p.files {
+		parts := p.stepsIn(f)
+		if len(parts) == 1 || p.wasBaseline(f) {
+			continue
+		}
+		if s, err := p.newInstall(parts); err != nil || s.isIn(f) {
+			return s, err
+		}
+	}
+	return nil, nil
+}
+
 // stepsIn returns the first step, whose text depends on the service's name, and then the steps
 // whose statements occur later in a file, in the file's order.
 func (p *planner) stepsIn(f file) []*step {
-	at := func(s *step) int { return bytes.Index(f.bare, s.up) }
+	at := func(s *step) int { return bytes.Index(f.tokens, s.tokens) }
 	later := slices.DeleteFunc(slices.Concat(p.steps[1:], p.others),
 		func(s *step) bool { return at(s) <= 0 })
 	slices.SortFunc(later, func(a, b *step) int { return at(a) - at(b) })

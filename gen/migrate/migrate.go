@@ -2,7 +2,8 @@
 // team's migration tool.
 //
 // The statements of a migration that was written never change, since a database may have run them.
-// The file may be moved, renamed, renumbered, commented, and written in another tool's format.
+// The file may be moved, renamed, renumbered, commented, reformatted, written in another tool's
+// format, and squashed into a baseline.
 package migrate
 
 import (
@@ -15,6 +16,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/sql"
@@ -80,6 +82,9 @@ type planner struct {
 	result Result
 
 	numbers map[*step]string // new numbers, which make room for the bridge
+
+	baseline string  // the file into which the team has squashed its migrations, or ""
+	squashed []*step // the steps that the baseline holds
 }
 
 // addSteps renders the migrations that the catalogue needs, and finds their records in the lock.
@@ -147,6 +152,7 @@ func (p *planner) plan() error {
 	if p.files, err = p.read(); err != nil {
 		return err
 	}
+	p.followRename()
 	if err := p.checkPrefixes(); err != nil {
 		return err
 	}
@@ -275,7 +281,7 @@ func (p *planner) planUndo(s *step, old string) error {
 			continue
 		case err != nil:
 			return fmt.Errorf("migrations: %w", err)
-		case !s.isUndoneBy(trimmed(there)):
+		case !s.isUndoneBy(canonical.Statements(there)):
 			return p.editedUndo(s, at, there)
 		}
 		data = there
@@ -285,8 +291,21 @@ func (p *planner) planUndo(s *step, old string) error {
 	return nil
 }
 
+// isReformatted reports whether a file with the given hash is already on disk in the place that
+// the lock records, and differs from the generated text.
+func (p *planner) isReformatted(s *step, at, hash string) bool {
+	return s.known != nil && s.known.File == at && s.known.Hash != hash &&
+		s.known.Format == p.Catalogue.Migrations.Format &&
+		hash != output.Hash(withSQLCStop(s.text, p.hidden)) &&
+		slices.ContainsFunc(p.files, func(f file) bool { return f.path == at && f.hash == hash })
+}
+
 func (p *planner) write(s *step, to string, data []byte) {
 	data = withSQLCStop(data, p.hidden)
+	hash := output.Hash(data)
+	if p.isReformatted(s, to, hash) {
+		hash = s.known.Hash // Running a formatter must not make the lock stale.
+	}
 	for _, part := range s.uncombined() {
 		if slices.Contains(p.others, part) {
 			continue // An entry would bring back a feature that the catalogue does not use.
@@ -294,7 +313,7 @@ func (p *planner) write(s *step, to string, data []byte) {
 		p.result.Known = append(p.result.Known, lock.Migration{
 			Feature: part.Feature, Version: part.Version, File: to,
 			Format: p.Catalogue.Migrations.Format,
-			Hash:   output.Hash(data), Statements: part.statements,
+			Hash:   hash, Statements: part.statements,
 		})
 	}
 	p.names = append(p.names, path.Base(to))

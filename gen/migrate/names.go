@@ -87,6 +87,11 @@ func (p *planner) ownTables(fold func(file) string) map[string]string {
 			trackTables(f.path, fold(f), taken)
 		}
 	}
+	for _, s := range p.squashed {
+		for _, m := range createsTable.FindAllStringSubmatch(p.folded(s.up), -1) {
+			delete(taken, m[1])
+		}
+	}
 	return taken
 }
 

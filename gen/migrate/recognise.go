@@ -12,24 +12,30 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/dialect"
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
 // file is a migration on disk.
 type file struct {
-	path string
-	data []byte
-	hash string   // of the file
-	up   []string // what the hash of its statements may be
-	bare []byte   // its statements
-	down []byte   // the statements that undo it, if it has any
+	path   string
+	data   []byte
+	hash   string   // of the file
+	up     []string // what the hash of its statements may be
+	bare   []byte   // its statements
+	tokens []byte   // its statements in canonical form
+	down   []byte   // the same for the statements that undo it, if it has any
 }
 
 func newFile(path string, data []byte) file {
 	up, down := directions(withSQLCStop(data, false))
-	return file{
-		path: path, data: data, hash: output.Hash(data), up: hashes(up), bare: up, down: down,
+	f := file{
+		path: path, data: data, hash: output.Hash(data), bare: trimmed(up),
+		tokens: canonical.Statements(up), down: canonical.Statements(down),
 	}
+	f.up = hashes(f.bare)
+	return f
 }
 
 // read returns the SQL files of the catalogue's directory of migrations, by name, and the
@@ -91,7 +97,8 @@ func (p *planner) readFile(at string) ([]byte, error) {
 func (p *planner) owner(f file) (catalogue string, same bool) {
 	for _, other := range p.Others {
 		for _, m := range other.Migrations {
-			if path.Base(m.File) == path.Base(f.path) || m.Hash == f.hash {
+			// A baseline can hold the tables of several catalogues.
+			if !m.Baseline && (path.Base(m.File) == path.Base(f.path) || m.Hash == f.hash) {
 				return other.Catalogue, slices.ContainsFunc(p.steps, func(s *step) bool {
 					return s.isIn(f) || p.madeBy(s, f)
 				})
@@ -109,7 +116,7 @@ func (p *planner) locate(s *step) (*file, error) {
 		switch {
 		case s.isIn(f):
 			ours = append(ours, f)
-		case !p.isKnown(f) && p.looksLike(s, f):
+		case f.path != p.baseline && !p.isKnown(f) && p.looksLike(s, f):
 			edited = append(edited, f)
 		}
 	}
@@ -145,7 +152,7 @@ func (p *planner) isKnown(f file) bool {
 	return slices.ContainsFunc(p.steps, is) || slices.ContainsFunc(p.others, is)
 }
 
-// isIn reports whether a file is the migration, whatever it is called, however it is commented, and
+// isIn reports whether a file is the migration, whatever it is called, however it is laid out, and
 // for whichever tool it is written: the file itself, or one with the same statements.
 func (s *step) isIn(f file) bool {
 	if output.Same(f.data, s.text) || s.known != nil && f.hash == s.known.Hash {
@@ -154,10 +161,33 @@ func (s *step) isIn(f file) bool {
 	if len(f.down) > 0 && !s.isUndoneBy(f.down) {
 		return false
 	}
-	return slices.ContainsFunc(f.up, func(statements string) bool {
-		return statements == s.statements || slices.Contains(s.written, statements) ||
-			s.known != nil && statements == s.known.Statements
-	})
+	isFile := func(tokens []byte) bool { return bytes.Equal(tokens, f.tokens) }
+	return slices.ContainsFunc(s.written, isFile) || slices.Contains(f.up, s.statements) ||
+		s.known != nil && slices.Contains(f.up, s.known.Statements)
+}
+
+// firstService matches the tokens with which the first migration names the service.
+var firstService = regexp.MustCompile(`(\( service \) values \( )('[^']*')+`)
+
+// followRename puts the service's name into the tokens of the first migration, if a later
+// migration has renamed the service. The lock no longer knows the name that the file contains.
+func (p *planner) followRename() {
+	if !p.renamesService(p.Service) {
+		return
+	}
+	name := dialect.Of(p.Catalogue.Database.Engine).Literal(p.Service)
+	for i, f := range p.files {
+		if at := firstService.FindSubmatchIndex(f.tokens); at != nil {
+			p.files[i].tokens = slices.Concat(f.tokens[:at[3]], []byte(name), f.tokens[at[1]:])
+		}
+	}
+}
+
+// renamesService reports whether a migration gives the tables to the named service.
+func (p *planner) renamesService(name string) bool {
+	update := canonical.Statements([]byte(sql.Hand(p.Catalogue.Database, name)))
+	return slices.ContainsFunc(p.files,
+		func(f file) bool { return bytes.Contains(f.tokens, update) })
 }
 
 // looksLike reports whether a file must have been the migration before somebody edited it: it has
@@ -217,14 +247,13 @@ func (p *planner) format(s *step, f file) string {
 var wayDown = regexp.MustCompile(
 	`(?mi)^[ \t]*--[ \t]*(\+goose[ \t]+down|\+migrate[ \t]+down|migrate:down|--[ \t]*create above / drop below).*$`)
 
-// directions returns the statements of a file that apply the migration, and those that undo it,
-// without anything else.
+// directions returns the part of a file that applies the migration, and the part that undoes it.
 func directions(data []byte) (up, down []byte) {
 	at := wayDown.FindIndex(data)
 	if at == nil {
-		return trimmed(data), nil
+		return data, nil
 	}
-	return trimmed(data[:at[0]]), trimmed(data[at[1]:])
+	return data[:at[0]], data[at[1]:]
 }
 
 func trimmed(text []byte) []byte { return bytes.TrimSpace(bare(text)) }

@@ -35,8 +35,14 @@ func (p *planner) hidesFromSQLC() bool {
 	if at := slices.IndexFunc(p.files, p.isKnown); at >= 0 {
 		return sqlcStopLine.Match(p.files[at].data)
 	}
-	if first := p.steps[0]; first.known != nil && first.known.Statements == first.statements {
-		return first.known.Hash == output.Hash(withSQLCStop(first.text, true))
+	if p.baseline != "" {
+		return false // sqlc reads the tables in the baseline, so it must read their changes too.
+	}
+	for _, hidden := range []bool{false, true} {
+		first := p.steps[0]
+		if first.known != nil && first.known.Hash == output.Hash(withSQLCStop(first.text, hidden)) {
+			return hidden
+		}
 	}
 	return slices.ContainsFunc(p.SQLC, func(s SQLCPackage) bool { return !s.OmitsUnused })
 }

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"bytes"
 	"fmt"
 	"path"
 
@@ -28,7 +27,7 @@ func (p *planner) checkForgotten() error {
 		return nil
 	}
 	for _, f := range p.files {
-		if output.HasMarker(f.data, output.Marker) && !p.isKnown(f) {
+		if output.HasMarker(f.data, output.Marker) && !p.isKnown(f) && f.path != p.baseline {
 			return p.unknown(f.path)
 		}
 	}
@@ -157,15 +156,11 @@ func (p *planner) renamed(at string) error {
 // checkService returns an error if the catalogue names another service than before, and no
 // migration gives the tables to it.
 func (p *planner) checkService(at string) error {
-	if p.Service == "" || p.Service == p.Catalogue.Service {
+	if p.Service == "" || p.Service == p.Catalogue.Service ||
+		p.renamesService(p.Catalogue.Service) {
 		return nil
 	}
-	hand := []byte(sql.Hand(p.Catalogue.Database, p.Catalogue.Service))
-	for _, f := range p.files {
-		if bytes.Contains(bare(f.data), hand) {
-			return nil
-		}
-	}
+	hand := sql.Hand(p.Catalogue.Database, p.Catalogue.Service)
 	d := diag.New(diag.MigrationNeeded, p.Catalogue.Database.Pos,
 		"the service was %q and is %q now, but the tables created by %s accept only the old name",
 		p.Service, p.Catalogue.Service, p.Display(at)).

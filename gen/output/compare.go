@@ -10,6 +10,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/parallel"
 )
 
@@ -77,7 +78,7 @@ func (c *Changes) Remove() []string {
 // directories or special files are in the way, it returns an error naming them all, along with the
 // changes to the other files.
 func Compare(dir Dir, plan Plan) (*Changes, error) {
-	if err := plan.validate(); err != nil {
+	if err := plan.validate(dir); err != nil {
 		return nil, err
 	}
 	c := &Changes{stale: plan.Stale}
@@ -132,15 +133,31 @@ func compareFile(dir Dir, f File) (*Write, error) {
 			dir.Display(f.Path), f.Marker)
 	}
 	w.Data = f.Data
+	// Files without a required marker, such as migrations, already have the layout that they had on
+	// disk. sqlc's Go files are the exception.
+	if ours, _ := canonical.CutHeader(f.Data); !w.Missing() && len(ours) == 0 &&
+		(f.Marker != "" || path.Ext(f.Path) == ".go") {
+		header, old := canonical.CutHeader(unix(w.Old))
+		if canonical.Equal(f.Path, old, f.Data) {
+			return nil, nil
+		}
+		w.Data = slices.Concat(header, f.Data)
+	}
 	return w, nil
 }
 
 // compareSum returns nil if the file is still as an earlier run has made it, or if that is not
 // known: the sum is "".
 func compareSum(dir Dir, name, sum string) (*Write, error) {
+	if !dir.Reaches(name) {
+		return nil, nil
+	}
 	w, err := current(dir, name)
-	if err != nil || !w.Missing() && (sum == "" || Hash(w.Old) == sum) {
+	if err != nil {
 		return nil, err
+	}
+	if _, old := canonical.CutHeader(w.Old); !w.Missing() && (sum == "" || Hash(old) == sum) {
+		return nil, nil
 	}
 	w.sum = true
 	return w, nil
@@ -177,7 +194,7 @@ func current(dir Dir, name string) (*Write, error) {
 // generated.
 func compareStale(dir Dir, name string) (*Write, error) {
 	info, err := dir.Lstat(name)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || !dir.Reaches(name) {
 		return nil, nil
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"path/filepath"
 	"time"
 )
 
@@ -15,10 +16,13 @@ import (
 const MaxBytes = 64 << 20
 
 // Dir is the directory to which a plan applies. Paths cannot escape it, even through symbolic
-// links.
+// links, unless it comes from OpenWithin.
 type Dir struct {
 	*os.Root
 	Name string // slash-separated name for messages; "" or "." omits it
+
+	outer *os.Root // confines paths that start with ".."; nil if they are refused
+	at    string   // the path from outer to the directory
 }
 
 // Display returns the name to use in messages for a file in d.
@@ -43,26 +47,44 @@ func Reason(err error) error {
 
 // FS returns a read-only view of d. It opens only regular files of at most MaxBytes, because
 // reading a FIFO or device might never finish.
-func (d Dir) FS() fs.FS { return regularFS{d.Root.FS()} }
+func (d Dir) FS() fs.FS { return regularFS{d.resolveFS} }
 
 // DirFS returns a file system rooted at the named directory, with the limits of Dir.FS. It follows
-// symbolic links.
-func DirFS(name string) fs.FS { return regularFS{os.DirFS(name)} }
+// symbolic links, and paths can start with "..".
+func DirFS(name string) fs.FS {
+	return regularFS{func(file string) (fs.FS, string, error) {
+		dir := name
+		for leadsUp(file) {
+			dir, file = filepath.Join(dir, ".."), path.Join(".", file[len(".."):])
+		}
+		return os.DirFS(dir), file, nil
+	}}
+}
 
-type regularFS struct{ fs.FS }
+type regularFS struct {
+	// resolve returns the file system that holds a file, and the file's name there.
+	resolve func(name string) (fs.FS, string, error)
+}
 
 func (r regularFS) Open(name string) (fs.File, error) {
-	info, err := fs.Stat(r.FS, name)
+	info, err := r.Stat(name)
 	if err == nil && !info.IsDir() {
 		err = readable(info)
 	}
 	if err != nil {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: Reason(err)}
 	}
-	return r.FS.Open(name)
+	files, name, _ := r.resolve(name) // Stat has reported any error.
+	return files.Open(name)
 }
 
-func (r regularFS) Stat(name string) (fs.FileInfo, error) { return fs.Stat(r.FS, name) }
+func (r regularFS) Stat(name string) (fs.FileInfo, error) {
+	files, name, err := r.resolve(name)
+	if err != nil {
+		return nil, err
+	}
+	return fs.Stat(files, name)
+}
 
 // readable says what keeps a file from being read.
 func readable(info fs.FileInfo) error {

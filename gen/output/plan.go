@@ -3,6 +3,9 @@
 // It never overwrites or removes hand-written files, which it recognises by the lack of a marker
 // comment. It checks that all changes are possible before making any, and replaces each file
 // atomically. If a run is killed, the next one completes it and removes its temporary files.
+//
+// A generated file counts as current if a formatter has changed only its layout. A header of
+// comments above the marker, such as a licence, is kept when the file is replaced.
 package output
 
 import (
@@ -12,6 +15,8 @@ import (
 	"fmt"
 	"io/fs"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 )
 
 // Marker comments that appear near the top of generated files.
@@ -44,7 +49,7 @@ type File struct {
 }
 
 // validate finds paths that leave the directory, or that stand in the plan twice.
-func (p Plan) validate() error {
+func (p Plan) validate(dir Dir) error {
 	seen := map[string]bool{}
 	files := p.Files
 	if p.Lock.Path != "" {
@@ -66,6 +71,9 @@ func (p Plan) validate() error {
 		seen[name] = true
 	}
 	for name := range seen {
+		if dir.outer != nil && leadsUp(name) {
+			continue // Dir.resolve checks it.
+		}
 		if !fs.ValidPath(name) || name == "." || strings.Contains(name, `\`) {
 			return fmt.Errorf("%s: not a path below the catalogue's directory", name)
 		}
@@ -94,8 +102,10 @@ func unix(data []byte) []byte {
 const markerLines = 10
 
 // HasMarker reports whether a comment line near the top of data consists of marker. In JSON, the
-// member x-generated, or the start of $comment, takes the place of the comment.
+// member x-generated, or the start of $comment, takes the place of the comment. A header of
+// comments, such as a licence, can have any length.
 func HasMarker(data []byte, marker string) bool {
+	_, data = canonical.CutHeader(data)
 	for range markerLines {
 		line, rest, found := bytes.Cut(data, []byte("\n"))
 		if string(bytes.Trim(line, "/-#<!> \t\r")) == marker ||

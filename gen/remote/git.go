@@ -109,8 +109,12 @@ type tree struct {
 	listed      map[string]bool
 }
 
-// Open implements fs.FS.
+// Open implements fs.FS. It also opens paths that start with "..", as output paths can.
 func (t *tree) Open(name string) (fs.File, error) {
+	if whole := path.Join(t.dir, name); !fs.ValidPath(name) && fs.ValidPath(whole) && t.dir != "" {
+		top := &tree{git: t.git, commit: t.commit, known: fstest.MapFS{}, listed: map[string]bool{}}
+		return top.Open(whole)
+	}
 	err := t.list(path.Dir(name))
 	entry := t.known[name]
 	switch {

@@ -14,7 +14,8 @@ const indentation = 2
 
 // Format returns a file in canonical form: two-space indentation, one space after a colon or comma,
 // no trailing spaces and no consecutive blank lines. It preserves comments, key order, value styles
-// and, where possible, the columns of trailing comments. It is idempotent.
+// and, where possible, the columns of trailing comments. Braces with spaces inside both keep one
+// space each. It is idempotent.
 //
 // If the file is not valid YAML, Format returns nil and the reason.
 func Format(file string, data []byte) ([]byte, diag.List) {
@@ -113,7 +114,12 @@ func (f *formatter) pair(p Pair, indent int) {
 // flow plans the changes within brackets, between nodes that stand on one line.
 func (f *formatter) flow(n *Node) {
 	line, from := n.Pos.Line, n.Pos.Column+1
-	between := ""
+	padding := "" // Prettier writes one space inside each brace.
+	if n.Kind == Mapping && len(n.Pairs) > 0 && f.rune(line, from) == ' ' &&
+		f.rune(line, n.Pos.End-2) == ' ' && f.rune(line, n.Pos.End-1) == '}' {
+		padding = " "
+	}
+	between := padding
 	next := func(part *Node) {
 		f.gap(line, from, part, between)
 		between = ", "
@@ -132,7 +138,7 @@ func (f *formatter) flow(n *Node) {
 		line, from = p.Value.Pos.Line, p.Value.Pos.End
 	}
 	if end := n.Pos.End - 1; line == n.Pos.Line && from <= end && f.closes(line, end) {
-		f.replace(line, from, end, "")
+		f.replace(line, from, end, padding)
 	}
 }
 
