@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen"
@@ -22,17 +23,18 @@ Reports changes to the catalogue FILE (default outbox.yaml) that break deployed 
 events, code that uses the generated package, consumers or tables. The exit code is 1 if there are
 any. In continuous integration, compare with the target branch:
 
-  outboxgen breaking --against origin/main
+  outboxgen breaking --against origin/main --merge-base ./...
 
 "outboxgen rules" lists the json, source, topology and storage rules. To accept a breaking change,
 add it to breaking.allow in the catalogue. With --services, each change names the consumers that it
-affects in the listed catalogues.
+affects in the listed catalogues. With DIR/..., it reads every catalogue in and below DIR.
 `
 
 func runBreaking(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "breaking [FLAGS] [FILE]", breakingHelp)
 	c := newReader(env, f)
 	against := f.String("against", "", againstUsage)
+	f.BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
 	services := f.services()
 	args, err := f.parse(args, 1)
 	if err != nil {
@@ -42,18 +44,18 @@ func runBreaking(ctx context.Context, args []string, env Env) (int, error) {
 	if code, err := c.loadServices(ctx, *services); code != exitOK {
 		return code, err
 	}
-	s, err := c.open(ctx, args, false)
+	return c.each(ctx, args, false,
+		func(s *session) (int, error) { return s.breaking(ctx, *against) })
+}
+
+func (s *session) breaking(ctx context.Context, against string) (int, error) {
+	result, err := s.compare(ctx, against)
 	if err != nil {
 		return exitFailed, err
 	}
-	defer s.close()
-	result, err := s.compare(ctx, *against)
-	if err != nil {
-		return exitFailed, err
-	}
-	if c.services != nil {
-		result.list.Add(c.unread()...)
-		maps.Copy(result.sources, c.services.Sources)
+	if s.services != nil {
+		result.list.Add(s.unread()...)
+		maps.Copy(result.sources, s.services.Sources)
 	}
 	if err := s.report(result.list, result.sources); err != nil {
 		return exitFailed, err
@@ -96,6 +98,11 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		return result, nil
 	}
 	result.base = old
+	if s.mergeBase {
+		if old, err = s.mergeBaseOf(ctx, old, against, c.Service); err != nil {
+			return comparison{}, err
+		}
+	}
 	next := lock.Normalise(c)
 	result.changes = compat.Compare(old.model, next)
 	if s.services != nil {
@@ -109,6 +116,10 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		result.changes = append(compat.Migrations(old.migrations, locked.migrations),
 			result.changes...)
 	}
+	suggestExceptions(result.changes)
+	if !s.mergeBase {
+		s.markBehind(ctx, result, against)
+	}
 	compat.Since(old.model, result.changes)
 	for _, d := range compat.Accept(result.changes, c.Exceptions, time.Now()) {
 		// The lock follows each generate, and knows nothing of the change that is agreed on.
@@ -121,6 +132,19 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 		maps.Copy(result.sources, old.text.Files)
 	}
 	return result, nil
+}
+
+// suggestExceptions says how to accept each change that breaks only Go code. The gate cannot see
+// that the code has been changed too, so the usual advice alone would never make it pass.
+func suggestExceptions(changes []compat.Change) {
+	const advice = "%s; to accept the change, add to breaking.allow: " +
+		"{rule: %s, subject: %q, reason: WHY}"
+	for i, c := range changes {
+		if c.Breaking() && c.Breaks == compat.Source {
+			help := fmt.Sprintf(advice, c.Help, c.Rule, c.Subject)
+			changes[i].Help = strings.TrimPrefix(help, "; ")
+		}
+	}
 }
 
 // warnOfEmptyBaseline reports --against "", which usually comes from an unset variable in CI.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -33,6 +34,7 @@ func runCheck(ctx context.Context, args []string, env Env) (int, error) {
 	against := f.String("against", "",
 		"also fail on breaking changes since this git `revision`, directory or file, and on new\n"+
 			"migrations that sort before the ones there")
+	f.BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
 	services := f.services()
 	args, err := f.parse(args, 1)
 	if err != nil {
@@ -73,6 +75,7 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 			moves, err := s.renumbering(ctx, against, compared.catalogue, compared.base)
 			failed = errors.Join(failed, err)
 			result.Diagnostics.Add(s.diagnoseMoves(moves, against)...)
+			result.Diagnostics.Add(s.diagnoseLock(compared, against)...)
 		}
 	}
 	if err := s.report(result.Diagnostics, result.Sources); err != nil {
@@ -92,6 +95,23 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 		return exitProblems, nil
 	}
 	return exitOK, nil
+}
+
+// diagnoseLock returns the warnings about what the lock records and the base's lock does not.
+func (s *session) diagnoseLock(compared comparison, against string) diag.List {
+	locked, _ := place{files: s.FS()}.lockOnly() // Generating has reported any error.
+	if locked == nil {
+		return nil
+	}
+	list := s.diagnoseSquash(locked.lock, compared.base, against)
+	for _, draft := range removeDrafts(locked.lock, compared.catalogue, compared.base) {
+		list.Add(diag.New(diag.OutputDraft, diag.Pos{File: s.Display(lock.Name)},
+			"the lock remembers %s, which the catalogue no longer has and %s never had", draft,
+			against).
+			WithHelp("if the draft was never deployed, run: outboxgen forget --against %s%s",
+				against, fileArgument(s.file)))
+	}
+	return list
 }
 
 // describe adds a diagnostic for each file that generate would write or remove, and reports whether

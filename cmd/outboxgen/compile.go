@@ -38,6 +38,8 @@ type compile struct {
 	collected *diag.List
 	// within is the catalogue's directory, relative to the DIR of an argument DIR/...
 	within string
+	// mergeBase is set by --merge-base.
+	mergeBase bool
 	// services has the catalogues that --services lists, or is nil without the flag.
 	services *organisation.Organisation
 	// behind, if set, receives the imports that check has reported as stale, so that the comparison
@@ -91,16 +93,13 @@ func (s *session) close() {
 }
 
 func (c *compile) openDir(args []string) (output.Dir, error) {
-	file := defaultFile
-	if len(args) > 0 {
-		file = args[0]
+	file, err := c.catalogueFile(args)
+	if err != nil {
+		return output.Dir{}, err
 	}
 	c.file, c.path = filepath.ToSlash(filepath.Clean(file)), absolute(c.env, file)
 	info, err := os.Stat(c.path)
 	switch {
-	case errors.Is(err, fs.ErrNotExist) && len(args) == 0:
-		return output.Dir{}, fmt.Errorf("%s: no such file; specify the catalogue, or run "+
-			"\"outboxgen init\" to create one", c.file)
 	case errors.Is(err, fs.ErrNotExist):
 		return output.Dir{}, fmt.Errorf("%s: no such file", c.file)
 	case err != nil:
@@ -111,8 +110,15 @@ func (c *compile) openDir(args []string) (output.Dir, error) {
 		return output.Dir{},
 			fmt.Errorf("%s: is %s; specify a regular file", c.file, output.Kind(info.Mode()))
 	}
-	root, err := os.OpenRoot(filepath.Dir(c.path))
-	return output.Dir{Root: root, Name: path.Dir(c.file)}, err
+	return openBeside(c.path, c.file)
+}
+
+// openBeside opens the directory of a catalogue, given its absolute path and its name in messages.
+func openBeside(file, name string) (output.Dir, error) {
+	home := filepath.Dir(file)
+	dir, err := output.OpenWithin(layout.Top(home), home)
+	dir.Name = path.Dir(name)
+	return dir, err
 }
 
 // read reads the catalogue.
@@ -138,7 +144,7 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 		return gen.Input{}, fmt.Errorf("%s: %w", s.file, err)
 	}
 	in := gen.Input{
-		File: s.file, Data: data, Dir: s.FS(),
+		File: s.file, Data: data, Dir: s.FS(), Reaches: s.Reaches,
 		Fetch: func(ctx context.Context, l catalogue.Location) (*catalogue.Text, error) {
 			return remote.Fetch(ctx, filepath.Dir(s.path), l)
 		},

@@ -58,6 +58,10 @@ func setDefaults(env Env, s *gen.Scaffold, dir, sqlcFile string) error {
 	d.findDatabase()
 	d.findORMs()
 	d.findMigrations()
+	if !filepath.IsLocal(d.Migrations) && strings.HasPrefix(d.Dir, "internal/") {
+		fmt.Fprintf(d.out, "note: only code in and below the catalogue's directory can import %s; "+
+			"--dir can start with ../\n", d.Dir)
+	}
 	return nil
 }
 
@@ -164,8 +168,10 @@ func (d detector) findMigrations() {
 func (d detector) obstacle(tool string) string {
 	hasModels := d.uses("gorm.io/") || d.uses("entgo.io/ent")
 	switch {
-	case !filepath.IsLocal(d.Migrations):
-		return "the migrations are outside the catalogue's directory"
+	case !contains(layout.Top(d.root), below(d.root, d.Migrations)):
+		return "the migrations are outside the repository"
+	case !filepath.IsLocal(d.Migrations) && layout.HasGenerated(below(d.root, d.Migrations)):
+		return "the migrations belong to another catalogue"
 	case hasModels && (tool == "" || layout.HasAtlasSum(below(d.root, d.Migrations))):
 		// Atlas compares the migrations with the models, so it would drop outboxgen's tables.
 		return "the ORM's models define the schema"
@@ -179,7 +185,8 @@ func (d detector) obstacle(tool string) string {
 func (d detector) migrationDir() (best string) {
 	own := d.ownSQLC()
 	highest := 0
-	for _, dir := range slices.Concat(d.dirs, own.Schema) {
+	above := slices.DeleteFunc(layout.DatabaseDirsAbove(d.root), layout.HasGenerated)
+	for _, dir := range slices.Concat(d.dirs, own.Schema, above) {
 		name, tool := d.relative(dir), layout.ToolIn(dir)
 		isNamed := strings.Contains(strings.ToLower(name), "migrat")
 		isRead := own.Reads(dir)

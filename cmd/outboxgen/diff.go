@@ -11,7 +11,7 @@ const diffHelp = `
 Describes the changes to the catalogue FILE (default outbox.yaml) and their effects, breaking
 changes first. For a pull request description:
 
-  outboxgen diff --against origin/main --format markdown
+  outboxgen diff --against origin/main --merge-base --format markdown
 `
 
 func runDiff(ctx context.Context, args []string, env Env) (int, error) {
@@ -19,12 +19,13 @@ func runDiff(ctx context.Context, args []string, env Env) (int, error) {
 	format := newChoice("text", "markdown", "json")
 	f.Var(format, "format", "the `format`: text, markdown or json")
 	against := f.String("against", "", againstUsage)
+	mergeBase := f.Bool("merge-base", false, mergeBaseUsage)
 	services := f.services()
 	args, err := f.parse(args, 1)
 	if err != nil {
 		return exitFailed, err
 	}
-	c := &compile{env: env, format: newChoice("text")}
+	c := &compile{env: env, format: newChoice("text"), mergeBase: *mergeBase}
 	f.warnOfEmptyBaseline()
 	if code, err := c.loadServices(ctx, *services); code != exitOK {
 		return code, err

@@ -13,7 +13,8 @@ import (
 const fmtHelp = `
 Formats the catalogue FILE (default outbox.yaml) and the files it includes: two-space indentation,
 one space after a colon or comma, and no consecutive blank lines. Comments and key order are
-preserved. If FILE is -, it reads standard input and writes standard output.
+preserved, and so are Prettier's spaces inside braces. With DIR/..., it formats every catalogue in
+and below DIR. If FILE is -, it reads standard input and writes standard output.
 `
 
 func runFmt(ctx context.Context, args []string, env Env) (int, error) {
@@ -28,12 +29,8 @@ func runFmt(ctx context.Context, args []string, env Env) (int, error) {
 	if len(args) > 0 && args[0] == "-" {
 		return c.formatInput()
 	}
-	s, err := c.open(ctx, args, !*check)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
-	return s.formatFiles(ctx, *check)
+	return c.each(ctx, args, !*check,
+		func(s *session) (int, error) { return s.formatFiles(ctx, *check) })
 }
 
 func (c *compile) formatInput() (int, error) {

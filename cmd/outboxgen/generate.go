@@ -28,9 +28,14 @@ You do not need sqlc: its output for every query is built in.
 func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "generate [FLAGS] [FILE]", generateHelp)
 	c := newCompile(env, f)
+	dir := f.String("C", ".", "run in this `directory`")
 	args, err := f.parse(args, 1)
 	if err != nil {
 		return exitFailed, err
+	}
+	c.env.Dir = absolute(env, *dir)
+	if !exists(c.env.Dir) {
+		return exitFailed, fmt.Errorf("-C %s: no such directory", *dir)
 	}
 	return c.each(ctx, args, true, func(s *session) (int, error) { return s.write(ctx, nil) })
 }
@@ -38,7 +43,8 @@ func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 const updateHelp = `
 Fetches the events of IMPORT again, then generates. IMPORT is a name under imports in the catalogue
 FILE (default outbox.yaml), or all for every import. "outboxgen generate" fetches only missing
-events, so that its output depends only on committed files.
+events, so that its output depends only on committed files. With DIR/..., it updates every catalogue
+in and below DIR that has the import.
 `
 
 func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
@@ -51,27 +57,30 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 	if len(args) == 0 {
 		return exitFailed, errors.New("update: specify an import, or all")
 	}
-	s, err := c.open(ctx, args[1:], true)
-	if err != nil {
-		return exitFailed, err
+	name, files := args[0], args[1:]
+	var known []string // the imports of all the catalogues
+	code, err := c.each(ctx, files, true, func(s *session) (int, error) {
+		text, err := s.read()
+		if err != nil {
+			return exitFailed, err
+		}
+		var chosen []string
+		for _, i := range text.Imports {
+			known = append(known, i.Name)
+			if name == "all" || name == i.Name {
+				chosen = append(chosen, i.Name)
+			}
+		}
+		if chosen == nil && name != "all" {
+			return exitOK, nil
+		}
+		return s.write(ctx, chosen)
+	})
+	if code == exitOK && name != "all" && !slices.Contains(known, name) {
+		return exitFailed, fmt.Errorf("%s has no import %q%s", append(files, defaultFile)[0], name,
+			didYouMean(name, known))
 	}
-	defer s.close()
-	text, err := s.read()
-	if err != nil {
-		return exitFailed, err
-	}
-	var known []string
-	for _, i := range text.Imports {
-		known = append(known, i.Name)
-	}
-	switch {
-	case args[0] == "all":
-		return s.write(ctx, known)
-	case !slices.Contains(known, args[0]):
-		return exitFailed, fmt.Errorf("%s has no import %q%s", s.file, args[0],
-			didYouMean(args[0], known))
-	}
-	return s.write(ctx, args[:1])
+	return code, err
 }
 
 // write compiles the catalogue and writes what differs. It fetches the imports to update.
@@ -120,6 +129,7 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 	for _, note := range result.Notes {
 		fmt.Fprintln(out, "note:", note)
 	}
+	s.warnOfEarlyDirective(changes.Remove())
 	s.printReview(result, changes)
 	return exitOK, nil
 }

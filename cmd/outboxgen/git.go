@@ -32,7 +32,7 @@ func (s *session) revision(ctx context.Context, ref, name, service string) (*rel
 	}
 	dir, top, _ := strings.Cut(strings.TrimSuffix(string(out), "\n"), "\n")
 	in := func(dir string) place {
-		return place{prefix: ref + ":" + dir, files: here.Files(ctx, commit, dir)}
+		return place{prefix: ref + ":" + dir, commit: commit, files: here.Files(ctx, commit, dir)}
 	}
 	if _, err := fs.Stat(in(dir).files, name); err == nil {
 		return in(dir).release(name)

@@ -9,7 +9,7 @@ import (
 const lintHelp = `
 Prints all diagnostics for the catalogue FILE (default outbox.yaml), including the hints that
 generate and check omit. It generates nothing and is fast enough to run on every save. The exit code
-is 1 if there are errors or warnings.
+is 1 if there are errors or warnings. With DIR/..., it reads every catalogue in and below DIR.
 `
 
 func runLint(ctx context.Context, args []string, env Env) (int, error) {
@@ -19,18 +19,17 @@ func runLint(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
-	s, err := c.open(ctx, args, false)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
+	return c.each(ctx, args, false, (*session).lint)
+}
+
+func (s *session) lint() (int, error) {
 	text, err := s.read()
 	if err != nil {
 		return exitFailed, err
 	}
 	_, list := text.Parse()
-	if c.format.value == "text" {
-		err = diag.WriteText(env.Stderr, list, text.Files)
+	if s.format.value == "text" {
+		err = diag.WriteText(s.env.Stderr, list, text.Files)
 	} else {
 		err = s.report(list, text.Files)
 	}

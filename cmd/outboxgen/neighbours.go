@@ -6,25 +6,23 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/layout"
 )
 
-// neighbours returns the other catalogues that may write into a directory below the catalogue's:
-// those whose lock stands in it or above it, up to the top of the repository, since a catalogue
-// writes below itself only.
-func (c *compile) neighbours(name string) ([]gen.Neighbour, error) {
+// neighbours returns the other catalogues that may write into an output directory.
+func (c *compile) neighbours(name string) (found []gen.Neighbour, _ error) {
 	home := filepath.Dir(c.path)
-	start := realPath(below(home, name))
-	var found []gen.Neighbour
-	for dir := start; ; dir = filepath.Dir(dir) {
-		var l *lock.Lock
-		if !sameDir(dir, home) {
-			var err error
-			if l, err = lockIn(dir); err != nil {
-				return nil, err
-			}
+	for _, dir := range neighbourDirs(home, name) {
+		if sameDir(dir, home) {
+			continue
+		}
+		l, err := lockIn(dir)
+		if err != nil {
+			return nil, err
 		}
 		if l != nil {
 			n := gen.Neighbour{Catalogue: c.nameOf(filepath.Join(dir, l.Catalogue)), Lock: l}
@@ -33,10 +31,31 @@ func (c *compile) neighbours(name string) ([]gen.Neighbour, error) {
 			}
 			found = append(found, n)
 		}
-		if isTop(dir) {
-			return found, nil
+	}
+	return found, nil
+}
+
+// neighbourDirs returns the directories whose catalogues could write into name, an output directory
+// of the catalogue in home. These are name and its parents, up to the top of the repository.
+//
+// A catalogue elsewhere can reach name through "..". Finding those means reading every directory,
+// so it is done only if name is outside home, or exists before the catalogue's first run.
+func neighbourDirs(home, name string) []string {
+	dir := realPath(below(home, name))
+	searchesAll := !filepath.IsLocal(name) || exists(dir) && !exists(below(home, lock.Name))
+	dirs := []string{dir}
+	for !isTop(dir) {
+		dir = filepath.Dir(dir)
+		dirs = append(dirs, dir)
+	}
+	if searchesAll {
+		for _, dir := range layout.WritingUpwards(realPath(layout.Top(home))) {
+			if !slices.Contains(dirs, dir) {
+				dirs = append(dirs, dir)
+			}
 		}
 	}
+	return dirs
 }
 
 // lockIn reads the lock of a catalogue that is still in a directory.
@@ -64,9 +83,20 @@ func lockIn(dir string) (*lock.Lock, error) {
 func below(dir, name string) string { return filepath.Join(dir, filepath.FromSlash(name)) }
 
 // isTop reports whether a directory is the root of a repository or of the file system.
-func isTop(dir string) bool {
-	_, err := os.Lstat(filepath.Join(dir, ".git"))
-	return err == nil || dir == filepath.Dir(dir)
+func isTop(dir string) bool { return isRepository(dir) || dir == filepath.Dir(dir) }
+
+// isRepository reports whether a directory is the root of a git repository.
+func isRepository(dir string) bool { return exists(filepath.Join(dir, ".git")) }
+
+func exists(file string) bool {
+	_, err := os.Lstat(file)
+	return err == nil
+}
+
+// contains reports whether file is dir or is below it. Both are absolute paths.
+func contains(dir, file string) bool {
+	name, err := filepath.Rel(dir, file)
+	return err == nil && filepath.IsLocal(name)
 }
 
 // sameDir reports whether two paths lead to one directory, through symbolic links and in either

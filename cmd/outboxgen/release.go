@@ -20,13 +20,16 @@ type release struct {
 	text       *catalogue.Text // nil if there is only its lock
 	model      lock.Model
 	migrations []lock.Migration
-	files      fs.FS  // those beside the catalogue
-	lockedFrom string // if read from a lock, the file name of its catalogue
+	files      fs.FS      // those beside the catalogue
+	lockedFrom string     // if read from a lock, the file name of its catalogue
+	lock       *lock.Lock // nil if it has none
+	commit     string     // "" unless it comes from git
 }
 
 // place is where an earlier state is.
 type place struct {
 	prefix string // of the names of its files in messages, such as "main:"
+	commit string // "" unless it is in git
 	files  fs.FS  // those beside the catalogue
 }
 
@@ -93,12 +96,13 @@ func (p place) release(name string) (*release, error) {
 		return nil, err
 	}
 	r := &release{text: catalogue.Read(p.prefix+name, data, p.files), files: p.files}
+	r.commit = p.commit
 	locked, err := p.lockOnly()
 	if err != nil {
 		return nil, err
 	}
 	if locked != nil {
-		r.model, r.migrations = locked.model, locked.migrations
+		r.model, r.migrations, r.lock = locked.model, locked.migrations, locked.lock
 	}
 	c, list := r.text.Parse()
 	switch {
@@ -144,5 +148,6 @@ func (p place) lockOnly() (*release, error) {
 func (p place) lockedRelease(l *lock.Lock) *release {
 	return &release{
 		model: l.Model, migrations: l.Migrations, files: p.files, lockedFrom: l.Catalogue,
+		lock: l, commit: p.commit,
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/migrate"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/remote"
@@ -61,25 +62,36 @@ func (s *session) renumber(ctx context.Context, against string) error {
 	if err != nil || len(moves) == 0 {
 		return err
 	}
-	isAtlas := c.Migrations.Format == "atlas"
-	rehash := isAtlas && migrate.HasCurrentSum(s.FS(), c.Migrations.Dir)
-	// Moving the last one first keeps the order if the command is interrupted.
-	for _, m := range slices.Backward(moves) {
-		if _, err := s.Lstat(m.To); err == nil {
-			return fmt.Errorf("%s: %w", s.Display(m.To), fs.ErrExist)
+	return s.changeMigrations(c.Migrations, func() error {
+		// Moving the last one first keeps the order if the command is interrupted.
+		for _, m := range slices.Backward(moves) {
+			if _, err := s.Lstat(m.To); err == nil {
+				return fmt.Errorf("%s: %w", s.Display(m.To), fs.ErrExist)
+			}
+			if err := s.Rename(m.From, m.To); err != nil {
+				return fmt.Errorf("%s: %w", s.Display(m.From), output.Reason(err))
+			}
+			fmt.Fprintln(s.progress(), "renamed", s.Display(m.From), "to", path.Base(m.To))
 		}
-		if err := s.Rename(m.From, m.To); err != nil {
-			return fmt.Errorf("%s: %w", s.Display(m.From), output.Reason(err))
-		}
-		fmt.Fprintln(s.progress(), "renamed", s.Display(m.From), "to", path.Base(m.To))
+		return nil
+	})
+}
+
+// changeMigrations runs change, which renames or removes migrations, and arranges for the next
+// generate to renew any atlas.sum.
+func (s *session) changeMigrations(m catalogue.Migrations, change func() error) error {
+	if m.Format != "atlas" {
+		return change()
 	}
-	if rehash { // Generating writes a missing sum.
-		return s.Remove(path.Join(c.Migrations.Dir, "atlas.sum"))
+	wasCurrent := migrate.HasCurrentSum(s.FS(), m.Dir)
+	if err := change(); err != nil {
+		return err
 	}
-	if isAtlas { // A new sum would approve edits that nobody has reviewed.
+	if !wasCurrent { // A new sum would approve edits that nobody has reviewed.
 		fmt.Fprintln(s.progress(), "note: atlas.sum was out of date; run: atlas migrate hash")
+		return nil
 	}
-	return nil
+	return s.Remove(path.Join(m.Dir, "atlas.sum")) // Generating writes a missing sum.
 }
 
 // renumbering returns the moves that the new migrations need, with paths relative to the catalogue.
@@ -140,8 +152,8 @@ func (s *session) history(ctx context.Context, against string) (base, fork fs.FS
 		return nil, nil, err
 	}
 	dir := strings.TrimSuffix(string(prefix), "\n")
-	if shared, err := here.Git(ctx, "merge-base", commit, "HEAD"); err == nil {
-		fork = here.Files(ctx, strings.TrimSpace(string(shared)), dir)
+	if shared := s.sharedCommit(ctx, commit); shared != "" {
+		fork = here.Files(ctx, shared, dir)
 	}
 	return here.Files(ctx, commit, dir), fork, nil
 }
@@ -162,6 +174,28 @@ func (s *session) diagnoseMoves(moves []migrate.Move, against string) (list diag
 			d.Severity = diag.Warning
 		}
 		list.Add(d)
+	}
+	return list
+}
+
+// diagnoseSquash warns if a baseline holds a step that the base lacks. Existing databases skip the
+// baseline, so they would never get the step.
+func (s *session) diagnoseSquash(l *lock.Lock, base *release, against string) (list diag.List) {
+	if base == nil || len(base.migrations) == 0 {
+		return nil
+	}
+	for _, m := range l.Migrations {
+		isStep := func(o lock.Migration) bool {
+			return o.Feature == m.Feature && o.Version == m.Version
+		}
+		if m.Baseline && !slices.ContainsFunc(base.migrations, isStep) {
+			d := diag.New(diag.MigrationBehind, diag.Pos{File: s.Display(m.File)},
+				"this baseline holds migration %s_%d, which %s lacks, so a database may skip it",
+				m.Feature, m.Version, against).
+				WithHelp("squash only migrations that every database has run")
+			d.Severity = diag.Warning
+			list.Add(d)
+		}
 	}
 	return list
 }

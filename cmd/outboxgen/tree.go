@@ -2,13 +2,48 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"path/filepath"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/internal/layout"
 )
+
+// isPattern reports whether a command's argument has the form DIR/...
+func isPattern(args []string) bool { return len(args) > 0 && filepath.Base(args[0]) == "..." }
+
+// catalogueFile returns the catalogue that args names. The default is the one in the working
+// directory, or else in the nearest parent within the module.
+func (c *compile) catalogueFile(args []string) (string, error) {
+	if isPattern(args) {
+		return "", fmt.Errorf("%s: this command reads one catalogue; specify its file", args[0])
+	}
+	if len(args) > 0 {
+		return args[0], nil
+	}
+	here := absolute(c.env, ".")
+	if _, err := os.Lstat(filepath.Join(here, defaultFile)); !errors.Is(err, fs.ErrNotExist) {
+		return defaultFile, nil
+	}
+	top := layout.Top(here)
+	for _, dir := range layout.Parents(here) {
+		if file := layout.CatalogueIn(dir); file != "" && contains(top, dir) {
+			return filepath.Rel(here, file)
+		}
+	}
+	advice := `, or run "outboxgen init" to create one`
+	// Outside a repository or module, the search could cover a whole disk.
+	if _, err := packagePath(here); err == nil || isRepository(top) {
+		if files, _ := layout.Catalogues(top); len(files) > 0 {
+			advice = ", such as " + c.nameOf(realPath(files[0]))
+		}
+	}
+	return "", fmt.Errorf("%s: no such file; specify the catalogue%s", defaultFile, advice)
+}
 
 // each runs work on the catalogue that args names, or on every catalogue below DIR if the argument
 // is DIR/... It continues after a failure, and returns the highest exit code.
@@ -23,7 +58,7 @@ func (c *compile) each(
 		defer s.close()
 		return work(s)
 	}
-	if len(args) == 0 || filepath.Base(args[0]) != "..." {
+	if !isPattern(args) {
 		return run(*c, args...)
 	}
 	dir := filepath.Dir(args[0])

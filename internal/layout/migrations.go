@@ -2,6 +2,7 @@ package layout
 
 import (
 	"bytes"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -67,4 +68,10 @@ func ToolAmong(paths []string) string {
 		}
 	}
 	return ""
+}
+
+// HasGenerated reports whether outboxgen has written migrations into dir.
+func HasGenerated(dir string) bool {
+	names, _ := fs.Glob(os.DirFS(dir), "*_outboxgen_*.sql") // The pattern is valid.
+	return len(names) > 0
 }

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/compat"
+	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/gen/remote"
+)
+
+const mergeBaseUsage = "compare contracts with the last commit that this branch shares with " +
+	"the baseline,\nso that the baseline's later changes are not reported"
+
+// sharedCommit returns the last commit that the working tree shares with the given one. It returns
+// "" if that commit is unknown, as in a shallow clone.
+func (s *session) sharedCommit(ctx context.Context, commit string) string {
+	if commit == "" {
+		return ""
+	}
+	here := remote.Repository(filepath.Dir(s.path))
+	// During a merge, the working tree already has the changes of MERGE_HEAD.
+	out, err := here.Git(ctx, "merge-base", commit, "HEAD", "MERGE_HEAD")
+	if err != nil {
+		out, _ = here.Git(ctx, "merge-base", commit, "HEAD")
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// mergeBaseOf returns the catalogue as it was when the branch left the baseline. If that is
+// unknown, or the catalogue did not exist then, it returns the baseline itself.
+func (s *session) mergeBaseOf(
+	ctx context.Context, base *release, against, service string,
+) (*release, error) {
+	switch shared := s.sharedCommit(ctx, base.commit); shared {
+	case "":
+		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: --merge-base is ignored, because no commit "+
+			"is known to be shared with %q; a shallow clone needs more history\n", against)
+	case base.commit:
+	default:
+		fork, err := s.revision(ctx, shared, path.Base(s.file), service)
+		if fork != nil || err != nil {
+			return fork, err
+		}
+	}
+	return base, nil
+}
+
+// markBehind explains the changes that appear only because the baseline has gained commits since
+// the branch left it. They keep their severity, because deploying the branch would make them.
+func (s *session) markBehind(ctx context.Context, result comparison, against string) {
+	if len(result.changes) == 0 {
+		return
+	}
+	shared := s.sharedCommit(ctx, result.base.commit)
+	if shared == "" || shared == result.base.commit {
+		return
+	}
+	fork, err := s.revision(ctx, shared, path.Base(s.file), result.catalogue.Service)
+	if err != nil || fork == nil {
+		return // The findings are still right without the explanation.
+	}
+	isBehind := map[string]bool{} // by the subject of a change
+	next := lock.Normalise(result.catalogue)
+	for _, c := range compat.Compare(result.base.model, next) {
+		isBehind[c.Subject] = true
+	}
+	for _, c := range compat.Compare(fork.model, next) {
+		isBehind[c.Subject] = false
+	}
+	for i := range result.changes {
+		if c := &result.changes[i]; isBehind[c.Subject] {
+			c.Text += " (this branch is behind " + against + ")"
+			c.Help = "merge " + against + ", or pass --merge-base to see only the branch's changes"
+		}
+	}
+}
