@@ -13,8 +13,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
-//go:generate go tool outboxgen generate
-
 //go:embed db/migrations/*.sql
 var migrations embed.FS
 

@@ -26,8 +26,6 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-//go:generate go tool outboxgen generate
-
 //go:embed db/migrations/*.sql internal/events/openapi.json
 var files embed.FS
 

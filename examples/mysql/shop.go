@@ -13,8 +13,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
-//go:generate go tool outboxgen generate
-
 // NewStore returns the shop's outbox, inbox and idempotency keys in db.
 func NewStore(db *sql.DB) *events.Store { return events.NewStore(db) }
 

@@ -22,8 +22,6 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/shopdb"
 )
 
-//go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate
-
 // Order is a customer's order.
 type Order struct {
 	ID         uuid.UUID

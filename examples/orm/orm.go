@@ -2,8 +2,6 @@
 // event in the library's transaction, and uses the library in a handler's transaction.
 package orm
 
-//go:generate go tool outboxgen generate
-
 // Order is a row of the table orders.
 type Order struct {
 	ID           int64 `bun:",pk,autoincrement"`

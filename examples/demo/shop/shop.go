@@ -16,8 +16,6 @@ import (
 	"github.com/outboxgen/outboxgen/examples/demo/shop/internal/events"
 )
 
-//go:generate go tool outboxgen generate
-
 // SQLite is the demo's SQLite engine.
 var SQLite = play.Engine{Open: open, Connect: connect}
 

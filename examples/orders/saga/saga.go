@@ -21,8 +21,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
-//go:generate go tool outboxgen generate
-
 // Partner calls another system, which applies repeated calls with the same key once. It reports a
 // refusal with outbox.Permanent; other errors are retried.
 type Partner func(ctx context.Context, key, order uuid.UUID) error
