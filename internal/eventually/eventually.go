@@ -9,6 +9,7 @@ package eventually
 import (
 	"fmt"
 	"reflect"
+	"runtime"
 	"testing"
 	"time"
 )
@@ -24,14 +25,15 @@ const (
 )
 
 // Succeeds repeats check until it returns nil. After [Patience], it ends the test with the last
-// error.
+// error. It also ends the test if one call of check blocks for that long. That cancels the test's
+// context, which check should pass to anything that can block.
 func Succeeds(t testing.TB, check func() error) {
 	t.Helper()
 	deadline := time.Now().Add(Patience)
 	for pause := firstPause; ; pause = min(pause+pause/4, longestPause) {
 		// The last check starts after the deadline, even if the process was stalled until then.
 		late := time.Now().After(deadline)
-		err := check()
+		err := callWithDeadline(t, check)
 		if err == nil {
 			return
 		}
@@ -40,6 +42,35 @@ func Succeeds(t testing.TB, check func() error) {
 		}
 		time.Sleep(pause)
 	}
+}
+
+// callWithDeadline calls check in another goroutine, so that the test can end while check blocks.
+func callWithDeadline(t testing.TB, check func() error) error {
+	t.Helper()
+	result := make(chan error, 1)
+	go func() {
+		defer close(result)
+		result <- check()
+	}()
+	select {
+	case err, returned := <-result:
+		if !returned { // check called t.Fatal, which ended only its own goroutine
+			t.FailNow()
+		}
+		return err
+	case <-time.After(Patience):
+	}
+	// The cancelled check may report an error, which it must do before the test has completed.
+	t.Cleanup(func() {
+		select {
+		case <-result:
+		case <-time.After(Patience / 10):
+		}
+	})
+	stacks := make([]byte, 1<<20)
+	t.Logf("goroutines:\n%s", stacks[:runtime.Stack(stacks, true)])
+	t.Fatalf("a check has been blocked for %v", Patience)
+	return nil
 }
 
 // Equal waits until get returns a value that is deeply equal to want.

@@ -22,6 +22,8 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
+func (r *recorder) FailNow() { runtime.Goexit() }
+
 func TestWaitingEndsWithSuccessOrTheLastFailure(t *testing.T) {
 	minutes := func() func() int {
 		start := time.Now()
@@ -38,12 +40,25 @@ func TestWaitingEndsWithSuccessOrTheLastFailure(t *testing.T) {
 		},
 		"a check stalls beyond the deadline": {func(t testing.TB) {
 			calls := 0
-			eventually.True(t, "two calls", func() bool {
-				time.Sleep(2 * eventually.Patience)
+			eventually.True(t, "three calls", func() bool {
+				time.Sleep(eventually.Patience - time.Second)
 				calls++
-				return calls == 2
+				return calls == 3
 			})
 		}, ""},
+		"a check blocks": {func(t testing.TB) {
+			eventually.Succeeds(t, func() error {
+				<-t.Context().Done()
+				return nil
+			})
+		}, "a check has been blocked for 3m0s"},
+		"a check ends the test": {func(t testing.TB) {
+			eventually.Succeeds(t, func() error {
+				t.Fatalf("broken")
+				return nil
+			})
+			t.Fatalf("the test continued")
+		}, "broken"},
 		"a condition never holds": {
 			func(t testing.TB) { eventually.True(t, "rain", func() bool { return false }) },
 			"after 3m0s: still waiting for: rain",

@@ -67,14 +67,20 @@ func TestProgressNamesTheRunningPackagesOfAllInputs(t *testing.T) {
 		slow, w := io.Pipe()
 		go func() {
 			fmt.Fprintln(w, `{"Action":"start","Package":"`+root+`slow"}`)
+			for _, e := range [][2]string{
+				{"run", "TestDone"}, {"pass", "TestDone"}, {"run", "TestNext"},
+				{"pause", "TestNext"}, {"run", "TestHangs"}, {"run", "TestHangs/here"},
+			} {
+				fmt.Fprintf(w, `{"Action":%q,"Package":%q,"Test":%q}`+"\n", e[0], root+"slow", e[1])
+			}
 			time.Sleep(40 * time.Second)
 			fmt.Fprintln(w, `{"Action":"pass","Package":"`+root+`slow"}`)
 			w.Close()
 		}()
 		var out strings.Builder
 		passes := follow(&out, nil, slow, strings.NewReader(`{"Action":"pass","Package":"quick"}`))
-		const want = "...  \t30s: 1 packages done; running slow\n\n" +
-			"Tested 2 packages in 40s.\n0 passed, 0 failed, 0 skipped\n"
+		const want = "...  \t30s: 1 packages done; running slow (TestHangs/here)\n\n" +
+			"Tested 2 packages in 40s.\n1 passed, 0 failed, 0 skipped\n"
 		if !passes || out.String() != want {
 			t.Errorf("passed: %v, with %q; want %q", passes, &out, want)
 		}

@@ -81,7 +81,11 @@ func (r *report) end(s *suite) {
 }
 
 func (r *report) printProgress() {
-	running := strings.Join(slices.Sorted(maps.Keys(r.running)), ", ")
+	var suites []string
+	for _, name := range slices.Sorted(maps.Keys(r.running)) {
+		suites = append(suites, r.running[name].progress())
+	}
+	running := strings.Join(suites, ", ")
 	fmt.Fprintf(r.out, "...  \t%v: %d packages done; running %s\n", r.elapsed(), r.packages,
 		cmp.Or(strings.ReplaceAll(running, root, ""), "the compiler"))
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,6 +26,7 @@ type suite struct {
 type test struct {
 	name   string
 	result string // empty if it never ended
+	paused bool   // it is parallel, and waits for its turn
 	output strings.Builder
 }
 
@@ -46,9 +48,39 @@ func (s *suite) add(e event) {
 	}
 	t := s.tests[e.Test]
 	t.output.WriteString(e.Output)
+	if e.Action == "pause" || e.Action == "cont" {
+		t.paused = e.Action == "pause"
+	}
 	if ends {
 		t.result = e.Action
 	}
+}
+
+// maxRunning limits the tests of one package that the progress line names.
+const maxRunning = 3
+
+// progress returns the package's name and its running tests, in the order in which they started.
+// It leaves out a test that only waits for its subtests.
+func (s *suite) progress() string {
+	var running []string
+	for _, t := range s.started {
+		if t.result != "" {
+			continue
+		}
+		running = slices.DeleteFunc(running, func(parent string) bool {
+			return strings.HasPrefix(t.name, parent+"/")
+		})
+		if !t.paused {
+			running = append(running, t.name)
+		}
+	}
+	if len(running) == 0 {
+		return s.name
+	}
+	if len(running) > maxRunning {
+		running = append(running[:maxRunning], fmt.Sprint(len(running)-maxRunning, " more"))
+	}
+	return s.name + " (" + strings.Join(running, ", ") + ")"
 }
 
 func (s *suite) failed() bool { return s.result == "fail" || s.result == "" }
