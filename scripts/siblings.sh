@@ -1,9 +1,9 @@
 #!/bin/sh
-# Usage: scripts/siblings.sh [--check | VERSION]
+# Usage: scripts/siblings.sh [VERSION]
 #
 # Makes every module require its siblings at VERSION, by default HEAD's pseudo-version, and commits
 # that. Users' builds ignore our replace directives, so the version must exist in the repository.
-# With --check, it fails if the code that public modules import has changed since that version.
+# Run it for a release, or when a public module needs newer code of a sibling.
 set -eu
 
 fail() {
@@ -14,20 +14,6 @@ fail() {
 cd "$(dirname "$0")/.."
 root=$(sed -n 's/^module //p' go.mod)
 files=$(git ls-files go.mod '*/go.mod' ':!*/testdata/*')
-
-if [ "${1:-}" = --check ]; then
-	nested=$(git ls-files 'runtime/*/go.mod' ':!runtime/internal' | sed 's/^/:!/; s/go.mod$//')
-	for version in $(grep -Eho "$root(/[^ ]+)? v[^ ]+" $files | cut -d ' ' -f 2 | sort -u); do
-		commit=$(echo "$version" | sed -E 's/.*[0-9]{14}-([0-9a-f]{12})$/\1/')
-		git merge-base --is-ancestor "$commit" HEAD ||
-			fail "$version is not in this branch's history; run scripts/siblings.sh"
-		# An internal module's own requirement of a sibling can only follow the commit that it names.
-		changes=$(git diff -I "$root[^ ]* v" "$commit" HEAD -- \
-			go.mod runtime internal/eventually internal/shape internal/testenv ':!*_test.go' $nested)
-		[ -z "$changes" ] || fail "the code has changed since $version; run scripts/siblings.sh"
-	done
-	exit
-fi
 
 [ -z "$(git status --porcelain)" ] || fail "the working tree has changes; commit them first"
 
