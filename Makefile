@@ -3,81 +3,75 @@
 SHELL := /bin/sh
 .DEFAULT_GOAL := help
 
-# The directories of all modules but tools, which has no code.
-FIND := find . \( -name testdata -o -name node_modules -o -name '.?*' -o -path ./tools \) -prune -o
-MODULES := $(sort $(patsubst %/go.mod,%,$(shell $(FIND) -name go.mod -print)))
+FIND := find . \( -name testdata -o -name node_modules -o -name '.?*' \) -prune -o
+# The modules that users download.
+PUBLIC = . internal/testenv $(patsubst %/go.mod,%,$(shell find runtime -name go.mod))
 
-# A workspace would replace the oldest supported dependencies, which some modules test.
-export GOWORK := off
+# The go command must find go.work here, and must not use it for the modules that tests create.
+unexport GOWORK
 # Property tests use a fixed seed, so that they cannot fail by chance. RAPID_SEED=0 picks new ones.
 export RAPID_SEED ?= 1
 
-# Each test binary may start a server of its own, so at most four packages run at a time.
-JOBS ?= $(shell n=$$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2); \
-	if [ "$$n" -lt 4 ]; then echo "$$n"; else echo 4; fi)
-
-# The race detector needs a C compiler, and go says by CGO_ENABLED whether it found one.
-RACE ?= $(if $(filter 1,$(shell go env CGO_ENABLED)),-race)
+# Tests often wait for a server, so more of them run at a time than there may be cores.
+JOBS ?= 4
+PARALLEL ?= 4
 
 # go caches test results by the code alone, but CI has to test the server that is there now.
 TESTFLAGS ?= $(if $(CI),-count=1)
-TIMEOUT ?= 40m
+TIMEOUT ?= 10m
 FUZZTIME ?= 10s
 
-# Many tests wait for a server, so four run at a time even on fewer cores.
-PARALLEL ?= 4
+PACKAGES ?= work
+TEST = RACE='$(RACE)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' '$(CURDIR)/scripts/test.sh'
 
-# FULL adds the tests of optional features to make test, and the costliest ones to
-# make test-servers. Naming the modules does so too.
-FULL ?= $(if $(findstring command line,$(origin MODULES)),1)
+# make test leaves out these packages, whose dependencies take minutes to compile.
+SLOW_TO_COMPILE := /(bench|examples|skew|observe|publish/(sqs|pubsub))(/|$$)
+# These packages install outboxgen, or build earlier releases.
+RELEASES := ./internal/integration/install ./internal/integration/upgrade
+IS_RELEASES := /(skew|integration/(install|upgrade))(/|$$)
+# except leaves out the packages that match a regular expression, unless the user chose PACKAGES.
+except = $(if $(filter work,$(PACKAGES)),EXCEPT='$(1)')
 
-TEST = FULL='$(FULL)' RACE='$(RACE)' RACED='$(RACED)' GOTEST='-p $(JOBS) -parallel $(PARALLEL) -timeout $(TIMEOUT) $(TESTFLAGS)' scripts/test.sh
-
-TOOL := go tool -modfile=$(CURDIR)/tools/go.mod
-
-# each-module runs a command in every module that has packages, and goes on if it fails in one.
-define each-module
-@failed=; for dir in $(MODULES); do \
-	packages=$$(cd $$dir && go list ./...) || { failed="$$failed $$dir"; continue; }; \
-	[ -n "$$packages" ] || continue; \
-	echo "$$dir: $(1)"; (cd $$dir && $(2)) || failed="$$failed $$dir"; \
-done; [ -z "$$failed" ] || { echo "failed:$$failed" >&2; exit 1; }
-endef
+# tool builds a program of the module in tools, and gives its path.
+tool = "$$(GOWORK=off GOGC=400 go -C tools tool -n $(1))"
 
 .PHONY: help
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-13s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 # The targets run one after the other, even under make -j, so that the results of the tests come last.
 .NOTPARALLEL:
 
 .PHONY: test
-# RACED matches the packages that get the race detector. These need no second build of drivers and servers.
-test: RACED = /runtime/(outbox|inbox|subscribe|jobs|idempotency|service)$$
-# Its packages spend about half of their time waiting for servers, so four run at a time even on two cores.
-test: JOBS = 4
-test: testdeps test-modules ## run the usual tests on real servers (FULL=1 adds optional features, RACED=. the race detector throughout)
+test: testdeps ## test the compiler, the runtime, and the SQL on real databases (PACKAGES=./gen/... RACE=-race)
+	@$(call except,$(SLOW_TO_COMPILE)) $(TEST) $(PACKAGES)
+	@echo "Left to make test-servers: the race detector, brokers, crashes, slow cases, cloud and telemetry"
+	@echo "clients, the examples and the benchmarks. Left to make test-releases: installing and upgrading."
 
 .PHONY: test-short
-test-short: RACE =
-test-short: testdeps ## test the compiler, the runtime and the PostgreSQL store, without the race detector
-	@$(TEST) short $(MODULES)
-
-.PHONY: test-modules
-test-modules:
-	@[ -n "$(RACE)" ] || echo "The tests run without the race detector: RACE is empty, or there is no C compiler."
-	@$(TEST) default $(MODULES)
+test-short: override TESTFLAGS += -short
+test-short: ## run the part of make test that needs only Go
+	@CI= $(call except,$(SLOW_TO_COMPILE)) $(TEST) $(PACKAGES)
 
 .PHONY: test-servers
-# Only this tier runs the transports for RabbitMQ and SQS. In CI, make test has raced the other code.
-test-servers: RACED = /(rabbitmq|sqs)$$
-test-servers: testdeps-servers ## run the long tests, and those on Apache Kafka (needs Java 17, Maven, Node.js and Python 3.11; FULL=1 adds the costliest)
-	@$(TEST) servers $(MODULES)
+# The race detector needs a C compiler, and go says by CGO_ENABLED whether it found one.
+test-servers: RACE = $(if $(filter 1,$(shell go env CGO_ENABLED)),-race)
+# The packages with and without the race detector run side by side.
+test-servers: JOBS = 2
+test-servers test-releases: TIMEOUT = 40m
+test-servers: testdeps-servers ## run every test except those of releases (needs Java 17, Maven, Node.js and Python 3.11)
+	@TAGS=servers $(call except,$(IS_RELEASES)) $(TEST) $(PACKAGES)
+
+.PHONY: test-releases
+test-releases: testdeps-servers ## test installation, upgrades from each release, and the oldest dependencies
+	@for dir in $(PUBLIC) internal/fixtures; do GOWORK=off go -C $$dir build ./... || exit 1; done
+	@cd internal/skew && GOWORK=off TAGS=servers $(TEST) ./...
+	@TAGS=servers $(TEST) $(RELEASES)
 
 # A run that fails prints the command that repeats its plan.
 .PHONY: test-faults
 test-faults: testdeps ## inject random faults while processing many events (RUN=TestFaults/NATS SEED=1 EVENTS=9000)
-	@cd internal/integration && go test -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
+	@cd internal/integration && go test -tags servers -count=1 -timeout 3h -v -run '^$(or $(RUN),TestFaults)$$' ./faults \
 		-events $(or $(EVENTS),350000) $(if $(SEED),-seed $(SEED))
 
 # Without SEED, the seeds start at the current time, so each run tries new plans.
@@ -88,15 +82,19 @@ simulate: ## check the guarantees under random plans, in simulated time (PLANS=j
 
 .PHONY: versions
 versions: TESTFLAGS = -count=1
-versions: ## run the default tests on each PostgreSQL from 14 to 18, and on MySQL 9, from conda-forge
+versions: TIMEOUT = 40m
+versions: ON_DATABASES = $(addprefix ./internal/integration/,conformance consumers databasesql endpoints erasure failures \
+	handlers hosted jobs migrations mysql operate reconcile stores upgrade)
+versions: ## run the tests of SQL and migrations on each PostgreSQL from 14 to 18, and on MySQL 9, from conda-forge
 	@scripts/testdeps.sh all mysql9
 	@for version in 14 15 16 17 18; do \
 		echo "PostgreSQL $$version"; \
 		OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_POSTGRES_VERSION=$$version \
-			$(TEST) versions $(MODULES) || exit 1; \
+			TAGS=servers $(TEST) $(ON_DATABASES) || exit 1; \
 	done
 	@echo "MySQL 9"
-	@OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_MYSQLD='$(CURDIR)/.testdeps/mysql9/bin/mysqld' $(TEST) mysql $(MODULES)
+	@OUTBOXGEN_TEST_PROVIDER=testdeps OUTBOXGEN_TEST_MYSQLD='$(CURDIR)/.testdeps/mysql9/bin/mysqld' \
+		OUTBOXGEN_TEST_MYSQL_FLAVOUR=MySQL TAGS=servers $(TEST) $(ON_DATABASES)
 
 .PHONY: stress
 stress: testdeps ## run make test five times under full CPU load (ROUNDS=20 for more)
@@ -110,9 +108,9 @@ DEMO := $(if $(filter sqlite/nats,$(DATABASE)/$(BROKER)),examples/demo,internal/
 QUICKLY := -N -l -dwarf=false
 
 .PHONY: demo
-demo: $(if $(filter postgresql mysql,$(DATABASE)),testdeps)
 demo: ## show the failures that an outbox prevents (DATABASE=postgresql|mysql BROKER=kafka)
-	@cd $(DEMO) && DATABASE=$(DATABASE) BROKER=$(BROKER) \
+	@$(if $(filter postgresql mysql,$(DATABASE)),scripts/testdeps.sh any-$(DATABASE))
+	@cd $(DEMO) && GOWORK=off DATABASE=$(DATABASE) BROKER=$(BROKER) \
 		go run -gcflags='github.com/ncruces/...=$(QUICKLY)' -gcflags='github.com/nats-io/...=$(QUICKLY)' .
 
 .PHONY: demo-ui
@@ -136,7 +134,7 @@ bench-quick: testdeps ## run shorter benchmarks and print the results (BENCHFLAG
 
 .PHONY: generate
 generate: ## run go generate in every module
-	$(call each-module,go generate,go generate ./...)
+	go generate work
 
 .PHONY: lint
 lint: gofmt vet staticcheck sqlc ## run gofmt, go vet and staticcheck, and check sqlc's output
@@ -148,28 +146,25 @@ gofmt:
 
 .PHONY: vet
 vet:
-	$(call each-module,go vet,go vet -tags servers ./...)
+	GOGC=400 go vet -tags servers,synctests work
 
 .PHONY: staticcheck
 staticcheck:
-	$(call each-module,staticcheck,GOGC=200 $(TOOL) staticcheck -tags servers ./...)
+	GOGC=200 $(call tool,staticcheck) -tags servers,synctests work
 
 .PHONY: sqlc
 sqlc:
-	@if [ -f sqlc.yaml ]; then echo "sqlc diff"; GOGC=400 $(TOOL) sqlc diff; fi
+	GOGC=400 $(call tool,sqlc) diff
 
 .PHONY: govulncheck
-govulncheck: MODULES := $(filter . ./runtime/% ./internal/testenv,$(MODULES))
 govulncheck: ## look for known vulnerabilities in the public modules (needs the network)
-	$(call each-module,govulncheck,go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...)
-
-.PHONY: work
-work: ## write a go.work with every module, for editors
-	@rm -f go.work && GOWORK= go work init $(MODULES)
+	@status=0; for dir in $(PUBLIC); do \
+		GOWORK=off go -C $$dir run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./... || status=1; \
+	done; exit $$status
 
 .PHONY: testdeps
 testdeps: ## install PostgreSQL and MySQL for the tests if they are missing
-	@scripts/testdeps.sh --if-needed
+	@scripts/testdeps.sh any-postgresql any-mysql
 
 .PHONY: testdeps-servers
 testdeps-servers: testdeps
@@ -180,6 +175,6 @@ fuzz: ## run every fuzz test for FUZZTIME (10s)
 	@$(FIND) -name '*_test.go' -print | xargs grep -Ho '^func Fuzz[A-Za-z0-9_]*' /dev/null | sed 's/:func /:/' | \
 	while IFS=: read -r file name; do \
 		echo "$$file: $$name"; \
-		(cd "$$(dirname "$$file")" && go test -run '^$$' \
+		(cd "$$(dirname "$$file")" && go test -tags servers -run '^$$' \
 			-fuzz "^$$name\$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 1x .) || exit 1; \
 	done

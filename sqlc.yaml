@@ -1,5 +1,5 @@
 # Compiles the generated SQL of every example with plain sqlc, as a user could. There must be no difference:
-#   go tool -modfile=tools/go.mod sqlc diff
+#   make sqlc
 version: "2"
 sql:
   - engine: sqlite

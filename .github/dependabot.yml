@@ -18,6 +18,7 @@ updates:
       - /examples/orm
       - /internal/fixtures
       - /internal/integration
+      - /internal/integration/brokerenv
       - /internal/integration/migrations
       - /internal/skew
     schedule: {interval: monthly}

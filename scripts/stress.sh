@@ -4,7 +4,7 @@
 #
 #   scripts/stress.sh                          five rounds
 #   scripts/stress.sh 20                       twenty
-#   scripts/stress.sh 3 MODULES=./examples     further arguments are passed to make
+#   scripts/stress.sh 3 PACKAGES=./gen/...     further arguments are passed to make
 set -euo pipefail
 set -m # each job has a process group of its own, which can be killed as a whole
 
@@ -37,7 +37,7 @@ busy() {
 }
 
 tests() {
-	CI=true make --no-print-directory test TESTFLAGS=-count=1 TIMEOUT=1h "$@"
+	CI=true make --no-print-directory test TESTFLAGS=-count=1 "$@"
 }
 
 for ((round = 1; round <= rounds; round++)); do

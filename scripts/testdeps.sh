@@ -5,7 +5,7 @@
 #   scripts/testdeps.sh pg17             one major version
 #   scripts/testdeps.sh pg14 pg18        several
 #   scripts/testdeps.sh all              14 to 18
-#   scripts/testdeps.sh --if-needed      17 and MySQL, each only if the tests find no other server
+#   scripts/testdeps.sh any-postgresql   17, unless the tests find another server; any-mysql does the same for MySQL
 #   scripts/testdeps.sh mysql            MySQL 8.4, from conda-forge; mysql9 for 9.6
 #   scripts/testdeps.sh kafka            Apache Kafka's jars
 #   scripts/testdeps.sh debezium         the jars of Kafka Connect and Debezium
@@ -36,7 +36,7 @@ package() {
 	mysql9) echo mysql-server=9.6.0 ;;
 	rabbitmq) echo rabbitmq-server=4.2.5 ;;
 	moto) echo moto=5.1.22 ;;
-	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm or --if-needed" ;;
+	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm, any-postgresql or any-mysql" ;;
 	esac
 }
 
@@ -134,52 +134,55 @@ install_npm() {
 	echo "testdeps.sh: the npm packages are installed"
 }
 
-# have_docker_image is true if Docker answers and has the tests' image, or can pull it.
-have_docker_image() {
-	local image=${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}
-	command -v docker >/dev/null && docker info >/dev/null 2>&1 || return 1
-	docker image inspect "$image" >/dev/null 2>&1 || docker pull --quiet "$image" >/dev/null 2>&1
+# have_image is true if Docker answers and has an image, or can pull it.
+have_image() {
+	docker info >/dev/null 2>&1 || return 1
+	docker image inspect "$1" >/dev/null 2>&1 || docker pull --quiet "$1" >/dev/null 2>&1
 }
 
-# have_server is true if the tests find a server without .testdeps, or must not use .testdeps.
-have_server() {
+# have_postgres is true if the tests find PostgreSQL's programs without .testdeps, or must not use .testdeps.
+have_postgres() {
 	[ -n "${OUTBOXGEN_TEST_POSTGRES_URL:-}${OUTBOXGEN_TEST_POSTGRES_VERSION:-}" ] && return 0
 	case ${OUTBOXGEN_TEST_PROVIDER:-} in
 	testdeps) return 1 ;;
 	?*) return 0 ;;
 	esac
 	command -v postgres >/dev/null && command -v initdb >/dev/null && return 0
-	[ -n "$(find /usr/lib/postgresql /usr/pgsql-* -path '*/bin/postgres' 2>/dev/null)" ] && return 0
-	have_docker_image
+	[ -n "$(ls {/usr/lib/postgresql/,/usr/pgsql-,/opt/homebrew/opt/postgresql@}*/bin/postgres 2>/dev/null)" ]
 }
 
-if_needed() {
-	if have_server; then return; fi
-	if [ -z "$(conda_client)" ]; then
-		# The tests say what is missing, and whether that is a failure.
-		echo "testdeps.sh: no PostgreSQL, Docker or micromamba here" >&2
-		return
+# have_mysql is true if the tests find MariaDB or MySQL without .testdeps.
+have_mysql() {
+	[ -n "${OUTBOXGEN_TEST_MYSQL_DSN:-}${OUTBOXGEN_TEST_MARIADB_DSN:-}${OUTBOXGEN_TEST_MYSQLD:-}" ] ||
+		PATH=$PATH:/usr/sbin command -v mariadbd mysqld >/dev/null
+}
+
+# provide installs the server $1, or else pulls the image $2. If neither works, it prints the advice $3, and the script
+# fails once it has looked for the other servers.
+status=0
+provide() {
+	if [ -e "$dest/$1/PACKAGE" ] || [ -n "$(conda_client)" ]; then
+		(install "$1") && return
 	fi
-	(install pg17) || echo "testdeps.sh: going on without a server" >&2
+	have_image "$2" && return
+	echo "testdeps.sh: $3." >&2
+	echo "  Or start Docker, or install micromamba. make test-short needs no database." >&2
+	status=1
 }
 
-# mysql_if_needed installs MySQL unless the tests can use a named server, a container or one of the given programs.
-mysql_if_needed() {
-	[ -z "${OUTBOXGEN_TEST_MYSQL_DSN:-}" ] || return 0
-	if [ $# -gt 0 ] && PATH=$PATH:/usr/sbin command -v "$@" >/dev/null; then return; fi
-	if [ -z "$(conda_client)" ] && docker info >/dev/null 2>&1; then return; fi
-	(install mysql) || echo "testdeps.sh: going on without MySQL" >&2
-}
-
-[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm or --if-needed"
+[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm, any-postgresql or any-mysql"
 for name in "$@"; do
 	case $name in
 	all) for each in pg14 pg15 pg16 pg17 pg18; do install "$each"; done ;;
 	kafka | debezium) install_jars "$name" ;;
 	schemathesis | interop) install_python "$name" ;;
-	mysql) mysql_if_needed ;;
+	mysql) [ -n "${OUTBOXGEN_TEST_MYSQL_DSN:-}" ] || provide mysql mysql:8.4 "MySQL is missing. Set OUTBOXGEN_TEST_MYSQL_DSN" ;;
 	npm) install_npm ;;
-	--if-needed) if_needed && mysql_if_needed mariadbd mysqld ;;
+	any-postgresql) have_postgres || provide pg17 "${OUTBOXGEN_TEST_POSTGRES_IMAGE:-$default_image}" \
+		"PostgreSQL is missing. Run apt-get install postgresql, or brew install postgresql@17" ;;
+	any-mysql) have_mysql || provide mysql mariadb:10.11 \
+		"MariaDB or MySQL is missing. Run apt-get install mariadb-server, or brew install mariadb" ;;
 	*) install "$name" ;;
 	esac
 done
+exit $status

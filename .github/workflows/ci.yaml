@@ -4,16 +4,24 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "43 2 * * 0" # at full size
 
 permissions:
   contents: read
 
 concurrency:
-  group: ci-${{ github.ref }}
+  group: ci-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  test:
+  stage:
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, test, servers, releases]
+    env:
+      OUTBOXGEN_TEST_SIZE: ${{ github.event_name == 'schedule' && 'full' || '' }}
     runs-on: ubuntu-latest
     timeout-minutes: 150
     # .ci/run installs the servers from Debian's packages, as root.
@@ -30,4 +38,35 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for scripts/testdeps.sh
         with:
           init-shell: none
-      - run: .ci/run
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+            /go/pkg/mod
+          key: go-${{ matrix.stage }}-${{ hashFiles('**/go.sum') }}
+          restore-keys: go-${{ matrix.stage }}-
+      - run: .ci/run ${{ matrix.stage }}
+
+  # These jobs run as an ordinary user, on machines like those of contributors and users.
+  machine:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {name: only Docker, os: ubuntu-latest, go: "1.26", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
+          - {name: macOS, os: macos-latest, go: "1.26", run: make test-short}
+          - {name: oldest Go, os: ubuntu-latest, go: "1.25", run: GOWORK=off GOTOOLCHAIN=local go build ./...}
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: ${{ matrix.go }}
+          check-latest: true
+          cache-dependency-path: "**/go.sum"
+      - run: ${{ matrix.run }}

@@ -87,7 +87,7 @@ var imports = []struct {
 	{"runtime/login/pglogin", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
 	{"runtime/outboxtest/conformance", []string{"github.com/google/uuid", root + "/runtime/",
-		root + "/internal/eventually"}},
+		root + "/internal/eventually", root + "/internal/tier"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
 	{"gen/diag", []string{root + "/internal/escape"}},

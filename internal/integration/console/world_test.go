@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package console_test tests the web console on real databases, and in a browser.
 package console_test
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 package consumers_test
 
 import (
@@ -26,12 +28,12 @@ func execSQL(ctx context.Context, tx *sql.Tx, statement string) error {
 func retainingPostgreSQL() engine[pgx.Tx] {
 	return engine[pgx.Tx]{
 		open: func(t *testing.T) (inbox.Store[pgx.Tx], *sql.DB) {
-			pool, err := pgxpool.New(t.Context(), postgresenv.New(t).URL)
+			pool, err := pgxpool.New(t.Context(),
+				postgresenv.Migrated(t, fixtures.Schema("postgresql/personal")).URL)
 			must(t, err)
 			t.Cleanup(pool.Close)
 			db := stdlib.OpenDB(*pool.Config().ConnConfig)
 			t.Cleanup(func() { _ = db.Close() })
-			execute(t, db, fixtures.Schema("postgresql/personal"))
 			execute(t, db, `CREATE TABLE effect (seq serial, n integer, tenant text)`)
 			return postgres.NewStore(pool), db
 		},

@@ -100,9 +100,8 @@ func bookOnDatabaseSQL(pool *sql.DB, third string) *inbox.Inbox[*sql.Tx] {
 }
 
 func createDatabaseSQL(t *testing.T) (string, *sql.DB) {
-	url := postgresenv.New(t).URL
+	url := postgresenv.Migrated(t, fixtures.Schema("postgresql/databasesql")).URL
 	db := openDatabaseSQL(t, "pgx", url)
-	execute(t, db, fixtures.Schema("postgresql/databasesql"))
 	execute(t, db, `CREATE TABLE effect (seq serial, n integer,
 		tenant text DEFAULT current_setting('app.tenant', true), tx bigint DEFAULT txid_current())`)
 	return url, db

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package consumers tests the consumer side on every engine. To add an engine, describe it in an
 // engine value and pass that to testEngine.
 package consumers_test
@@ -12,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
@@ -51,7 +54,8 @@ func TestPostgreSQL(t *testing.T) {
 }
 
 func openPostgreSQL(t *testing.T, change func(*pgxpool.Config)) (*pgxpool.Pool, *sql.DB) {
-	config, err := pgxpool.ParseConfig(postgresenv.New(t).URL)
+	config, err := pgxpool.ParseConfig(
+		postgresenv.Migrated(t, fixtures.Schema("postgresql/plain")).URL)
 	must(t, err)
 	db := stdlib.OpenDB(*config.ConnConfig.Copy())
 	t.Cleanup(func() { _ = db.Close() })
@@ -60,8 +64,6 @@ func openPostgreSQL(t *testing.T, change func(*pgxpool.Config)) (*pgxpool.Pool, 
 	pool, err := pgxpool.NewWithConfig(t.Context(), config)
 	must(t, err)
 	t.Cleanup(pool.Close)
-	must(t, migrate.Plain(t.Context(), pool,
-		os.DirFS("../../fixtures/postgresql/plain/migrations")))
 	execute(t, db, `CREATE TABLE effect (seq serial, n integer,
 		tenant text DEFAULT current_setting('app.tenant', true), tx bigint DEFAULT txid_current())`)
 	return pool, db

@@ -1,3 +1,5 @@
+//go:build servers
+
 package consumers_test
 
 import (

@@ -5,10 +5,12 @@ package databasesql_test
 import (
 	"context"
 	"database/sql"
+	"slices"
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -16,8 +18,16 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
+// share divides a suite's cases among the drivers, which send the same SQL.
+func (r route) share(t *testing.T) {
+	if drivers := []string{"pgx", "postgres", "pg"}; !r.pooler {
+		tier.Share(t, slices.Index(drivers, r.driver), len(drivers))
+	}
+}
+
 func TestServersStoreConforms(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
+		r.share(t)
 		open := func(t *testing.T) conformance.Harness {
 			w := r.create(t)
 			if r.driver != "pgx" {
@@ -39,6 +49,7 @@ func TestServersStoreConforms(t *testing.T) {
 
 func TestServersInboxConforms(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
+		r.share(t)
 		open := func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
 			s := r.create(t).store
 			return conformance.InboxHarness[*sql.Tx]{
@@ -74,6 +85,7 @@ func TestServersEndpointsConform(t *testing.T) {
 
 func TestServersJobsConform(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
+		r.share(t)
 		open := func(t *testing.T) conformance.JobHarness {
 			w := r.create(t, serializable)
 			return conformance.JobHarness{

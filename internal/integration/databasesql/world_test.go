@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package databasesql tests the PostgreSQL store on database/sql, with pgx's driver and lib/pq.
 // Package consumers runs its suite on the same drivers.
 package databasesql_test
@@ -54,10 +56,9 @@ type world struct {
 
 // create returns a migrated database with the tables effect and charge.
 func (r route) create(t *testing.T, settings ...string) *world {
-	d := postgresenv.New(t)
+	d := postgresenv.Migrated(t, fixtures.Schema("postgresql/databasesql"))
 	w := (&world{T: t, driver: r.driver, url: d.URL}).connect(1)
-	w.exec(fixtures.Schema("postgresql/databasesql") +
-		"; CREATE TABLE effect (n bigint); CREATE TABLE charge (n integer)")
+	w.exec("CREATE TABLE effect (n bigint); CREATE TABLE charge (n integer)")
 	for _, setting := range settings {
 		w.exec(`ALTER DATABASE "` + d.Name + `" SET ` + setting)
 	}

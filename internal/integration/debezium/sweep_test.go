@@ -1,3 +1,5 @@
+//go:build servers
+
 package debezium_test
 
 import (

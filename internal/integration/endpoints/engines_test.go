@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package endpoints tests idempotent endpoints on every engine. To add an engine, run the
 // conformance suite on it and add it to engines.
 package endpoints_test

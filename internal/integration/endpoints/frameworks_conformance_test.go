@@ -1,3 +1,5 @@
+//go:build servers
+
 package endpoints_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 package endpoints_test
 
 import (
@@ -42,9 +44,8 @@ func postgresStore(t *testing.T, url string) *events.Store {
 
 // createPostgreSQL sets the strictest default isolation, on which nothing may depend.
 func createPostgreSQL(t *testing.T) (string, *sql.DB) {
-	d := postgresenv.New(t)
+	d := postgresenv.Migrated(t, fixtures.Schema("postgresql/payments"))
 	db := openDB(t, "pgx", d.URL)
-	execute(t, db, fixtures.Schema("postgresql/payments"))
 	execute(t, db, chargeTable)
 	execute(t, db, `ALTER DATABASE "`+d.Name+`" SET default_transaction_isolation = serializable`)
 	return d.URL, db

@@ -1,3 +1,5 @@
+//go:build servers
+
 package endpoints_test
 
 import (
@@ -17,7 +19,7 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/eventually"
-	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -30,7 +32,7 @@ func TestMain(m *testing.M) {
 	if a := os.Args; len(a) == 6 && a[1] == "framework" {
 		log.Fatal(serveFramework(a[2], a[3], a[4], a[5]))
 	}
-	waiting.Main(m)
+	mysqlenv.RunOnBothFlavours(m)
 }
 
 var quickJobs = jobs.Config{Lease: 2 * time.Second, PollInterval: 50 * time.Millisecond}

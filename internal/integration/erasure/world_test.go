@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package erasure tests package erase and the erase command on every engine.
 package erasure_test
 

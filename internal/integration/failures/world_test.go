@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package failures shows that problems which users of outbox, inbox and queue tables have reported
 // cannot happen here, or are handled: there is a test for each, on a real server.
 package failures_test

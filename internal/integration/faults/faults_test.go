@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && servers
 
 // Package faults runs installations whose producers, relays and consumers are processes, does to
 // them and to their database, broker and network what the world does, and then compares what became

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && servers
 
 package faults_test
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package foreign_test sends other producers' CloudEvents through each broker to each database.
 package foreign_test
 

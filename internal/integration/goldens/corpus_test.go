@@ -1,3 +1,5 @@
+//go:build servers
+
 package goldens_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 package handlers_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package handlers tests the handler's transaction: every kind of handler, on every engine and
 // driver, against one table of cases.
 package handlers_test

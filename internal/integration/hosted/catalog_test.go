@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package hosted stages what managed databases do: moves, poolers, public APIs and rotations.
 package hosted_test
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 package hosted_test
 
 import (

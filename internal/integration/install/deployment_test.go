@@ -62,6 +62,7 @@ func closedProxy(t *testing.T, target string) (address string, open func() error
 }
 
 func TestServersDeploysAndKillsApplyEachEventOnceInOrder(t *testing.T) {
+	t.Parallel()
 	s := buildServices(t)
 	for broker := range brokers {
 		t.Run(broker, func(t *testing.T) {
@@ -123,6 +124,7 @@ type role struct {
 // deploy starts all replicas and, once they are waiting for it, the broker.
 func deploy(t *testing.T, s services, broker string) *deployment {
 	env, startBroker := brokers[broker](t)
+	env += " BROKER=" + broker
 	open := func(name, ignores string) service {
 		url := postgresenv.New(t).URL
 		db, err := pgxpool.New(t.Context(), url)
@@ -136,11 +138,11 @@ func deploy(t *testing.T, s services, broker string) *deployment {
 	}
 	orders, billing := open("orders", "ledger.posted"), open("billing", "note.added")
 	d := &deployment{t, orders, billing, []*role{
-		{shell: orders.shell, command: "relay", first: s.orders[broker], next: s.orders[broker]},
-		{shell: orders.shell, command: "consume", first: s.orders[broker], next: s.orders[broker]},
+		{shell: orders.shell, command: "relay", first: s.orders, next: s.orders},
+		{shell: orders.shell, command: "consume", first: s.orders, next: s.orders},
 		{
 			shell: billing.shell, command: "consume",
-			first: s.oldBilling[broker], next: s.newBilling[broker],
+			first: s.oldBilling, next: s.newBilling,
 		},
 	}}
 	for _, r := range d.roles {
@@ -154,8 +156,8 @@ func deploy(t *testing.T, s services, broker string) *deployment {
 	check(t, startBroker())
 	if broker == "rabbitmq" || broker == "sqs" { // a queue must exist before its first event
 		eventually.True(t, "verify finds the topic and the queue", func() bool {
-			return billing.command(t, s.oldBilling[broker], "setup").Run() == nil &&
-				billing.command(t, s.oldBilling[broker], "verify").Run() == nil
+			return billing.command(t, s.oldBilling, "setup").Run() == nil &&
+				billing.command(t, s.oldBilling, "verify").Run() == nil
 		})
 	}
 	return d

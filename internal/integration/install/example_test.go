@@ -13,7 +13,7 @@ import (
 
 func TestServersPostgreSQLExampleRunsOnBothDrivers(t *testing.T) {
 	t.Parallel()
-	git := fromGit(t, release(t))
+	git := releaseFromGit(t)
 	tool := shell{dir: ".."}.run(t, "go", "tool", "-n", "outboxgen")
 	for _, driver := range []string{"pgx", "database/sql"} {
 		m := installService(t, git, t.TempDir())

@@ -26,7 +26,7 @@ var (
 // TestFreeze writes a release's archive. scripts/freeze.sh runs it.
 func TestFreeze(t *testing.T) {
 	m := frozenModule(t, *frozenCheckout)
-	tool := shell{dir: *frozenCheckout}.link(t, "cmd/outboxgen")
+	tool := shell{*frozenCheckout, m.env}.link(t, "cmd/outboxgen")
 	for project := range frozenDrivers {
 		m.writeProject(t, project, "")
 		m.run(t, tool, "generate", project+"/outbox.yaml")

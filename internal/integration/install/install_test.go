@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && servers
 
 package install_test
 
@@ -11,15 +11,14 @@ import (
 
 func TestPublicModulesInstallWithoutReplace(t *testing.T) {
 	t.Parallel()
-	repo := release(t)
-	git := fromGit(t, repo)
+	repo, git := shell{dir: "../../.."}, releaseFromGit(t)
 	packages := []string{root + "/runtime/operate"}
 	for _, file := range strings.Fields(repo.run(t, "git", "ls-files", "runtime/*/go.mod")) {
 		if !strings.Contains(file, "/internal/") {
 			packages = append(packages, path.Join(root, path.Dir(file)))
 		}
 	}
-	for name, r := range map[string]route{"git": git, "zips": fromZips(t, git)} {
+	for name, r := range map[string]route{"git": git, "zips": releaseFromZips(t)} {
 		for _, pkg := range packages {
 			t.Run(name+"/"+path.Base(pkg), func(t *testing.T) {
 				m := r.newModule(t, t.TempDir())
@@ -60,16 +59,23 @@ func TestReleaseScriptTagsAllModulesOrNone(t *testing.T) {
 			t.Errorf("tag %s is missing from:\n%s", tag, tags)
 		}
 	}
-	refuses := func(version, want string) {
-		out, err := repo.command(t, "sh", "scripts/release.sh", version).CombinedOutput()
+	if n := len(strings.Fields(tags)); n != len(installable) {
+		t.Errorf("got %d tags, want only those of the %d public modules", n, len(installable))
+	}
+	refuses := func(want string) {
+		out, err := repo.command(t, "sh", "scripts/release.sh").CombinedOutput()
 		if err == nil || !strings.Contains(string(out), want) || repo.run(t, "git", "tag") != tags {
-			t.Errorf("%s: got %v, %s, want %q and no new tag", version, err, out, want)
+			t.Errorf("got %v, %s, want %q and no new tag", err, out, want)
 		}
 	}
-	refuses(version, "exists")
-	for _, invalid := range []string{"1.0.0", "v1.0", "v2.0.0", "v0.01.0", "v1.0.0-01"} {
-		refuses(invalid, "is not a v0 or v1 version")
+	refuses("exists")
+	for _, invalid := range []string{"v1.0", "v2.0.0", "v0.01.0", "v1.0.0-01"} {
+		repo.setVersion(t, invalid)
+		refuses("is not a v0 or v1 version")
 	}
+	repo.setVersion(t, "v1.0.0-dev")
+	refuses("is not a release")
+	repo.setVersion(t, "v1.0.0")
 	repo.write(t, "README.md", "changed")
-	refuses("v1.0.0", "has changes")
+	refuses("has changes")
 }

@@ -14,6 +14,7 @@ import (
 // The test needs a clone with the project's history.
 func TestServersReleasedModulesWorkWithTodaysRootModule(t *testing.T) {
 	t.Parallel()
+	running := startSlowBrokers(t)
 	forEachRelease(t, func(t *testing.T, m shell, commit string) {
 		repository, released := shell{dir: "../../.."}, filepath.Join(m.dir, "_released")
 		var patterns []string
@@ -35,8 +36,6 @@ func TestServersReleasedModulesWorkWithTodaysRootModule(t *testing.T) {
 		t.Run("own tests", func(t *testing.T) {
 			m.run(t, append([]string{"go", "test", "-vet=off", "-count=1"}, patterns...)...)
 		})
-		for broker := range brokers {
-			t.Run(broker, func(t *testing.T) { runFrozenScaffold(t, m, broker) })
-		}
+		runFrozenScaffolds(t, m, running)
 	})
 }

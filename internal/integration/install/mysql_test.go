@@ -14,7 +14,7 @@ import (
 
 func TestServersMySQLExampleAndRelayRunAsScaffolded(t *testing.T) {
 	t.Parallel()
-	m := installService(t, fromGit(t, release(t)), t.TempDir())
+	m := installService(t, releaseFromGit(t), t.TempDir())
 	m.fromCheckout = true
 	tool := shell{dir: ".."}.run(t, "go", "tool", "-n", "outboxgen")
 	m.run(t, tool, "init", "--example", "--engine", "mysql")

@@ -1,15 +1,15 @@
-//go:build unix
+//go:build unix && servers
 
 // Package install_test releases a copy of the repository, then installs and deploys it as users do.
 package install_test
 
 import (
-	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -73,18 +73,29 @@ func (s shell) run(t *testing.T, args ...string) string {
 // release returns a copy of the repository in which the release script has run.
 func release(t *testing.T) shell {
 	repo := untagged(t)
-	repo.run(t, "sh", "scripts/release.sh", version)
+	repo.setVersion(t, version)
+	repo.run(t, "sh", "scripts/release.sh")
 	return repo
+}
+
+// setVersion commits a new value of the constant that the release script reads.
+func (s shell) setVersion(t *testing.T, version string) {
+	const file = "cmd/outboxgen/version.go"
+	s.write(t, file, regexp.MustCompile(`const Version = .*`).ReplaceAllString(s.read(t, file),
+		`const Version = "`+strings.TrimPrefix(version, "v")+`"`))
+	s.run(t, "git", "commit", "--all", "--allow-empty", "--message", "Set the version")
 }
 
 // untagged copies the working tree to the main branch of a new git repository.
 func untagged(t *testing.T) shell {
 	top, err := filepath.Abs("../../..")
 	check(t, err)
-	dir := t.TempDir()
+	dir := lastingDir(t)
 	repo := shell{dir, []string{
 		"GIT_DIR=" + dir + "/.git", "GIT_INDEX_FILE=" + dir + "/.git/index",
 		"GIT_CONFIG_GLOBAL=" + os.DevNull,
+		// With fixed dates, the same files get the same version, so the build cache applies.
+		"GIT_AUTHOR_DATE=2027-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2027-01-01T00:00:00Z",
 	}}
 	repo.run(t, "git", "init", "--initial-branch", "main")
 	repo.run(t, "git", "config", "user.name", "test")
@@ -105,7 +116,7 @@ type route struct {
 
 // fromGit fetches our modules from a local git URL.
 func fromGit(t *testing.T, repo shell) route {
-	r := fromProxy(t, t.TempDir())
+	r := fromProxy(t, lastingDir(t))
 	r.env = append(r.env, "GONOPROXY="+owner, "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://"+repo.dir+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+root)
 	return r
@@ -121,6 +132,7 @@ func fromZips(t *testing.T, git route) route {
 }
 
 // fromProxy serves our modules from dir, and others from the machine's module cache or proxy.
+// The server runs until the last test has ended.
 func fromProxy(t *testing.T, dir string) route {
 	shared := shell{}.run(t, "go", "env", "GOMODCACHE")
 	upstream := strings.FieldsFunc(shell{}.run(t, "go", "env", "GOPROXY"),
@@ -138,7 +150,6 @@ func fromProxy(t *testing.T, dir string) route {
 			http.Redirect(w, r, strings.TrimSuffix(upstream, "/")+name, http.StatusFound)
 		}
 	}))
-	t.Cleanup(proxy.Close)
 	cache := privateCache(t, shared)
 	return route{cache, []string{
 		"GOMODCACHE=" + cache, "GOPROXY=" + proxy.URL, "GONOPROXY=none", "GONOSUMDB=" + owner,
@@ -149,7 +160,7 @@ func fromProxy(t *testing.T, dir string) route {
 // privateCache returns a module cache that links to the shared one for third-party modules. The
 // test's versions of our own modules never reach the shared cache.
 func privateCache(t *testing.T, shared string) string {
-	cache := t.TempDir()
+	cache := lastingDir(t)
 	for _, dir := range []string{"cache/download/github.com", "cache/download", "github.com", "."} {
 		check(t, os.MkdirAll(filepath.Join(cache, dir), 0o700))
 		entries, err := os.ReadDir(filepath.Join(shared, dir))
@@ -161,14 +172,6 @@ func privateCache(t *testing.T, shared string) string {
 			}
 		}
 	}
-	t.Cleanup(func() { // the go command makes directories read-only
-		check(t, filepath.WalkDir(cache, func(name string, e fs.DirEntry, err error) error {
-			if err != nil || !e.IsDir() {
-				return err
-			}
-			return os.Chmod(name, 0o700)
-		}))
-	})
 	return cache
 }
 

@@ -19,6 +19,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/builddir"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 )
@@ -54,11 +56,10 @@ grant`
 
 func TestServersReleasedProgramsAndDataSurviveAnUpgrade(t *testing.T) {
 	t.Parallel()
+	running := startSlowBrokers(t)
 	forEachRelease(t, func(t *testing.T, m shell, _ string) {
 		m.run(t, "go", "build", "./...")
-		for broker := range brokers {
-			t.Run(broker, func(t *testing.T) { runFrozenScaffold(t, m, broker) })
-		}
+		runFrozenScaffolds(t, m, running)
 		for project := range frozenDrivers {
 			t.Run(project, func(t *testing.T) { upgradeFrozenProject(t, m, project) })
 		}
@@ -127,14 +128,37 @@ func checkDrain(t *testing.T, name, program, url string) {
 	}
 }
 
-func runFrozenScaffold(t *testing.T, m shell, broker string) {
-	program := m.link(t, "postgresql/cmd/"+broker)
+// startSlowBrokers starts the brokers that the releases use one after another, and returns their
+// variables. The others cannot be shared, because they drop an event whose id they have seen.
+func startSlowBrokers(t *testing.T) map[string]string {
+	rabbit := rabbitmqenv.New(t, rabbitmqenv.Testdeps)
+	return map[string]string{
+		"kafka":    "KAFKA_BROKERS=" + strings.Join(apachekafka.New(t, 1).Addresses(), ","),
+		"rabbitmq": "RABBITMQ_URL=" + rabbitmqenv.URL(rabbit.Address()),
+	}
+}
+
+func runFrozenScaffolds(t *testing.T, m shell, running map[string]string) {
+	program := m.link(t, m.combineScaffolds(t, "postgresql/cmd"))
+	for broker, create := range brokers {
+		t.Run(broker, func(t *testing.T) {
+			env := running[broker]
+			if env == "" {
+				var start func() error
+				env, start = create(t)
+				check(t, start())
+			}
+			runFrozenScaffold(t, m.with(strings.Fields(env)...).with("BROKER="+broker), program)
+		})
+	}
+}
+
+func runFrozenScaffold(t *testing.T, m shell, program string) {
 	db, url := frozenDatabase(t, "postgresql", filepath.Join(m.dir, "postgresql/dump.sql"))
-	env, start := brokers[broker](t)
-	check(t, start())
-	p := m.with(strings.Fields(env)...).with("DATABASE_URL="+url).start(t, program, "run")
+	p := m.with("DATABASE_URL="+url).start(t, program, "run")
 	eventually.True(t, "the stubs have refused the pending event and job", func() (done bool) {
 		check(t, db.QueryRow(`SELECT EXISTS (SELECT FROM inbox_dead WHERE key = 'pending')
+			AND NOT EXISTS (SELECT FROM outbox WHERE key = 'pending')
 			AND EXISTS (SELECT FROM job WHERE key = 'pending' AND state = 'dead')`).Scan(&done))
 		return done
 	})
@@ -146,7 +170,7 @@ func frozenModule(t *testing.T, checkout string) shell {
 	from, err := filepath.Abs(checkout + "/internal/integration")
 	check(t, err)
 	m := shell{builddir.New(t), []string{"GOWORK=off", goFlags("-mod=mod -buildvcs=false")}}
-	goMod := regexp.MustCompile(`\.\./\S+`).ReplaceAllStringFunc(shell{dir: from}.read(t, "go.mod"),
+	goMod := regexp.MustCompile(`\.+/\S+`).ReplaceAllStringFunc(shell{dir: from}.read(t, "go.mod"),
 		func(dir string) string { return filepath.Join(from, dir) })
 	goMod = regexp.MustCompile(`(?m)^module .*`).
 		ReplaceAllString(goMod, "module "+root+"/internal/skew/releases")
@@ -180,8 +204,13 @@ func (s shell) migrations(project string) []string {
 	return files
 }
 
-func (s shell) link(t *testing.T, dir string) string {
+func (s shell) link(t *testing.T, dir string) string { return s.linkPackage(t, "./"+dir) }
+
+// linkPackage returns the executable of a package, which follows any build flags. It has go run
+// copy the program instead of running it, because go build does not cache executables.
+func (s shell) linkPackage(t *testing.T, args ...string) string {
 	out := filepath.Join(t.TempDir(), "program")
-	s.run(t, "go", "build", "-ldflags=-s -w", "-o", out, "./"+dir)
+	s.with("OUT="+out).run(t,
+		append([]string{"go", "run", "-exec", `sh -c 'cp "$0" "$OUT"'`}, args...)...)
 	return out
 }

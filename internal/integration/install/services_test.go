@@ -3,6 +3,8 @@
 package install_test
 
 import (
+	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,20 +13,20 @@ import (
 	"testing"
 )
 
-// services holds the programs of two services. The maps give each broker's executable.
+// services holds the programs of two services. The variable BROKER selects their transport.
 type services struct {
 	dir                            string
 	load                           string
-	orders, oldBilling, newBilling map[string]string
+	orders, oldBilling, newBilling string
 }
 
 // buildServices installs orders from git and billing from zips. The old billing is built before
 // orders has ledger.posted; the new one handles it.
 func buildServices(t *testing.T) services {
 	s := services{dir: t.TempDir()}
-	git, testdata := fromGit(t, release(t)), shell{dir: "testdata"}
+	git, testdata := releaseFromGit(t), shell{dir: "testdata"}
 	orders := installService(t, git, filepath.Join(s.dir, "orders"))
-	billing := installService(t, fromZips(t, git), filepath.Join(s.dir, "billing"))
+	billing := installService(t, releaseFromZips(t), filepath.Join(s.dir, "billing"))
 	tool := orders.build(t, root+"/cmd/outboxgen")
 
 	ordersYAML, billingYAML := testdata.read(t, "orders.yaml"), testdata.read(t, "billing.yaml")
@@ -62,7 +64,7 @@ const handler = `_, err := tx.Exec(ctx, "INSERT INTO effects (key, n) VALUES ($1
 	return errors.Join(err)`
 
 // scaffold builds the output of init --relay for each broker, changing only the handlers' bodies.
-func (m module) scaffold(t *testing.T, tool, catalogue string) map[string]string {
+func (m module) scaffold(t *testing.T, tool, catalogue string) string {
 	m.write(t, "outbox.yaml", catalogue)
 	m.run(t, tool, "generate")
 	check(t, os.RemoveAll(filepath.Join(m.dir, "cmd")))
@@ -72,17 +74,38 @@ func (m module) scaffold(t *testing.T, tool, catalogue string) map[string]string
 		m.write(t, file, handlerStub.ReplaceAllLiteralString(m.read(t, file), handler))
 	}
 	m.run(t, "go", "mod", "tidy")
-	programs := map[string]string{}
-	for broker := range brokers {
-		programs[broker] = m.build(t, "./cmd/"+broker)
-	}
-	return programs
+	return m.build(t, "./"+m.combineScaffolds(t, "cmd"))
 }
+
+// combineScaffolds writes one program that contains each broker's scaffold in dir, because linking
+// is slow. The variable BROKER selects the scaffold to run. It returns the program's directory.
+func (s shell) combineScaffolds(t *testing.T, dir string) string {
+	combined, modulePath := dir+"/combined", strings.Fields(s.read(t, "go.mod"))[1]
+	var imports, cases string
+	for _, broker := range slices.Sorted(maps.Keys(brokers)) {
+		files, _ := filepath.Glob(filepath.Join(s.dir, dir, broker, "*.go"))
+		library := combined + "/" + broker
+		for _, file := range files {
+			s.write(t, library+"/"+filepath.Base(file),
+				mainClause.ReplaceAllString(shell{}.read(t, file), "package scaffold"))
+		}
+		s.write(t, library+"/export.go", "package scaffold\nvar Main = main\n")
+		imports += fmt.Sprintf("import %s %q\n", broker, modulePath+"/"+library)
+		cases += fmt.Sprintf("%q: %[1]s.Main, ", broker)
+	}
+	s.write(t, combined+"/main.go", "package main\nimport \"os\"\n"+imports+
+		"func main() { map[string]func(){"+cases+"}[os.Getenv(\"BROKER\")]() }\n")
+	return combined
+}
+
+var mainClause = regexp.MustCompile(`(?m)^package main$`)
 
 // build compiles a package from the installed files and returns the output's path. The build cache
 // is keyed by directory, so building in the private module cache would recompile every dependency.
 // Instead it uses the shared cache, and a scratch go.mod that points to our installed modules.
-func (m module) build(t *testing.T, pkg string) string { return m.compile(t, pkg, "build") }
+func (m module) build(t *testing.T, pkg string) string {
+	return shell{m.dir, []string{"GOWORK=off"}}.linkPackage(t, "-modfile", m.scratchModFile(t), pkg)
+}
 
 // compile is like build, with another go command.
 func (m module) compile(t *testing.T, pkg string, command ...string) string {
@@ -93,16 +116,23 @@ func (m module) compile(t *testing.T, pkg string, command ...string) string {
 	return out
 }
 
+var ourRequirement = regexp.MustCompile(`(` + root + `\S*) (v\S+)`)
+
 // scratchModFile returns a copy of go.mod that replaces our modules with directories.
 func (m module) scratchModFile(t *testing.T) string {
 	scratch, goMod := shell{dir: t.TempDir()}, m.read(t, "go.mod")
-	for _, required := range regexp.MustCompile(`(`+root+`\S*) (v\S+)`).
-		FindAllStringSubmatch(goMod, -1) {
+	for _, required := range ourRequirement.FindAllStringSubmatch(goMod, -1) {
 		installed := filepath.Join(m.cache, required[1]+"@"+required[2])
 		if m.fromCheckout {
 			installed, _ = filepath.Abs("../../.." + strings.TrimPrefix(required[1], root))
 		}
 		goMod += "replace " + required[1] + " => " + installed + "\n"
+	}
+	// Under -trimpath, the build cache is keyed by a module's version, even if it is replaced.
+	// Requiring the same version everywhere therefore compiles the same files only once.
+	if m.fromCheckout {
+		version := ourRequirement.FindStringSubmatch(shell{}.read(t, "../go.mod"))[2]
+		goMod = ourRequirement.ReplaceAllString(goMod, "$1 "+version)
 	}
 	scratch.write(t, "go.mod", goMod)
 	scratch.write(t, "go.sum", m.read(t, "go.sum"))

@@ -20,7 +20,7 @@ type shopPrograms struct {
 	invoiceSchema string
 }
 
-// buildShop writes the shop for 29beab3b, and upgrades it as docs/compatibility.md describes.
+// buildShop writes the shop for 29beab3b, and upgrades it as CHANGELOG.md describes.
 func buildShop(t *testing.T) (p shopPrograms) {
 	dir := builddir.New(t)
 	released := shell{filepath.Join(dir, "released"), []string{"GOWORK=off"}}
@@ -28,7 +28,7 @@ func buildShop(t *testing.T) (p shopPrograms) {
 	shell{dir: "../../.."}.run(t, "sh", "-c", `git archive 29beab3b | tar -xf - -C "$0"`,
 		released.dir)
 	// Until the upgrade, builds ignore this go.mod.
-	m := installService(t, fromGit(t, release(t)), filepath.Join(dir, "shop"))
+	m := installService(t, releaseFromGit(t), filepath.Join(dir, "shop"))
 	m.fromCheckout = true
 
 	p.old = buildOldShop(t, shell{m.dir, released.env}, released)
@@ -42,7 +42,7 @@ func buildShop(t *testing.T) (p shopPrograms) {
 // buildOldShop uses the release's generator, scaffold, runtime and dependencies.
 func buildOldShop(t *testing.T, m, released shell) string {
 	tool := released.link(t, "cmd/outboxgen")
-	sqlc := shell{dir: "../../../tools"}.run(t, "go", "tool", "-n", "sqlc")
+	sqlc := shell{"../../../tools", released.env}.run(t, "go", "tool", "-n", "sqlc")
 	m.extract(t, "testdata/trial/old.txtar")
 	m.run(t, tool, "generate", "--sqlc", sqlc)
 	scaffold := shell{m.dir + "/cmd/scaffold", nil}

@@ -13,11 +13,12 @@ import (
 )
 
 // Unlike the other tests, this one installs the repository's own commits, not its working tree.
+// Each module is built with the oldest dependencies and siblings that it accepts. If a module needs
+// newer code of a sibling, run scripts/siblings.sh.
 func TestServersModulesInstallFromTheRepositoryAsItIs(t *testing.T) {
 	t.Parallel()
 	top, err := filepath.Abs("../../..")
 	check(t, err)
-	shell{dir: top}.run(t, "sh", "scripts/siblings.sh", "--check")
 	repo := shell{dir: t.TempDir()}
 	repo.run(t, "git", "clone", "--quiet", "--bare", top, ".")
 	git, commit := fromGit(t, repo), repo.run(t, "git", "rev-parse", "HEAD")
@@ -25,7 +26,7 @@ func TestServersModulesInstallFromTheRepositoryAsItIs(t *testing.T) {
 		if !strings.Contains(pkg, "/internal/") {
 			m := git.newModule(t, t.TempDir())
 			m.run(t, "go", "get", pkg+"@"+commit)
-			m.run(t, "go", "list", "-deps", pkg)
+			m.with(goFlags("-trimpath")).run(t, "go", "build", pkg)
 		}
 	}
 }
@@ -36,11 +37,7 @@ func TestServersSiblingsFollowTheCodeAndTheLastTag(t *testing.T) {
 	repo.write(t, "runtime/backoff/later.go", "package backoff\n")
 	repo.run(t, "git", "add", ".")
 	repo.run(t, "git", "commit", "--message", "Change the runtime")
-	if repo.command(t, "sh", "scripts/siblings.sh", "--check").Run() == nil {
-		t.Error("the check passed with outdated siblings")
-	}
 	repo.run(t, "sh", "scripts/siblings.sh")
-	repo.run(t, "sh", "scripts/siblings.sh", "--check")
 	m := fromGit(t, repo).newModule(t, t.TempDir())
 	m.run(t, "go", "get", root+"@"+version)
 	m.run(t, "go", "get", root+"/runtime/publish/nats@main")

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && servers
 
 package jobs_test
 
@@ -16,6 +16,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
@@ -46,7 +47,7 @@ func TestMain(m *testing.M) {
 	if url := os.Getenv(envURL); url != "" {
 		workerProcess(url, os.Getenv(envMode))
 	}
-	m.Run()
+	mysqlenv.RunOnBothFlavours(m)
 }
 
 // workerProcess runs the work command until it is stopped or its parent exits. In the modes "hang"

@@ -15,7 +15,7 @@ import (
 
 func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
 	t.Parallel()
-	for _, engine := range []string{"postgresql", "pgbouncer", "mysql"} {
+	for _, engine := range withPooler("postgresql", "mysql") {
 		w := newWorld(t, engine)
 		app := open(t, w.url)
 		store, ctx := jobtest.Unhurried(app.store), t.Context()

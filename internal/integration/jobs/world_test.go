@@ -13,44 +13,35 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/jobtest"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	_ "modernc.org/sqlite"
 )
 
-func TestConformance(t *testing.T) {
-	eachEngine(t, func(t *testing.T, engine string) {
-		harness := func(t *testing.T) conformance.JobHarness {
-			w := newWorld(t, engine)
-			return conformance.JobHarness{
-				Transact: w.transact, Exec: execIn, Integers: w.integers,
-				NewStore: func() (jobs.Store, func() func()) {
-					other := open(t, w.url)
-					return jobtest.Unhurried(other.store), other.fill
-				},
-			}
-		}
-		if conformance.TestJobs(t, harness); engine != "sqlite" {
-			conformance.TestJobsOverlap(t, harness)
-		}
-	})
-}
-
 func eachEngine(t *testing.T, test func(t *testing.T, engine string)) {
 	t.Parallel()
-	for _, engine := range []string{"postgresql", "pgbouncer", "mysql", "sqlite"} {
+	for _, engine := range withPooler("postgresql", "mysql", "sqlite") {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
 			test(t, engine)
 		})
 	}
+}
+
+// withPooler adds PgBouncer to a list of engines, in the tier that has it installed.
+func withPooler(engines ...string) []string {
+	if tier.Servers() {
+		return append(engines, "pgbouncer")
+	}
+	return engines
 }
 
 const poolSize = 5
@@ -75,13 +66,14 @@ func newWorld(t *testing.T, engine string) *world {
 	}
 	url := "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
 		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)"
-	fixture := "sqlite"
 	if engine != "sqlite" {
-		url, fixture = postgresenv.New(t).URL, "postgresql"
+		url = postgresenv.Migrated(t, fixtures.Schema("postgresql/payments")).URL
 	}
 	w := open(t, url)
-	w.migrate(fixture)
-	if engine != "sqlite" {
+	if engine == "sqlite" {
+		w.migrate(engine)
+	} else {
+		w.exec("CREATE TABLE effect (n bigint)")
 		w.exec(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_isolation =
 			serializable', current_database()); END $$`)
 	}

@@ -1,3 +1,5 @@
+//go:build servers
+
 package servertest
 
 import (
@@ -88,8 +90,20 @@ type logReader struct {
 	records []*kgo.Record
 }
 
+// restart restarts the cluster. It replaces the reader, whose client may not resume on kfake.
+func (w *world) restart(t testing.TB) {
+	t.Helper()
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	check(t, w.Restart())
+	w.log.client = w.connect(t, kgo.ConsumeTopics(conformance.Topic, topic))
+	w.log.records = nil
+}
+
 // records returns the records of all topics, once the reader has those up to the end.
 func (w *world) records(ctx context.Context) ([]*kgo.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, eventually.Patience)
+	defer cancel()
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	cluster := w.Cluster()

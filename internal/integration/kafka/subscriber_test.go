@@ -1,3 +1,5 @@
+//go:build servers
+
 package servertest
 
 import (
@@ -310,7 +312,7 @@ func TestAnOutageIsReported(t *testing.T) {
 	w.untilSettled(t, 0)
 	w.Stop()
 	r.logs(t, "connection refused")
-	check(t, w.Restart())
+	w.restart(t)
 	w.publish(t, event("k", "{}"))
 	w.untilSettled(t, 0)
 }

@@ -1,3 +1,5 @@
+//go:build servers
+
 package servertest
 
 import (
@@ -23,7 +25,7 @@ func onKfake(t *testing.T) venue {
 	w := newWorld(t)
 	return venue{
 		w: w, topic: conformance.Topic, group: group,
-		stop: w.Stop, restart: func() { check(t, w.Restart()) },
+		stop: w.Stop, restart: func() { w.restart(t) },
 		unsettled: func(ctx context.Context) (int, error) {
 			return w.unsettled(ctx, conformance.Topic)
 		},

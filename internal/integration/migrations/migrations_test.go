@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package migrations_test has every migration tool that a catalogue can name apply what is
 // generated for it.
 package migrations_test

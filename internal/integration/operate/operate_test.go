@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package operate plays what operators do, as scripts, on every database engine.
 package operate_test
 
@@ -15,6 +17,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	postgresql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
@@ -66,7 +69,8 @@ func TestCopiesMadeInOneMillisecond(t *testing.T) { play(t, "millisecond", onSQL
 
 func onPostgreSQL(t *testing.T, mode pgx.QueryExecMode) *service {
 	t.Helper()
-	config, err := pgxpool.ParseConfig(postgresenv.New(t).URL)
+	config, err := pgxpool.ParseConfig(
+		postgresenv.Migrated(t, fixtures.Schema("postgresql/plain")).URL)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -76,10 +80,6 @@ func onPostgreSQL(t *testing.T, mode pgx.QueryExecMode) *service {
 		t.Fatal(err)
 	}
 	t.Cleanup(pool.Close)
-	migrations := os.DirFS("../../fixtures/postgresql/plain/migrations")
-	if err := migrate.Plain(t.Context(), pool, migrations); err != nil {
-		t.Fatal(err)
-	}
 	store := postgresql.NewStore(pool)
 	s := &service{
 		config: operate.Config{Store: store, Types: postgresql.PayloadTypes()},

@@ -1,3 +1,5 @@
+//go:build servers
+
 package operate_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 package pubsub_test
 
 import (

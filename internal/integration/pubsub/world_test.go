@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package pubsub_test tests runtime/publish/pubsub against doubles on loopback, without
 // credentials.
 package pubsub_test

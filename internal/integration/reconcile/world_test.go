@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package reconcile tests reconciliation on every database engine.
 package reconcile_test
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 package schemas_test
 
 import (

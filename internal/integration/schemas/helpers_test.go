@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package schemas_test checks import and export against generated code and independent tools.
 package schemas_test
 

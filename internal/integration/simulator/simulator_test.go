@@ -15,16 +15,24 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
+	"github.com/outboxgen/outboxgen/internal/tier"
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 24, "the number of seeds")
+	seeds     = flag.Uint64("seeds", defaultSeeds(), "the number of seeds")
 	shrinks   = flag.Int("shrink", 40, "the number of runs in which to shorten a plan that fails")
 	verbose   = flag.Bool("log", false, "print the steps, the handlers' calls and the log")
 	forced    = flag.String("features", "",
 		"features that every plan has, or lacks if they start with a minus, such as set,-crash")
 )
+
+func defaultSeeds() uint64 {
+	if !tier.Servers() {
+		return 3
+	}
+	return tier.Size[uint64](12, 48)
+}
 
 // family is a kind of plan.
 type family struct {

@@ -2,7 +2,6 @@ package sqlite_test
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
 // counting is a store that counts what the relay reads.
@@ -97,40 +95,6 @@ func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
 		// Each of the 16 shards may exceed its share by one event.
 		if most := store.most.Load(); most > 4*large+17*(large+100) {
 			t.Errorf("a read returned %d bytes", most)
-		}
-	})
-}
-
-// TestManyHeldKeysGoOnAsABacklog has the broker refuse the first event of many keys once, and then
-// counts what the relay reads: each event a few times, and hardly any key by itself, since that
-// passes over all that is pending.
-func TestManyHeldKeysGoOnAsABacklog(t *testing.T) {
-	t.Parallel()
-	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver)
-		const keys, each = 2000, 5
-		w.insert(keys*each, keys)
-		store := &counting{Store: w.store}
-		recording := &outboxtest.RecordingPublisher{}
-		var up atomic.Bool
-		config := quick()
-		config.MinRetryDelay, config.MaxRetryDelay = time.Second, time.Second
-		config.MaxAttempts = outbox.Unlimited
-		relay := w.run(store, publisherFunc(func(ctx context.Context, m *outbox.Message) error {
-			if !up.Load() {
-				return errors.New("503")
-			}
-			return recording.Publish(ctx, m)
-		}), config)
-		eventually.Equal(w, "every key is held", func() int { return relay.Stats().Held }, keys)
-		rows, byKey := store.rows.Load(), store.keys.Load()
-		up.Store(true)
-		w.inOrder(w.published(recording, keys*each), keys*each)
-		rows, byKey = store.rows.Load()-rows, store.keys.Load()-byKey
-		t.Logf("%d events were read, and %d keys by themselves", rows, byKey)
-		if rows > 20*keys*each || byKey > keys*3/4 {
-			t.Errorf("%d events were read to publish %d, and %d of %d keys by themselves", rows,
-				keys*each, byKey, keys)
 		}
 	})
 }

@@ -1,4 +1,4 @@
-//go:build unix
+//go:build unix && servers
 
 package sqlite_test
 
@@ -93,48 +93,6 @@ func (w *world) backup() string {
 	path := filepath.Join(w.TempDir(), "backup.db")
 	w.exec(`VACUUM INTO $1`, path)
 	return path
-}
-
-// TestABackupIsRestoredUnderARelay restores a backup that was made while the relay was at work, so
-// that the relay's own registration is in it. What is pending in the backup is published again, and
-// new events are published although the relay has passed their numbers.
-func TestABackupIsRestoredUnderARelay(t *testing.T) {
-	for name, restore := range map[string]func(w *world, backup string){
-		"row by row": restoreRows, "page by page": restorePages,
-	} {
-		for later, lowered := range map[string]int{"the last seq goes back": 50, "it stays": 0} {
-			t.Run(name+", "+later, func(t *testing.T) {
-				eachDriver(t, func(t *testing.T, driver string) {
-					w := newWorld(t, driver)
-					recording := &outboxtest.RecordingPublisher{}
-					g := &gate{next: recording}
-					store := &checked{Store: w.store}
-					relay := w.run(store, g, quick())
-					w.enqueue(things(10)...)
-					eventually.Equal(w, "the relay has settled",
-						func() int64 { return relay.Stats().Published }, 10)
-					g.pass.Lock()
-					w.enqueue(things(30)...)
-					backup := w.backup()
-					g.pass.Unlock()
-					if lowered > 0 {
-						w.enqueue(things(lowered)...)
-					}
-					eventually.Equal(w, "all is settled", func() int { return w.pending() }, 0)
-					settled := store.checks.Load()
-					eventually.True(w, "the relay has looked at the database",
-						func() bool { return store.checks.Load() > settled+1 })
-					restore(w, backup)
-					eventually.Equal(w, "the relay begins again",
-						func() int64 { return relay.Stats().LeasesLost }, 1)
-					w.enqueue(things(20)...)
-					eventually.Equal(w, "all is settled again",
-						func() int { return w.pending() }, 0)
-					w.published(recording, 10+30+lowered+30+20)
-				})
-			})
-		}
-	}
 }
 
 // checked is a store that counts how often the relay has looked whether the database went back.

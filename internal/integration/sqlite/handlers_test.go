@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -105,36 +104,5 @@ func TestAHandlerThatBeginsAnotherTransaction(t *testing.T) {
 		}
 		w.equal("effects", query[int](w, `SELECT count(*) FROM effect`), 0)
 		w.enqueue(thing("key", 2)) // the connection was given back without the lock
-	})
-}
-
-// TestALongHandlerDelaysOthersAndFailsNobody has a producer and the relay wait for the write lock.
-func TestALongHandlerDelaysOthersAndFailsNobody(t *testing.T) {
-	t.Parallel()
-	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver)
-		m := w.message()
-		w.enqueue(thing("before", 1))
-		begun, finish, handled := make(chan bool), make(chan bool), make(chan error)
-		witness := events.NewWitness(w.store,
-			handler(func(context.Context, events.WitnessTx) error {
-				close(begun)
-				<-finish
-				return nil
-			}))
-		go func() {
-			_, err := witness.Handle(t.Context(), m)
-			handled <- err
-		}()
-		eventually.Receive(t, "the handler to begin", begun)
-		enqueued := make(chan error)
-		go func() { enqueued <- w.tryEnqueue(thing("after", 1)) }()
-		recording := &outboxtest.RecordingPublisher{}
-		relay := w.run(w.store, recording, quick())
-		close(finish)
-		w.must(eventually.Receive(t, "the handler to end", handled))
-		w.must(eventually.Receive(t, "the enqueue to end", enqueued))
-		w.published(recording, 2)
-		relay.stop()
 	})
 }

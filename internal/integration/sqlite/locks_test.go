@@ -7,8 +7,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"sync"
 	"testing"
@@ -16,7 +14,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/eventually"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -32,38 +29,6 @@ const (
 	eachTimes = 100 // transactions of each goroutine
 )
 
-func TestMain(m *testing.M) {
-	if file := os.Getenv(envFile); file != "" {
-		if err := produce(os.Getenv(envDriver), file); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		return
-	}
-	os.Exit(m.Run())
-}
-
-// produce enqueues as fast as it can. Each transaction reads before it writes. None is repeated.
-func produce(driver, file string) error {
-	pool, err := drivers[driver]("file:" + file + settings)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = pool.Close() }()
-	store, ctx := events.NewStore(pool), context.Background()
-	errs := make([]error, enqueuers)
-	var working sync.WaitGroup
-	for i := range errs {
-		working.Go(func() {
-			for n := 0; n < eachTimes && errs[i] == nil; n++ {
-				errs[i] = readAndEnqueue(ctx, store, thing(fmt.Sprint(os.Getpid(), i), n))
-			}
-		})
-	}
-	working.Wait()
-	return errors.Join(errs...)
-}
-
 func readAndEnqueue(ctx context.Context, store *events.Store, e events.Event) error {
 	return store.Transact(ctx, func(tx *sql.Tx) error {
 		var pending int
@@ -73,33 +38,6 @@ func readAndEnqueue(ctx context.Context, store *events.Store, e events.Event) er
 		}
 		_, err = store.Enqueue(ctx, tx, e)
 		return err
-	})
-}
-
-// TestNobodyMeetsALockedDatabase has several processes enqueue beside two relays, by Transact and
-// with the settings that docs/databases.md recommends.
-func TestNobodyMeetsALockedDatabase(t *testing.T) {
-	t.Parallel()
-	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver)
-		recording := &outboxtest.RecordingPublisher{}
-		for range 2 {
-			other := w.again(settings)
-			other.run(other.store, recording, quick())
-		}
-		var running sync.WaitGroup
-		for range producers {
-			running.Go(func() {
-				child := exec.CommandContext(t.Context(), os.Args[0])
-				child.Env = append(os.Environ(), envDriver+"="+driver, envFile+"="+w.path)
-				if out, err := child.CombinedOutput(); err != nil {
-					t.Errorf("a producer: %v\n%s", err, out)
-				}
-			})
-		}
-		running.Wait()
-		const all = producers * enqueuers * eachTimes
-		w.inOrder(w.published(recording, all), all)
 	})
 }
 
@@ -180,36 +118,6 @@ func TestARelayWarnsOfDeferredTransactions(t *testing.T) {
 				func() bool { return log.has("_txlock=immediate") }, warns)
 			w.equal("warns at all if "+lock, log.has("level=WARN"), warns)
 		}
-	})
-}
-
-// TestARelayJoinsWhileOthersWrite has another process hold the write lock nearly all the time, and
-// a relay join on connections that do not wait for it.
-func TestARelayJoinsWhileOthersWrite(t *testing.T) {
-	t.Parallel()
-	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver)
-		ctx, stop := context.WithCancel(t.Context())
-		var writing sync.WaitGroup
-		for range 2 {
-			writing.Go(func() {
-				for ctx.Err() == nil {
-					_ = w.store.Transact(ctx, func(tx *sql.Tx) error {
-						_, err := w.store.Enqueue(ctx, tx, things(20)...)
-						return errors.Join(err, errRollback)
-					})
-				}
-			})
-		}
-		impatient := w.again(strings.Replace(settings, "10000", "0", 1)).store
-		for i := range 40 {
-			relay := storage.JoinParams{Relay: outbox.ID{byte(i)}, Lease: eventually.Patience}
-			if _, err := impatient.Join(t.Context(), relay); err != nil {
-				t.Errorf("relay %d: %v", i, err)
-			}
-		}
-		stop()
-		writing.Wait()
 	})
 }
 

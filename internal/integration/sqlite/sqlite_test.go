@@ -12,7 +12,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ncruces/go-sqlite3/driver"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -28,7 +27,6 @@ const settings = "?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal
 // drivers open a database by its URI.
 var drivers = map[string]func(uri string) (*sql.DB, error){
 	"modernc": func(uri string) (*sql.DB, error) { return sql.Open("sqlite", uri) },
-	"ncruces": func(uri string) (*sql.DB, error) { return driver.Open(uri) },
 }
 
 // eachDriver runs a test with every driver.

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package stores tests a service with several stores, in one process, on every engine.
 package stores_test
 

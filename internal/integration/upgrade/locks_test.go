@@ -1,3 +1,5 @@
+//go:build servers
+
 package upgrade_test
 
 import (

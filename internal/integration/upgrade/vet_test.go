@@ -1,3 +1,5 @@
+//go:build servers
+
 package upgrade_test
 
 import (
@@ -34,8 +36,10 @@ func TestSQLCVetPassesOnALiveDatabase(t *testing.T) {
 	tools, err := filepath.Abs("../../../tools/go.mod")
 	w.must(err)
 	vet := func() (string, error) {
-		out, err := exec.CommandContext(t.Context(), "go", "tool", "-modfile="+tools, "sqlc", "vet",
-			"--file", config).CombinedOutput()
+		cmd := exec.CommandContext(t.Context(), "go", "tool", "-modfile="+tools, "sqlc", "vet",
+			"--file", config)
+		cmd.Env = append(cmd.Environ(), "GOWORK=off")
+		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
 	if out, err := vet(); err != nil {

@@ -1,3 +1,5 @@
+//go:build servers
+
 // These tests compare our signatures with the Standard Webhooks reference library.
 package webhook_test
 

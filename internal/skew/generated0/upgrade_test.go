@@ -1,3 +1,5 @@
+//go:build servers
+
 // The projects here come from commit 8041fb7b. That commit's code wrote the rows in dump.sql, whose
 // keys name their states. The project "stuck" is "prefixed" after generate of release 573e03c0.
 package generated0_test

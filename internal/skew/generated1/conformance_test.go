@@ -1,3 +1,5 @@
+//go:build servers
+
 package generated1_test
 
 import (

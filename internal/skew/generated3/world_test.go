@@ -1,3 +1,5 @@
+//go:build servers
+
 package generated3_test
 
 import (

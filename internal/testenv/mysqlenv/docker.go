@@ -23,14 +23,20 @@ func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 	s := &Server{Flavour: cfg.Flavour, admin: newAdmin("root")}
 	ctr, err := testcontainers.Run(ctx, image,
 		testcontainers.WithEnv(map[string]string{"MYSQL_ROOT_PASSWORD": s.admin.Passwd}),
-		testcontainers.WithExposedPorts(exposed),
+		testcontainers.WithExposedPorts(exposed), images.OnLoopback(ctx, exposed),
 		testcontainers.WithCmd(cfg.flags()...))
 	s.release = sync.OnceValue(func() error {
 		return testcontainers.TerminateContainer(ctr, testcontainers.StopTimeout(0))
 	})
 	if err == nil {
 		// The image's first server, which initialises the data, does not listen on TCP.
-		err = await(ctx, nil, func(ctx context.Context) error {
+		running, exited := context.WithCancel(ctx)
+		defer exited()
+		err = await(running, nil, func(ctx context.Context) error {
+			if state, err := ctr.State(ctx); err == nil && !state.Running {
+				exited()
+				return fmt.Errorf("the container exited:\n%s", images.Log(ctr))
+			}
 			host, hostErr := ctr.Host(ctx)
 			port, err := ctr.MappedPort(ctx, exposed)
 			if err = errors.Join(hostErr, err); err != nil {

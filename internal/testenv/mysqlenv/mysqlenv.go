@@ -2,11 +2,12 @@
 // started on first use, and a new database per call.
 //
 // It uses the server named by OUTBOXGEN_TEST_MARIADB_DSN or OUTBOXGEN_TEST_MYSQL_DSN, else a
-// container, else a private instance of the programs on this machine or in .testdeps. Without any,
-// a test is skipped, or fails if CI is set.
+// container, else a private instance of the programs on this machine or in .testdeps. Our own
+// tests try the container last. Without any server, a test is skipped, or fails if CI is set.
 package mysqlenv
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -16,8 +17,6 @@ import (
 	"sync"
 	"testing"
 	"time"
-
-	"github.com/outboxgen/outboxgen/internal/testenv/missing"
 )
 
 // Flavour is a kind of server.
@@ -29,6 +28,8 @@ const (
 	MySQL   Flavour = "MySQL"
 )
 
+const envFlavour = "OUTBOXGEN_TEST_MYSQL_FLAVOUR"
+
 // Flavours lists both flavours.
 var Flavours = []Flavour{MariaDB, MySQL}
 
@@ -37,7 +38,7 @@ var Flavours = []Flavour{MariaDB, MySQL}
 func Default() Flavour { return defaultFlavour() }
 
 var defaultFlavour = sync.OnceValue(func() Flavour {
-	if name := os.Getenv("OUTBOXGEN_TEST_MYSQL_FLAVOUR"); name != "" {
+	if name := os.Getenv(envFlavour); name != "" {
 		return Flavour(name)
 	}
 	for _, f := range Flavours {
@@ -75,6 +76,7 @@ var shared sync.Map // Flavour to func() (*Server, error)
 // Shared returns the test binary's server of a flavour. Tests must not stop or reconfigure it.
 func Shared(t testing.TB, f Flavour) *Server {
 	t.Helper()
+	use(t, f)
 	start, _ := shared.LoadOrStore(f, sync.OnceValues(func() (*Server, error) {
 		return Start(context.Background(), Config{Flavour: f})
 	}))
@@ -86,6 +88,7 @@ func Shared(t testing.TB, f Flavour) *Server {
 // Private starts a private instance, and stops it when the test ends.
 func Private(t testing.TB, cfg Config) *Server {
 	t.Helper()
+	use(t, cmp.Or(cfg.Flavour, Default()))
 	s, err := StartPrivate(t.Context(), cfg)
 	require(t, err)
 	s.disposable = true
@@ -128,9 +131,6 @@ func (d Database) Open(t testing.TB, params ...string) *sql.DB {
 func require(t testing.TB, err error) {
 	t.Helper()
 	ci := !slices.Contains([]string{"", "0", "false", "no"}, strings.ToLower(os.Getenv("CI")))
-	if errors.Is(err, ErrUnavailable) {
-		missing.Record("MySQL")
-	}
 	if errors.Is(err, ErrUnavailable) && !ci {
 		t.Skip(err)
 	}

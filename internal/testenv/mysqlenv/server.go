@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/go-sql-driver/mysql"
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 )
 
 const startTimeout = 3 * time.Minute
@@ -104,6 +105,11 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	provider := os.Getenv("OUTBOXGEN_TEST_PROVIDER")
 	if provider == "local" || provider == "testdeps" {
 		return StartPrivate(ctx, cfg)
+	}
+	if provider == "" && suite.Own() {
+		if s, err := StartPrivate(ctx, cfg); err == nil {
+			return s, nil
+		}
 	}
 	s, dockerErr := startContainer(ctx, cfg)
 	if dockerErr == nil || provider == "docker" {

@@ -17,7 +17,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/missing"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 )
 
@@ -58,7 +57,6 @@ func find(t testing.TB) (path string) {
 			return path
 		}
 	}
-	missing.Record("PgBouncer")
 	if ci := os.Getenv("CI"); ci != "" && ci != "0" && ci != "false" && ci != "no" {
 		t.Fatal("pgbouncer is not installed, and CI is set: install the package pgbouncer")
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"os/exec"
@@ -20,7 +19,6 @@ import (
 const (
 	defaultImage = "postgres:17-alpine"
 
-	probeTimeout = 5 * time.Second // a daemon that takes longer counts as one that does not answer
 	postgresPort = "5432/tcp"
 
 	attemptTimeout = 2 * time.Second // to connect to one address
@@ -49,7 +47,7 @@ func startDocker(ctx context.Context, cfg Config, name, version string) (*Server
 	password := rand.Text()
 	ctr, err := testcontainers.Run(ctx, image,
 		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": password}),
-		testcontainers.WithExposedPorts(postgresPort),
+		testcontainers.WithExposedPorts(postgresPort), images.OnLoopback(ctx, postgresPort),
 		testcontainers.WithCmd(append([]string{"postgres"}, commonSettings(cfg)...)...),
 	)
 	if err != nil {
@@ -77,13 +75,13 @@ func awaitContainer(
 			return &Server{Source: source, admin: admin, stop: stop}, nil
 		}
 		if state, stateErr := ctr.State(ctx); stateErr == nil && !state.Running {
-			return nil, errors.Join(fmt.Errorf("%s ended at once:\n%s", image, containerLog(ctr)),
+			return nil, errors.Join(fmt.Errorf("%s ended at once:\n%s", image, images.Log(ctr)),
 				dog.Release())
 		}
 		select {
 		case <-ctx.Done():
 			return nil, errors.Join(fmt.Errorf("%s does not answer: %w\n%s", image, err,
-				containerLog(ctr)), dog.Release())
+				images.Log(ctr)), dog.Release())
 		case <-time.After(pollInterval):
 		}
 	}
@@ -121,18 +119,6 @@ func connectContainer(
 		refusals = append(refusals, err)
 	}
 	return nil, "", errors.Join(refusals...)
-}
-
-func containerLog(ctr *testcontainers.DockerContainer) string {
-	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
-	defer cancel()
-	logs, err := ctr.Logs(ctx)
-	if err != nil {
-		return err.Error()
-	}
-	defer logs.Close()
-	text, _ := io.ReadAll(logs) // show what could be read
-	return string(text[max(0, len(text)-logTailBytes):])
 }
 
 // terminate removes a container, which may be nil, without waiting for its connections to be

@@ -3,8 +3,9 @@
 //
 // The server is the first of these that works: the one that OUTBOXGEN_TEST_POSTGRES_URL names, a
 // container, a private instance of the binaries on this machine, a private instance of what
-// scripts/testdeps.sh fetched. If none works, a test is skipped, or fails if CI is set. Nothing
-// outlives the test binary, however it ends.
+// scripts/testdeps.sh fetched. Our own tests try the container last, because it starts more slowly.
+// If none works, a test is skipped, or fails if CI is set. Nothing outlives the test binary,
+// however it ends.
 package postgresenv
 
 import (
@@ -18,7 +19,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/missing"
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 )
 
 // cleanupTimeout is the time limit of each step of cleaning up after a test.
@@ -86,9 +87,9 @@ func newCopy(t testing.TB, template string) Database {
 // [Start].
 func Shared(t testing.TB) *Server {
 	t.Helper()
+	suite.Needs(t, "PostgreSQL")
 	server, err := sharedServer()
 	if err != nil {
-		missing.Record("PostgreSQL")
 		giveUp(t, err, isCI(os.Getenv("CI")))
 	}
 	return server

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/testenv/missing"
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 )
 
 // StartPrivate starts a private instance that the test may kill, restart or replicate, even if
@@ -13,9 +13,9 @@ import (
 // the test is skipped, or fails if CI is set.
 func StartPrivate(t testing.TB, cfg Config) *Server {
 	t.Helper()
+	suite.Needs(t, "PostgreSQL")
 	server, err := startFirst(t.Context(), cfg, privateProviders(os.Getenv), false)
 	if err != nil {
-		missing.Record("postgres")
 		giveUp(t, err, isCI(os.Getenv("CI")))
 	}
 	t.Cleanup(func() { _ = server.Stop() })

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
 )
 
 // databasePrefix begins the name of every database that is created here, so that those which a
@@ -57,6 +58,9 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	candidates, required, err := chooseProviders(os.Getenv)
 	if err != nil {
 		return nil, err
+	}
+	if suite.Own() && candidates[0].name == "docker" {
+		candidates = append(candidates[1:], candidates[0])
 	}
 	return startFirst(ctx, cfg, candidates, required)
 }

@@ -55,3 +55,17 @@ func (tp *Template) prepare(ctx context.Context, db Database) error {
 	defer pool.Close()
 	return tp.Prepare(ctx, pool)
 }
+
+var templates sync.Map // from a script to its *Template
+
+// Migrated is like [New], but returns a copy of a database in which the script has run.
+func Migrated(t testing.TB, script string) Database {
+	t.Helper()
+	template, _ := templates.LoadOrStore(script, &Template{
+		Prepare: func(ctx context.Context, pool *pgxpool.Pool) error {
+			_, err := pool.Exec(ctx, script)
+			return err
+		},
+	})
+	return template.(*Template).New(t)
+}

@@ -11,8 +11,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/tempdir"
 )
 
-const logTailBytes = 2000
-
 // A workDir has all files of one private instance.
 type workDir struct {
 	*tempdir.Dir

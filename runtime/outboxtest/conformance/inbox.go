@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -62,7 +63,7 @@ func runInboxTests[Tx any](
 	t *testing.T, open func(t *testing.T) InboxHarness[Tx], tests map[string]func(*consuming[Tx]),
 ) {
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
+		tier.Run(t, name, func(t *testing.T) {
 			t.Parallel()
 			h := open(t)
 			test(&consuming[Tx]{world: &world{T: t, outbox: h.Outbox}, InboxHarness: h})

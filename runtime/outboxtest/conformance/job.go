@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -57,7 +58,7 @@ type jobTests map[string]func(*jobWorld)
 
 func (tests jobTests) run(t *testing.T, open func(*testing.T) JobHarness) {
 	for name, test := range tests {
-		t.Run(name, func(t *testing.T) {
+		tier.Run(t, name, func(t *testing.T) {
 			t.Parallel()
 			test(newJobWorld(t, open(t)))
 		})

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -140,7 +141,7 @@ func (w *world) once(messages []outbox.Message, n int) {
 }
 
 func testOrderPerKey(_ *testing.T, w *world) {
-	const keys, each = 50, 20
+	keys, each := 50, tier.Size(8, 20)
 	for n := range each {
 		var events []outbox.Event
 		for k := range keys {
@@ -172,7 +173,7 @@ func testOrderPerKey(_ *testing.T, w *world) {
 // does. The shards change hands since relays leave, and not since leases end, so that each event is
 // published once.
 func testManyRelays(_ *testing.T, w *world, relays int) {
-	const events = 10_000
+	events := tier.Size(2000, 10_000)
 	recording := &outboxtest.RecordingPublisher{}
 	var stops []func()
 	start := func(shards int) {
@@ -222,15 +223,16 @@ func testLateCommit(_ *testing.T, w *world) {
 	_, err := slow.Enqueue(w.Context(),
 		[]outbox.Event{outboxtest.Event{Entity: "late", N: 1}, outboxtest.Event{N: 2}})
 	w.must(err)
-	for i := range 200 { // for longer than the watermark waits for open transactions
+	rounds := tier.Size(40, 200)
+	for i := range rounds { // for longer than the watermark waits for open transactions
 		w.enqueue(outboxtest.Event{Entity: fmt.Sprint("early ", i%7), N: int64(i)},
 			outboxtest.Event{N: int64(i)})
 		w.wait(recording, 2*i+2)
-		sleepABit(w.Context(), 5*time.Millisecond)
+		sleepABit(w.Context(), 1200*time.Millisecond/time.Duration(rounds))
 	}
 	w.must(slow.Commit(w.Context()))
-	messages := w.wait(recording, 402)
-	w.once(messages, 402)
+	messages := w.wait(recording, 2*rounds+2)
+	w.once(messages, 2*rounds+2)
 	eventually.Equal(w, "everything is settled", func() int { return len(w.all()) }, 0)
 }
 
@@ -251,7 +253,7 @@ func testLateOrder(_ *testing.T, w *world) {
 	recording := &outboxtest.RecordingPublisher{}
 	w.run(w.Store, recording, config())
 	published := 0
-	for round := range 12 {
+	for round := 11; round >= 0; round -= tier.Size(5, 1) {
 		key := fmt.Sprint("contended ", round)
 		long := w.begin()
 		_, err := long.Enqueue(w.Context(), []outbox.Event{outboxtest.Event{Entity: key, N: 1}})
@@ -292,7 +294,7 @@ func testCommitStorm(_ *testing.T, w *world) {
 				w.must(tx.Commit(w.Context()))
 				committed.Add(1)
 			}
-			for n := range 150 {
+			for n := range tier.Size(50, 150) {
 				tx := w.begin()
 				_, err := tx.Enqueue(w.Context(),
 					[]outbox.Event{outboxtest.Event{Entity: fmt.Sprintf("%d/%d", p, n), N: 1}})

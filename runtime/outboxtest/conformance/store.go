@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/eventually"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -56,7 +57,7 @@ func runStoreTests(
 	t *testing.T, open func(t *testing.T) Harness, storeTests, relayTests map[string]storeTest,
 ) {
 	run := func(name string, test storeTest, inBatches bool) {
-		t.Run(name, func(t *testing.T) {
+		tier.Run(t, name, func(t *testing.T) {
 			t.Parallel()
 			h := open(t)
 			test(t, &world{T: t, Harness: h, outbox: h.Store, inBatches: inBatches})
@@ -64,6 +65,9 @@ func runStoreTests(
 	}
 	for name, test := range storeTests {
 		run(name, test, false)
+	}
+	if !tier.Servers() { // relays wait for real leases and timeouts
+		return
 	}
 	for name, test := range relayTests {
 		run(name, test, false)

@@ -1,6 +1,7 @@
 // Package apachekafka provides real Apache Kafka brokers for tests and benchmarks. It uses the
-// brokers named by OUTBOXGEN_TEST_KAFKA_BROKERS, else a container, else the jars fetched by
-// "scripts/testdeps.sh kafka". The brokers it starts listen on loopback and end with the process.
+// brokers named by OUTBOXGEN_TEST_KAFKA_BROKERS, else the jars fetched by
+// "scripts/testdeps.sh kafka", else a container. The brokers it starts listen on loopback and end
+// with the process.
 //
 // It is separate from kafkaenv so that users of kfake do not compile testcontainers.
 package apachekafka
@@ -115,14 +116,14 @@ func (c *Cluster) launch(ctx context.Context, cfg Config) error {
 	if cfg.Processes > 0 || provider == "local" || provider == "testdeps" {
 		return c.startProcesses(ctx, cfg)
 	}
+	if _, err := javaCommand("kafka", cfg); err == nil && provider != "docker" {
+		return c.startProcesses(ctx, cfg)
+	}
 	dockerErr := c.startContainer(ctx)
 	if dockerErr == nil || provider == "docker" {
 		return dockerErr
 	}
-	if err := c.startProcesses(ctx, cfg); err != nil {
-		return errors.Join(err, dockerErr)
-	}
-	return nil
+	return errors.Join(ErrUnavailable, dockerErr)
 }
 
 // Addresses returns each broker's host and port. They do not change on a restart.

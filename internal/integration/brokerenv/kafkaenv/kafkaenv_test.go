@@ -1,3 +1,5 @@
+//go:build servers
+
 package kafkaenv_test
 
 import (

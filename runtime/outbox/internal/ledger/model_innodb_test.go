@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage/autoinc"
 	"pgregory.net/rapid"
 )
@@ -13,7 +14,7 @@ import (
 // TestLedgerStalledInserts checks the watermark under InnoDB's rules: a seq is issued before its
 // row exists, for any length of time, and the relay cannot see other sessions.
 func TestLedgerStalledInserts(t *testing.T) {
-	setFlag(t, "rapid.checks", "100", "3000")
+	setFlag(t, "rapid.checks", "100", tier.Size("600", "3000"))
 	setFlag(t, "rapid.steps", "30", "80")
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel(t)

@@ -4,6 +4,7 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
 	"pgregory.net/rapid"
 )
@@ -13,7 +14,7 @@ import (
 // meet. Whatever happens, each committed event is published, only a crash publishes one twice, and
 // those of a key come in the order in which their transactions held its lock.
 func TestLedgerModel(t *testing.T) {
-	setFlag(t, "rapid.checks", "100", "5000")
+	setFlag(t, "rapid.checks", "100", tier.Size("1000", "5000"))
 	setFlag(t, "rapid.steps", "30", "120")
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel(t)
@@ -26,7 +27,7 @@ func TestLedgerModel(t *testing.T) {
 // commit in any order, and with replays. There is no order to keep then; nothing may be lost or
 // published twice all the same.
 func TestLedgerWithoutLocks(t *testing.T) {
-	setFlag(t, "rapid.checks", "100", "5000")
+	setFlag(t, "rapid.checks", "100", tier.Size("1000", "5000"))
 	setFlag(t, "rapid.steps", "30", "120")
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel(t)
@@ -57,7 +58,7 @@ func (m *model) actions() map[string]func(*rapid.T) {
 // TestLedgerLateCommits is the same where nothing fails and transactions are all that is slow: it
 // finds mistakes of the watermark faster.
 func TestLedgerLateCommits(t *testing.T) {
-	setFlag(t, "rapid.checks", "100", "10000")
+	setFlag(t, "rapid.checks", "100", tier.Size("2000", "10000"))
 	setFlag(t, "rapid.steps", "30", "60")
 	rapid.Check(t, func(t *rapid.T) {
 		m := newModel(t)

@@ -1,0 +1,11 @@
+//go:build servers
+
+package reconcile_test
+
+import (
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+)
+
+func TestMain(m *testing.M) { mysqlenv.RunOnBothFlavours(m) }

@@ -1,0 +1,45 @@
+package mysqlenv
+
+import (
+	"flag"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testenv/suite"
+)
+
+// onMariaDB has the names of the tests that have used MariaDB as its keys.
+var onMariaDB sync.Map
+
+// use notes that a test needs a server of the flavour.
+func use(t testing.TB, f Flavour) {
+	t.Helper()
+	if !suite.Own() {
+		return
+	}
+	suite.Needs(t, string(f))
+	t.Logf("the server is %s", f)
+	if f == MariaDB {
+		onMariaDB.Store(t.Name(), true)
+	}
+}
+
+// RunOnBothFlavours runs a package's tests, and then repeats on MySQL those that used MariaDB,
+// unless the environment names a flavour. Call it from TestMain.
+func RunOnBothFlavours(m *testing.M) {
+	code := m.Run()
+	var patterns []string
+	for name := range onMariaDB.Range {
+		quoted := regexp.QuoteMeta(name.(string))
+		patterns = append(patterns, "^"+strings.ReplaceAll(quoted, "/", "$/^")+"$")
+	}
+	if code != 0 || len(patterns) == 0 || os.Getenv(envFlavour) != "" {
+		return
+	}
+	defaultFlavour = func() Flavour { return MySQL }
+	_ = flag.Set("test.run", strings.Join(patterns, "|")) // any string is valid
+	m.Run()
+}
