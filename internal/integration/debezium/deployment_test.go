@@ -21,6 +21,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/tier"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -134,14 +135,14 @@ func (d *deployment) load(ctx context.Context) error {
 			return err
 		}
 		d.enqueued.Add(int64(len(batch)))
-		time.Sleep(200 * time.Millisecond) // sets the rate
+		time.Sleep(tier.Size[time.Duration](600, 200) * time.Millisecond) // sets the rate
 	}
 	return nil
 }
 
 // awaitLoad waits until more events are committed, and returns the total.
 func (d *deployment) awaitLoad() int {
-	target := d.enqueued.Load() + 50
+	target := d.enqueued.Load() + tier.Size[int64](20, 50)
 	eventually.True(d, "more events", func() bool { return d.enqueued.Load() >= target })
 	return int(target)
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/outboxgen/outboxgen/internal/tier"
 )
 
 var (
@@ -72,7 +74,7 @@ func TestFaults(t *testing.T) {
 // fault is something that goes wrong.
 type fault struct {
 	name  string
-	times int // in each deck
+	times int // in each deck; the short form halves it, rounding up
 	// do lets it happen, and returns to what. What is to mend itself does so in the background.
 	do func(random *rand.Rand) string
 }
@@ -84,6 +86,9 @@ func (w *world) wreak() {
 	w.Helper()
 	var deck []fault
 	for _, f := range slices.Concat(w.faults(), w.database.faults(w), w.broker.faults(w)) {
+		if *goal == 0 && !tier.Full() {
+			f.times = (f.times + 1) / 2
+		}
 		deck = append(deck, slices.Repeat([]fault{f}, f.times)...)
 	}
 	for n := uint64(0); n == 0 || w.progress() < *goal; n++ {

@@ -161,7 +161,7 @@ func (p *postgres) faults(w *world) []fault {
 	if p.plain {
 		return faults
 	}
-	faults = append(faults, fault{"migrate the tables", 2,
+	faults = append(faults, fault{"migrate the tables", 4, // even the short form goes both ways
 		func(*rand.Rand) string { return p.migrate(w) }},
 		fault{"deploy another release", 3,
 			func(random *rand.Rand) string { return p.deploy(w, random) }})

@@ -4,6 +4,7 @@ package upgrade_test
 
 import (
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -16,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
 	"github.com/outboxgen/outboxgen/gen/sqlc"
+	"github.com/outboxgen/outboxgen/internal/tier"
 )
 
 const (
@@ -164,12 +166,17 @@ func TestTheTablesAreTheSameInWhicheverOrderFeaturesCome(t *testing.T) {
 		}
 		w, want := newWorld(t), map[string]string{}
 		for _, order := range steps(all) {
+			// There are hundreds of states, so a usual run checks the last one and a fixed sample.
+			state := stateOf(order)
+			sampled := crc32.ChecksumIEEE([]byte(schema+state))%32 == 0
+			if !tier.Full() && !sampled && len(order) < len(all) {
+				continue
+			}
 			for _, m := range order {
 				up, err := m.Up(db, "a service", sql.Statement{})
 				w.must(err)
 				w.exec(string(up))
 			}
-			state := stateOf(order)
 			if want[state] == "" {
 				want[state] = w.tables()
 			}
