@@ -6,10 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/big"
 	"net/url"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -27,7 +27,7 @@ const (
 type subject struct {
 	text    string
 	uuid    *uuid.UUID // nil unless text is one
-	integer *int64     // likewise
+	integer *big.Int   // likewise
 	// spellings are the forms in which the id can occur in a row, in lower case.
 	spellings [][]byte
 	types     map[typeKey][]*erasestore.Type
@@ -46,8 +46,8 @@ func newSubject(text string, types []erasestore.Type) (*subject, error) {
 		s.uuid = &id
 		spellings = append(spellings, id.String(), string(id[:]), hex.EncodeToString(id[:]))
 	}
-	if n, err := strconv.ParseInt(text, 10, 64); err == nil {
-		s.integer, spellings = &n, append(spellings, strconv.FormatInt(n, 10))
+	if n, ok := new(big.Int).SetString(text, 10); ok && (n.IsInt64() || n.IsUint64()) {
+		s.integer, spellings = n, append(spellings, n.String())
 	}
 	for _, spelling := range slices.Compact(spellings) {
 		s.spellings = append(s.spellings, lower([]byte(spelling)))
@@ -81,7 +81,9 @@ func (s *subject) fits(kind string) bool {
 	case "uuid":
 		return s.uuid != nil
 	case "int32", "int64":
-		return s.integer != nil
+		return s.integer != nil && s.integer.IsInt64()
+	case "uint32", "uint64":
+		return s.integer != nil && s.integer.IsUint64()
 	}
 	return true
 }
@@ -188,19 +190,27 @@ func (s *subject) compare(value json.RawMessage, kind string) (equal, readable b
 			id, err := uuid.Parse(*text)
 			return err == nil && s.uuid != nil && id == *s.uuid, err == nil
 		}
-	case "int32", "int64":
+	case "int32", "int64", "uint32", "uint64":
 		if isText { // encode: string
 			value = json.RawMessage(*text)
 		}
-		var number struct { // package payload accepts other spellings, such as 7.0
-			N int64 `json:"n"`
+		if n, ok := readInteger[int64](value); ok {
+			return s.fits("int64") && n == s.integer.Int64(), true
 		}
-		if json.Valid(value) &&
-			payload.Unmarshal(fmt.Appendf(nil, `{"n":%s}`, value), &number) == nil {
-			return s.integer != nil && number.N == *s.integer, true
+		if n, ok := readInteger[uint64](value); ok {
+			return s.fits("uint64") && n == s.integer.Uint64(), true
 		}
 	}
 	return false, false
+}
+
+// readInteger decodes a number as consumers do, so it accepts other spellings, such as 7.0.
+func readInteger[T int64 | uint64](value json.RawMessage) (T, bool) {
+	var number struct {
+		N T `json:"n"`
+	}
+	err := payload.Unmarshal(fmt.Appendf(nil, `{"n":%s}`, value), &number)
+	return number.N, err == nil && json.Valid(value)
 }
 
 // occursIn reports whether the id occurs in a row's payload, key, headers or original bytes.

@@ -14,6 +14,7 @@ const id = "0198c1de-aaaa-7bbb-8ccc-00000000000f"
 var types = []erasestore.Type{
 	{Name: "uuid@1", Subject: []string{"who", "id"}, Kind: "uuid", Personal: true},
 	{Name: "integer@1", Subject: []string{"id"}, Kind: "int64", Personal: true},
+	{Name: "unsigned@1", Subject: []string{"id"}, Kind: "uint64", Personal: true},
 	{Name: "string@1", Subject: []string{"id"}, Kind: "string", Personal: true},
 	{Name: "without@1", Personal: true},
 	{Name: "public@1"},
@@ -48,6 +49,9 @@ func TestSubjectsCompareByType(t *testing.T) {
 		{"7", "integer", `{"id":"7"}`, person},
 		{"7", "integer", `{"id":17,"quantity":7}`, someoneElse},
 		{"9007199254740993", "integer", `{"id":9007199254740992}`, someoneElse},
+		{"18446744073709551615", "unsigned", `{"id":18446744073709551615}`, person},
+		{"18446744073709551615", "integer", `{"id":-1}`, someoneElse},
+		{"7", "unsigned", `{"id":7}`, person},
 		{"0", "integer", `{"id":null}`, unknown},
 		{"7", "without", `{"id":17}`, unknown},
 		{"007", "string", `{"id":"7"}`, someoneElse},

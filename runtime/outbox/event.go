@@ -26,6 +26,10 @@ const SupportsGenerated4 = true
 // wake-ups.
 const SupportsGenerated5 = true
 
+// SupportsGenerated6 marks support for unsigned integers, custom types without methods, and stores
+// that report their generation.
+const SupportsGenerated6 = true
+
 // Ordering specifies the order in which events with the same key are published.
 type Ordering uint8
 

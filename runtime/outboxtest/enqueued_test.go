@@ -9,6 +9,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
 // paid is an event with personal data and a time.
@@ -147,5 +148,33 @@ func TestWhatWasCommittedIsPublished(t *testing.T) {
 	got := failureOf(t, func(t testing.TB) { RequirePublished(t, store, Event{Entity: "a"}) })
 	if !strings.Contains(got, "published events differ") {
 		t.Errorf("got %q", got)
+	}
+}
+
+// shipped has a key, a constant and a constraint, as generated events do.
+type shipped struct {
+	_  int64     `name:"schema" const:"2"`
+	ID string    `json:"id"`
+	At time.Time `json:"at"`
+	To string    `json:"to"`
+}
+
+func (shipped) EventType() outbox.EventType {
+	return outbox.EventType{Name: "a.shipped", Version: 1, Topic: "a", Ordering: outbox.OrderingKey}
+}
+func (e shipped) EventKey() string { return e.ID }
+func (e shipped) Validate() error  { return payload.Length("id", &e.ID, 1, -1) }
+
+func TestIgnoredFieldsNeedNoValue(t *testing.T) {
+	t.Parallel()
+	store := NewMemStore(4)
+	tx := store.Begin()
+	enqueue(t, tx, shipped{ID: "a", At: time.Now(), To: "York"})
+	RequireEnqueued(t, store, tx, Ignoring(shipped{To: "York"}, "id", "at"))
+	got := failureOf(t, func(t testing.TB) {
+		RequireEnqueued(t, store, tx, Ignoring(&shipped{To: "Hull"}, "id", "at"))
+	})
+	if !strings.Contains(got, "Hull") {
+		t.Errorf("got %q, want a difference in the compared field", got)
 	}
 }

@@ -3,7 +3,9 @@ package outboxtest
 import (
 	"bytes"
 	"encoding/json"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -12,13 +14,45 @@ import (
 )
 
 // Ignoring wraps e so that RequireEnqueued and RequirePublished ignore the given fields, such as a
-// generated time or id. Use the field names from the catalogue. The ignored fields of e must still
-// be valid.
+// generated time or id. Use the fields' JSON names. The ignored fields of e need no value.
 func Ignoring(e outbox.Event, fields ...string) outbox.Event { return ignoring{e, fields} }
 
 type ignoring struct {
 	outbox.Event
 	fields []string
+}
+
+// message returns a message with the event's type and the fields that are compared. It copies those
+// fields to a new struct, because the event's own type would validate the ignored fields too.
+func (i ignoring) message(t testing.TB) outbox.Message {
+	t.Helper()
+	event := reflect.Indirect(reflect.ValueOf(i.Event))
+	var kept []reflect.StructField
+	for n := range event.NumField() {
+		f := event.Type().Field(n)
+		if _, isConstant := f.Tag.Lookup("const"); isConstant {
+			f.Name = "Constant_" + strconv.Itoa(n) // Generated code leaves the name blank.
+		} else if !f.IsExported() {
+			continue
+		}
+		f = reflect.StructField{Name: f.Name, Type: f.Type, Tag: f.Tag}
+		names := payload.Names(reflect.New(reflect.StructOf([]reflect.StructField{f})).Interface())
+		if len(names) == 0 || !slices.Contains(i.fields, names[0]) {
+			kept = append(kept, f)
+		}
+	}
+	compared := reflect.New(reflect.StructOf(kept)).Elem()
+	for n, f := range kept {
+		if value := event.FieldByName(f.Name); value.IsValid() {
+			compared.Field(n).Set(value)
+		}
+	}
+	data, err := payload.Marshal(compared.Interface())
+	if err != nil {
+		t.Fatalf("outboxtest: invalid event: %s: %v", i.EventType(), err)
+	}
+	eventType := i.EventType()
+	return outbox.Message{Type: eventType.Name, Version: int32(eventType.Version), Payload: data}
 }
 
 // expectation is what a test expects of a list of messages.
@@ -46,6 +80,8 @@ func expect(t testing.TB, events []outbox.Event) expectation {
 				}
 			}
 			e.ignored[name] = append(e.ignored[name], i.fields...)
+			e.want = append(e.want, i.message(t))
+			continue
 		}
 		e.want = append(e.want, *Message(t, event))
 	}

@@ -295,6 +295,8 @@ var basicTypes = map[reflect.Kind]reflect.Type{
 	reflect.String:  reflect.TypeFor[string](),
 	reflect.Int32:   reflect.TypeFor[int32](),
 	reflect.Int64:   reflect.TypeFor[int64](),
+	reflect.Uint32:  reflect.TypeFor[uint32](),
+	reflect.Uint64:  reflect.TypeFor[uint64](),
 	reflect.Float64: reflect.TypeFor[float64](),
 }
 

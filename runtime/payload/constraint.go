@@ -57,8 +57,13 @@ func Pattern[S ~string](field string, v *S, re *regexp.Regexp) error {
 	return &Error{Path: field, Problem: "does not match " + re.String()}
 }
 
+// number is the set of Go types that can hold a catalogue's numbers.
+type number interface {
+	~int | ~int32 | ~int64 | ~uint | ~uint32 | ~uint64 | ~float64
+}
+
 // AtLeast checks that *v >= minimum.
-func AtLeast[N ~int32 | ~int64 | ~float64](field string, v *N, minimum N) error {
+func AtLeast[N number](field string, v *N, minimum N) error {
 	if v == nil || *v >= minimum {
 		return nil
 	}
@@ -66,7 +71,7 @@ func AtLeast[N ~int32 | ~int64 | ~float64](field string, v *N, minimum N) error 
 }
 
 // AtMost checks that *v <= maximum.
-func AtMost[N ~int32 | ~int64 | ~float64](field string, v *N, maximum N) error {
+func AtMost[N number](field string, v *N, maximum N) error {
 	if v == nil || *v <= maximum {
 		return nil
 	}
@@ -75,16 +80,16 @@ func AtMost[N ~int32 | ~int64 | ~float64](field string, v *N, maximum N) error {
 
 // MultipleOf checks that *v divided by n is a whole number. Fractions are compared in
 // decimal: 0.3 is a multiple of 0.1.
-func MultipleOf[N ~int32 | ~int64 | ~float64](field string, v *N, n N) error {
+func MultipleOf[N number](field string, v *N, n N) error {
 	if v == nil || isMultiple(*v, n) {
 		return nil
 	}
 	return &Error{Path: field, Problem: fmt.Sprintf("not a multiple of %v", n)}
 }
 
-func isMultiple[N ~int32 | ~int64 | ~float64](v, n N) bool {
+func isMultiple[N number](v, n N) bool {
 	if half := N(1) / 2; half == 0 {
-		return int64(v)%int64(n) == 0
+		return v/n*n == v
 	}
 	if !finite(float64(v)) || !finite(float64(n)) {
 		return false

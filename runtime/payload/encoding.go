@@ -13,11 +13,11 @@ var epochDigits = map[string]int{
 	"unix_seconds": 0, "unix_millis": 3, "unix_micros": 6, "unix_nanos": 9,
 }
 
-// fieldCodec returns the codec of a field with the catalogue keys encode or json.allow_zero, which
-// apply to the scalars inside any pointers, lists and maps.
-func fieldCodec(t reflect.Type, encoding string, allowZero bool) codec {
+// fieldCodec returns the codec of a field whose tags affect the scalars inside any pointers, lists
+// and maps. The function scalar returns the codec of those scalars.
+func fieldCodec(t reflect.Type, scalar elements) codec {
 	of := func(t reflect.Type) elements {
-		c := fieldCodec(t.Elem(), encoding, allowZero)
+		c := fieldCodec(t.Elem(), scalar)
 		return func(reflect.Type) codec { return c }
 	}
 	switch _, isScalar := scalars[t]; {
@@ -31,10 +31,28 @@ func fieldCodec(t reflect.Type, encoding string, allowZero bool) codec {
 	case t.Kind() == reflect.Map:
 		return of(t).entries()
 	}
-	if allowZero {
-		return encoded(withZero(codecOf(t)), encoding)
+	return scalar(t)
+}
+
+// taggedCodec returns the codec of a struct's field, with the options in the field's tags.
+func taggedCodec(owner reflect.Type, f reflect.StructField, name string) codec {
+	encoding, allowZero := f.Tag.Get("encode"), f.Tag.Get("zero") != ""
+	if _, options, _ := strings.Cut(f.Tag.Get("json"), ","); hasOption(options, "string") {
+		encoding = "string"
 	}
-	return encoded(codecOf(t), encoding)
+	if encoding == "" && !allowZero && !holdsParsedType(f.Type) {
+		return codecOf(f.Type)
+	}
+	return fieldCodec(f.Type, func(t reflect.Type) codec {
+		c := codecOf(t)
+		if allowZero {
+			c = withZero(c)
+		}
+		if parsedTypes[t] {
+			c = readingBack(c, f.Tag.Get("strict") != "", owner, name)
+		}
+		return encoded(c, encoding)
+	})
 }
 
 func encoded(c codec, encoding string) codec {

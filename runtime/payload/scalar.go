@@ -22,6 +22,10 @@ var scalars = map[reflect.Type]codec{
 	reflect.TypeFor[bool]():  plain("true or false", nil, strconv.AppendBool, same[bool]),
 	reflect.TypeFor[int32](): plain("a 32-bit integer", nil, appendInt[int32], parseInt[int32]),
 	reflect.TypeFor[int64](): plain("a 64-bit integer", nil, appendInt[int64], parseInt[int64]),
+	reflect.TypeFor[uint32](): plain("an unsigned 32-bit integer", nil, appendUint[uint32],
+		parseUint[uint32]),
+	reflect.TypeFor[uint64](): plain("an unsigned 64-bit integer", nil, appendUint[uint64],
+		parseUint[uint64]),
 	reflect.TypeFor[float64](): plain("a finite 64-bit number", finite, appendFloat,
 		json.Number.Float64),
 	reflect.TypeFor[json.Number](): plain("a number", nil, appendText[json.Number],
@@ -131,6 +135,19 @@ func appendInt[T int32 | int64](b []byte, x T) []byte { return strconv.AppendInt
 
 func parseInt[T int32 | int64](number json.Number) (T, error) {
 	n, err := parseWhole(string(number), reflect.TypeFor[T]().Bits())
+	return T(n), err
+}
+
+func appendUint[T uint32 | uint64](b []byte, x T) []byte {
+	return strconv.AppendUint(b, uint64(x), 10)
+}
+
+func parseUint[T uint32 | uint64](number json.Number) (T, error) {
+	text := withoutFraction(string(number))
+	if text == "-0" {
+		return 0, nil
+	}
+	n, err := strconv.ParseUint(text, 10, reflect.TypeFor[T]().Bits())
 	return T(n), err
 }
 

@@ -35,13 +35,18 @@ func positional(number string, shift int) string {
 
 // parseWhole parses a JSON number whose value is an integer, such as 5, 5.0 or 5e2.
 func parseWhole(number string, bits int) (int64, error) {
+	return strconv.ParseInt(withoutFraction(number), 10, bits)
+}
+
+// withoutFraction spells an integer with digits alone. It returns other numbers unchanged.
+func withoutFraction(number string) string {
 	if strings.ContainsAny(number, ".eE") {
 		integer, fraction, _ := strings.Cut(positional(number, 0), ".")
 		if strings.Trim(fraction, "0") == "" {
 			number = integer
 		}
 	}
-	return strconv.ParseInt(number, 10, bits)
+	return number
 }
 
 // decodeDecimal reads a string, or a number without rounding it.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 )
@@ -30,7 +29,8 @@ var fields sync.Map // reflect.Type → []*field
 // default what an absent member is read as, and const the value of a member that has no other, so
 // that the field in Go is blank; both are texts without quotes. The field with the tag rest is a
 // map of all other members, and one with the tag whole stands for its struct. The tag encode has
-// the value of that catalogue key, and zero allows the zero time and UUID.
+// the value of that catalogue key, and zero allows the zero time and UUID. The tag strict refuses
+// the values of a custom type that the type cannot read.
 func fieldsOf(t reflect.Type) []*field {
 	if known, ok := fields.Load(t); ok {
 		return known.([]*field)
@@ -47,16 +47,10 @@ func fieldsOf(t reflect.Type) []*field {
 		member := &field{
 			index: i, name: cmp.Or(f.Tag.Get("name"), tag, f.Name),
 			optional: hasOption(options, "omitempty"), nullable: isNullable(f.Type), rest: isRest,
-			whole: f.Tag.Get("whole") != "", constant: isConstant, codec: codecOf(f.Type),
+			whole: f.Tag.Get("whole") != "", constant: isConstant,
 		}
 		member.quoted = string(appendQuoted(nil, member.name)) + ":"
-		encoding, allowZero := f.Tag.Get("encode"), f.Tag.Get("zero") != ""
-		if hasOption(options, "string") {
-			encoding = "string"
-		}
-		if encoding != "" || allowZero {
-			member.codec = fieldCodec(f.Type, encoding, allowZero)
-		}
+		member.codec = taggedCodec(t, f, member.name)
 		if text, ok := f.Tag.Lookup("default"); ok {
 			member.fallback, _ = valueOf(f.Type, text)
 		}
@@ -75,15 +69,14 @@ func hasOption(options, name string) bool {
 
 // valueOf returns the value of a type that a tag has as text.
 func valueOf(t reflect.Type, text string) (reflect.Value, error) {
-	n := stringNode(text)
-	switch t.Kind() {
-	case reflect.Int32, reflect.Int64, reflect.Float64:
+	c, n, v := codecOf(t), stringNode(text), reflect.New(t).Elem()
+	err := c.decode(n, v)
+	// The kind alone does not tell the JSON type, because a custom integer may be written as text.
+	if err != nil && (v.CanInt() || v.CanUint() || v.CanFloat() || t.Kind() == reflect.Bool) {
 		n.text = text
-	case reflect.Bool:
-		n.text = strconv.FormatBool(text == "true")
+		err = c.decode(n, v)
 	}
-	v := reflect.New(t).Elem()
-	return v, codecOf(t).decode(n, v)
+	return v, err
 }
 
 // constantCodec returns the codec of a member that always has the same value. It does not touch the

@@ -2,49 +2,110 @@ package payload
 
 import (
 	"encoding"
+	"log/slog"
 	"reflect"
+	"strings"
+	"sync/atomic"
 )
 
-// RegisterText registers T, a custom type under go.types, with Marshal and Unmarshal. They use its
-// MarshalText and UnmarshalText methods, and check that the text is a valid As: a string, Decimal,
-// uuid.UUID, time.Time, Date or time.Duration. It must be called during initialisation, and returns
-// a value so that generated code can call it in a variable declaration.
+// RegisterText is like [Register] for a type with MarshalText and UnmarshalText methods.
 func RegisterText[T, As any, P interface {
 	*T
 	encoding.TextMarshaler
 	encoding.TextUnmarshaler
 }]() struct{} {
-	as := codecOf(reflect.TypeFor[As]())
+	return Register[T, As]()
+}
+
+// textCodec returns the codec of a custom type whose text is a value of a built-in scalar.
+func textCodec(scalar reflect.Type) codec {
+	as := codecOf(scalar)
 	encode := func(b []byte, v reflect.Value, depth int) ([]byte, error) {
-		text, err := v.Addr().Interface().(P).MarshalText()
+		text, err := marshalText(v)
 		if err != nil {
 			return encodeInvalid(b, v, depth) // The error may quote the value.
 		}
-		x := reflect.New(reflect.TypeFor[As]()).Elem()
-		if err := as.decode(stringNode(string(text)), x); err != nil {
+		x := reflect.New(scalar).Elem()
+		if err := as.decode(stringNode(text), x); err != nil {
 			return nil, err
 		}
 		return as.encode(b, x, depth)
 	}
 	decode := func(n node, v reflect.Value) error {
-		x, target := reflect.New(reflect.TypeFor[As]()).Elem(), v.Addr().Interface().(P)
+		x := reflect.New(scalar).Elem()
 		if err := as.decode(n, x); err != nil {
 			return err
 		}
-		if text, ok := n.unquote(); ok && target.UnmarshalText([]byte(text)) == nil {
+		if text, ok := n.unquote(); ok && unmarshalText(v, text) == nil {
 			return nil
 		}
-		// T may know only the spelling that Marshal writes.
+		// The type may know only the spelling that Marshal writes.
 		v.SetZero()
 		usual, err := as.encode(nil, x, 0)
 		text, _ := node{text: string(usual)}.unquote()
-		if err != nil || target.UnmarshalText([]byte(text)) != nil {
+		if err != nil || unmarshalText(v, text) != nil {
 			return decodeInvalid(n, v)
 		}
 		return nil
 	}
-	scalars[reflect.TypeFor[T]()] = codec{encode, decode}
-	return struct{}{}
+	return codec{encode, decode}
+}
+
+// marshalText returns the text of v, which has a MarshalText method or else is a string.
+func marshalText(v reflect.Value) (string, error) {
+	if m, ok := v.Addr().Interface().(encoding.TextMarshaler); ok {
+		text, err := m.MarshalText()
+		return string(text), err
+	}
+	return v.String(), validate(v)
+}
+
+// unmarshalText sets v, which has an UnmarshalText method or else is a string.
+func unmarshalText(v reflect.Value, text string) error {
+	if u, ok := v.Addr().Interface().(encoding.TextUnmarshaler); ok {
+		return u.UnmarshalText([]byte(text))
+	}
+	v.SetString(strings.Clone(text))
+	return validate(v)
+}
+
+// parsedTypes holds the custom types that are read with UnmarshalText, which can refuse a value.
+var parsedTypes = map[reflect.Type]bool{}
+
+// holdsParsedType reports whether t is in parsedTypes, or is a pointer, list or map of such a type.
+func holdsParsedType(t reflect.Type) bool {
+	switch kind := t.Kind(); {
+	case parsedTypes[t]:
+		return true
+	case kind == reflect.Struct && isNullable(reflect.PointerTo(t)):
+		return holdsParsedType(t.Field(0).Type)
+	case kind == reflect.Pointer, kind == reflect.Slice, kind == reflect.Map:
+		return t.Name() == "" && holdsParsedType(t.Elem()) // A named type can contain itself.
+	}
+	return false
+}
+
+// readingBack returns a codec that decodes each value that it writes, because a consumer would park
+// an event that it cannot decode. Unless strict is set, the codec still writes such a value, and
+// logs one warning for the field.
+func readingBack(c codec, strict bool, owner reflect.Type, field string) codec {
+	var warned atomic.Bool
+	encode := func(b []byte, v reflect.Value, depth int) ([]byte, error) {
+		out, err := c.encode(b, v, depth)
+		if err != nil || warned.Load() {
+			return out, err
+		}
+		err = c.decode(node{text: string(out[len(b):])}, reflect.New(v.Type()).Elem())
+		if err == nil || strict {
+			return out, err
+		}
+		warned.Store(true)
+		slog.Warn("payload: a field has a value that its UnmarshalText method refuses, so "+
+			"readers will fail; set go.strict_types in the catalogue to refuse such values",
+			"type", owner.String(), "field", field)
+		return out, nil
+	}
+	return codec{encode, c.decode}
 }
 
 // Text returns the text form of v, for an event key. It returns "" if v is invalid, which

@@ -70,3 +70,23 @@ func adapt(s Schema, record string, event *shape.Payload) Schema {
 	adapted, _ := Adapt(s, nil, record, event)
 	return adapted
 }
+
+func TestUint64IsADecimalInAvro(t *testing.T) {
+	const whole = `{"type":"bytes","logicalType":"decimal","precision":20,"scale":0}`
+	s := parseAvro(t, `{"type":"record","name":"R","fields":[{"name":"a","type":`+whole+`},`+
+		`{"name":"b","type":{"type":"array","items":["null",`+whole+`]}}]}`)
+	element := &shape.Type{Kind: shape.Nullable, Elem: unsignedShape(64)}
+	event := &shape.Payload{Root: &shape.Type{Kind: shape.Struct, Fields: []shape.Field{
+		{Name: "a", Type: unsignedShape(64)},
+		{Name: "b", Type: &shape.Type{Kind: shape.List, Elem: element}},
+	}}}
+	record, err := s.Record("")
+	check(t, err)
+	if got := Compare(event, record); len(got) > 0 {
+		t.Errorf("got the differences %v, want none", got)
+	}
+	const value = `{"a":18446744073709551615,"b":[0,null,9223372036854775808]}`
+	body, err := encode(t, s, "", value)
+	check(t, err)
+	wantDecoded(t, adapt(s, "", event), body, value)
+}

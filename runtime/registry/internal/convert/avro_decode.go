@@ -145,6 +145,8 @@ func (d *avroDecoder) scalar(t *avroType) error {
 		d.name(uuid.UUID(data).String())
 	case t.shape.Kind == shape.Decimal:
 		return d.decimal(data, t.scale)
+	case t.shape.Kind == shape.Integer:
+		return d.wholeDecimal(data)
 	default:
 		return d.bytes(data)
 	}

@@ -3,6 +3,7 @@ package convert
 import (
 	"cmp"
 	"errors"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -190,6 +191,11 @@ func (t *avroType) addAlternatives(n *avro.SchemaNode) {
 		all = []*shape.Type{{Kind: shape.Timestamp}, {Kind: shape.Zoneless}}
 	case t.kind == "int" && name == "io.debezium.time.Date":
 		all = []*shape.Type{{Kind: shape.Date}}
+	}
+	if t.shape.Kind == shape.Decimal && t.scale == 0 { // Avro has no other type for a uint64.
+		most, _ := new(big.Int).SetString(strings.Repeat("9", min(t.precision, maxDigits)), 10)
+		all = append(all,
+			&shape.Type{Kind: shape.Integer, Min: new(big.Int).Neg(most), Max: most, Quoted: true})
 	}
 	t.shape.Alternatives = all
 }

@@ -162,6 +162,9 @@ func (c comparison) scalars(ours, theirs *shape.Type) (all differences) {
 	case ours.Kind == shape.Decimal && form(theirs) == "number" && c.reading:
 	case ours.Kind == shape.Decimal && theirs.Kind == shape.Integer && theirs.Quoted:
 		all.add(false, "", "must be an integer from %s", limits(theirs))
+	case ours.Kind == shape.Integer && theirs.Kind == shape.Decimal &&
+		alternative(theirs, ours) != nil:
+		return c.scalars(ours, alternative(theirs, ours))
 	case ours.Quoted && theirs.Kind == shape.Integer && !theirs.Quoted && !c.reading:
 		all.add(true, "", "is a string in the catalogue, but a number in the schema")
 	case from.Kind == shape.Integer && to.Kind == shape.Float && !ours.Quoted,

@@ -150,3 +150,13 @@ func (o *output) decimal(data []byte, scale int) error {
 	o.name(sign + digits)
 	return nil
 }
+
+// wholeDecimal writes a two's complement integer as a JSON number.
+func (o *output) wholeDecimal(data []byte) error {
+	start := len(o.json)
+	if err := o.decimal(data, 0); err != nil {
+		return err
+	}
+	o.json = append(o.json[:start], o.json[start+1:len(o.json)-1]...) // without the quotes
+	return nil
+}

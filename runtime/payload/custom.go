@@ -1,0 +1,133 @@
+package payload
+
+import (
+	"encoding"
+	"fmt"
+	"reflect"
+)
+
+// Register makes Marshal and Unmarshal treat T, a custom type under go.types, as the built-in
+// scalar As. If As is a string in JSON, they use T's MarshalText and UnmarshalText methods. A type
+// without these methods must have the underlying type of As or be a string, and is checked by its
+// Validate method if it has one. An int or uint can stand for an integer of either size.
+//
+// Register panics if T cannot stand for As. It must be called during initialisation, and returns a
+// value so that generated code can call it in a variable declaration.
+func Register[T, As any]() struct{} {
+	t, as := reflect.TypeFor[T](), reflect.TypeFor[As]()
+	_, writes := any(new(T)).(encoding.TextMarshaler)
+	_, reads := any(new(T)).(encoding.TextUnmarshaler)
+	isText := as.Kind() == reflect.String || basicTypes[as.Kind()] != as
+	fits := t.Kind() == as.Kind() && t.ConvertibleTo(as)
+	switch {
+	case !isText && fits: // codecOf treats T like a named scalar.
+		return struct{}{}
+	case !isText && (t.Kind() == reflect.Int && reflect.Zero(as).CanInt() ||
+		t.Kind() == reflect.Uint && reflect.Zero(as).CanUint()):
+		scalars[t] = convertingCodec(as)
+		return struct{}{}
+	case isText && writes && reads, isText && !writes && t.Kind() == reflect.String:
+		scalars[t] = textCodec(as)
+	case fits && !writes && reads:
+		scalars[t] = codec{convertingCodec(as).encode, textCodec(as).decode}
+	case fits && !writes:
+		scalars[t] = convertingCodec(as)
+	default:
+		panic(fmt.Sprintf("payload: the custom type %s cannot stand for %s: give it both "+
+			"MarshalText and UnmarshalText, or that underlying type and neither method", t, as))
+	}
+	// A catalogue can name a built-in type as its own replacement, which reads all that it writes.
+	parsedTypes[t] = reads && t != as
+	return struct{}{}
+}
+
+// convertingCodec returns the codec of a custom type that Go can convert to a built-in scalar.
+func convertingCodec(scalar reflect.Type) codec {
+	as := codecOf(scalar)
+	encode := func(b []byte, v reflect.Value, depth int) ([]byte, error) {
+		x := reflect.New(scalar).Elem()
+		if err := convert(x, v); err != nil {
+			return nil, err
+		}
+		if err := validate(v); err != nil {
+			return nil, err
+		}
+		return as.encode(b, x, depth)
+	}
+	decode := func(n node, v reflect.Value) error {
+		x := reflect.New(scalar).Elem()
+		if err := as.decode(n, x); err != nil {
+			return err
+		}
+		if err := convert(v, x); err != nil {
+			return err
+		}
+		return validate(v)
+	}
+	return codec{encode, decode}
+}
+
+func convert(to, from reflect.Value) error {
+	if to.CanInt() && to.OverflowInt(from.Int()) || to.CanUint() && to.OverflowUint(from.Uint()) {
+		return problem("outside the range of " + to.Type().String())
+	}
+	to.Set(from.Convert(to.Type()))
+	return nil
+}
+
+// Key is like [Text] for any registered type that is a string in JSON.
+func Key[T any](v *T) string {
+	if m, ok := any(v).(encoding.TextMarshaler); ok {
+		return Text(m)
+	}
+	data, err := withZero(codecOf(reflect.TypeFor[T]())).encode(nil, reflect.ValueOf(v).Elem(), 0)
+	if err != nil {
+		return ""
+	}
+	text, _ := node{text: string(data)}.unquote()
+	return text
+}
+
+// Each applies the catalogue's constraints to a field of a custom type. It calls check with each
+// value in *v, which may be a pointer, list or map, after converting the value to the scalar As.
+func Each[T, As any](field string, v *T, check func(As) error) error {
+	data, err := codecOf(reflect.TypeFor[T]()).encode(nil, reflect.ValueOf(v).Elem(), 0)
+	var n node
+	if err == nil {
+		n, err = parse(data)
+	}
+	if err == nil {
+		err = checkScalars(n, check)
+	}
+	if err != nil {
+		return asError(within(field, err))
+	}
+	return nil
+}
+
+func checkScalars[As any](n node, check func(As) error) error {
+	switch n.kind() {
+	case kindNull:
+	case kindList:
+		i := 0
+		for element := range n.children {
+			if err := checkScalars(element, check); err != nil {
+				return within(fmt.Sprintf("[%d]", i), err)
+			}
+			i++
+		}
+	case kindObject:
+		for _, value := range n.members {
+			if err := checkScalars(value, check); err != nil {
+				return within("[*]", err)
+			}
+		}
+	default:
+		var x As
+		if err := codecOf(reflect.TypeFor[As]()).decode(n, reflect.ValueOf(&x).Elem()); err != nil {
+			return err
+		}
+		return check(x)
+	}
+	return nil
+}
