@@ -22,6 +22,14 @@ func (g *generator) checkEvents() error {
 			return err
 		}
 	}
+	if dir := g.catalogue.Go.Payloads; dir != "" {
+		err := g.checkBeside(dir, path.Base(dir), func(string) string {
+			return "choose another go.payloads, or name this file's package after its directory"
+		})
+		if err != nil {
+			return err
+		}
+	}
 	return g.checkBeside(g.catalogue.Go.Dir, g.catalogue.Go.Package, func(name string) string {
 		if name == "main" {
 			return "choose a separate go.dir: a command cannot be imported"

@@ -41,6 +41,9 @@ type Input struct {
 	Update []string
 	// ImportPath returns the import path of the package in a directory relative to Dir.
 	ImportPath func(dir string) (string, error)
+	// Package returns the directory of a Go package, for checking custom types, or nil if the
+	// package is not nearby. It may be nil.
+	Package func(importPath string) fs.FS
 	// Neighbours returns the other catalogues that may write into an output directory.
 	Neighbours func(dir string) ([]Neighbour, error)
 	// OwnSQLC returns the packages that the service's own sqlc generates from a directory of
@@ -185,6 +188,10 @@ type generator struct {
 // run runs every step, even if one of them fails: the results of the others can still be compared
 // with the disk.
 func (g *generator) run(ctx context.Context, emitted func() ([]golang.File, error)) error {
+	g.checkCustomTypes()
+	if g.catalogue.TypesOnly() {
+		return g.runForTypes(emitted)
+	}
 	g.note(g.checkNeighbours())
 	g.note(g.addMigrations())
 	g.addContract()
@@ -225,11 +232,8 @@ func (g *generator) recall(dir string) {
 
 // emitGo makes the Go files. It changes nothing, since the other steps run meanwhile.
 func (g *generator) emitGo() ([]golang.File, error) {
-	importPath, err := g.ImportPath(g.catalogue.Go.Dir)
-	if err != nil {
-		return nil, err
-	}
-	return golang.Emit(g.catalogue, importPath)
+	return golang.EmitWith(g.catalogue,
+		golang.Options{ImportPath: g.ImportPath, Declared: g.declaredByTeam})
 }
 
 func (g *generator) addGo(files []golang.File, err error) error {
@@ -247,9 +251,12 @@ func (g *generator) addGo(files []golang.File, err error) error {
 }
 
 // goDirs returns the directories of the generated packages but sqlc's: that of the catalogue first,
-// then those of its imports.
+// then those of its payloads and imports.
 func (g *generator) goDirs() []string {
 	dirs := []string{g.catalogue.Go.Dir}
+	if dir := g.catalogue.Go.Payloads; dir != "" {
+		dirs = append(dirs, dir)
+	}
 	for _, i := range g.catalogue.Imports {
 		if i.Contract != nil {
 			dirs = append(dirs, i.Contract.Go.Dir)

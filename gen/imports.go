@@ -18,7 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// copyImports sees to it that the copy of every import has the events that consumers name, and no
+// copyImports sees to it that the copy of every import has the events and types in use, and no
 // others. It fetches an import if its copy lacks one, was edited or is from another place, or if
 // that is asked for. What has gone wrong is a matter of the import, about which the catalogue is
 // checked. The result has the files, and the former copies of what was fetched, by the names of
@@ -28,19 +28,17 @@ func (in Input) copyImports(
 ) (files []output.File, former map[string]*catalogue.Text) {
 	former = map[string]*catalogue.Text{}
 	for _, i := range text.Imports {
-		if len(i.Events) == 0 {
+		if len(i.Used()) == 0 {
 			i.Copy = nil
 			continue
 		}
 		from := i.Copy
-		if from == nil || isEdited(i, old) || !isFrom(i) || slices.Contains(in.Update, i.Name) ||
-			slices.ContainsFunc(i.Events, func(name string) bool {
-				return !slices.Contains(from.EventNames(), name)
-			}) {
+		if isIncomplete(i, i.Used()) || isEdited(i, old) || !isFrom(i) ||
+			slices.Contains(in.Update, i.Name) {
 			if from, i.Err = in.fetch(ctx, i.From, fetchTimeout); i.Err != nil {
 				continue
 			}
-			i.Offers, i.Renamed, former[i.Name] = from.EventNames(), from.Renamed(), i.Copy
+			i.Offers, i.Renamed, former[i.Name] = from.Declared(), from.Renamed(), i.Copy
 		}
 		data, err := cut(from, i)
 		if err != nil {
@@ -53,14 +51,21 @@ func (in Input) copyImports(
 	return files, former
 }
 
-// changesOf returns what the service has changed between two copies of an import, of which either
-// may be nil. Which of its events are handled is a change of the consumers.
-func changesOf(i *catalogue.Import, was, is *catalogue.Text) []compat.Change {
-	events := slices.DeleteFunc(was.EventNames(), func(name string) bool {
-		return !slices.Contains(i.Events, name)
+// isIncomplete reports whether the copy of an import lacks any of the named events and types.
+func isIncomplete(i *catalogue.Import, names []string) bool {
+	copied := i.Copy.Declared()
+	return slices.ContainsFunc(names, func(n string) bool { return !slices.Contains(copied, n) })
+}
+
+// changesOf returns the changes to the named events and types between two copies of an import, of
+// which either may be nil. It skips names that the earlier copy lacks, because using those is a
+// change of the importing catalogue.
+func changesOf(i *catalogue.Import, names []string, was, is *catalogue.Text) []compat.Change {
+	shared := slices.DeleteFunc(was.Declared(), func(name string) bool {
+		return !slices.Contains(names, name)
 	})
-	before, after := contractOf(was, events), contractOf(is, events)
-	if before == nil || after == nil || len(events) == 0 {
+	before, after := contractOf(was, shared), contractOf(is, shared)
+	if before == nil || after == nil || len(shared) == 0 {
 		return nil
 	}
 	changes := compat.Compare(lock.Normalise(before), lock.Normalise(after))
@@ -109,9 +114,9 @@ func serviceOf(from *catalogue.Text) string {
 }
 
 // changesOfCopy leaves out that an import is of another service, which is a change of the catalogue
-// itself.
+// itself. So are changes to the imported types that the catalogue's own fields have.
 func changesOfCopy(i *catalogue.Import, was *catalogue.Text) []compat.Change {
-	return slices.DeleteFunc(changesOf(i, was, i.Copy),
+	return slices.DeleteFunc(changesOf(i, i.Events, was, i.Copy),
 		func(c compat.Change) bool { return c.Rule == diag.ServiceSame })
 }
 
@@ -144,7 +149,42 @@ func (in Input) fetch(
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout,
 		fmt.Errorf("no response within %v", timeout))
 	defer cancel()
-	return in.Fetch(ctx, l)
+	return in.fetchWithTypes(ctx, l, nil)
+}
+
+// fetchWithTypes fetches a catalogue, and any imported types that it has not copied yet. The
+// catalogues of a repository can therefore be generated in any order. importers lists the
+// catalogues that led to this one.
+func (in Input) fetchWithTypes(
+	ctx context.Context, l catalogue.Location, importers []catalogue.Location,
+) (*catalogue.Text, error) {
+	if slices.Contains(importers, l) {
+		return nil, errors.New("the catalogues need each other's types; move those types to a " +
+			"catalogue of their own")
+	}
+	text, err := in.Fetch(ctx, l)
+	if err != nil || l.Module+l.Ref != "" { // A published catalogue has its copies.
+		return text, err
+	}
+	for _, i := range text.Imports {
+		if !isIncomplete(i, i.Types) {
+			continue
+		}
+		from := i.From
+		if from.Module+from.Ref == "" {
+			from.File = path.Join(path.Dir(l.File), from.File)
+		}
+		origin, err := in.fetchWithTypes(ctx, from, append(importers, l))
+		var data []byte
+		if err == nil {
+			data, err = cut(origin, i)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("its import %s: %w", i.Name, err)
+		}
+		i.Copy = catalogue.ReadCopy(origin.Name, data)
+	}
+	return text, nil
 }
 
 // isEdited reports whether somebody has changed more than the layout of an import's copy since it
@@ -167,7 +207,7 @@ func origin(i *catalogue.Import) string { return "# From " + i.From.String() + "
 
 // cut returns the file that has what consumers here rely on of another catalogue.
 func cut(from *catalogue.Text, i *catalogue.Import) ([]byte, error) {
-	data, list := from.Cut(i.Events)
+	data, list := from.Cut(i.Used())
 	if data == nil {
 		first := list[0]
 		return nil, fmt.Errorf("it has errors: %s:%d: %s", first.Pos.File, first.Pos.Line,
@@ -197,7 +237,7 @@ func (r *Result) Behind(ctx context.Context, in Input) diag.List {
 			continue
 		}
 		today := catalogue.ReadCopy(i.CopyName(), data)
-		if changes := changesOf(i, i.Copy, today); len(changes) > 0 {
+		if changes := changesOf(i, i.Used(), i.Copy, today); len(changes) > 0 {
 			list.Add(diag.New(diag.ImportBehind, i.Pos, "%s has changed: %s", i.From,
 				inWords(changes)).WithHelp("run outboxgen update %s", i.Name))
 		}

@@ -16,6 +16,9 @@ func (g *generator) addORMs() (err error) {
 	if settings.GORM {
 		err = g.addORM("gorm", settings.Dir, settings.Package)
 	}
+	if settings.SQLX {
+		err = errors.Join(err, g.addORM("sqlx", settings.Dir, settings.Package))
+	}
 	if settings.Ent != "" { // ent names its package after the directory
 		err = errors.Join(err, g.addORM("ent", settings.Ent, path.Base(settings.Ent)))
 	}

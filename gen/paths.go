@@ -22,6 +22,7 @@ func (in Input) checkPaths(c *catalogue.Catalogue, text *catalogue.Text) (list d
 	}
 	check(c.Go.Dir, "go", "dir")
 	check(c.Go.Ent, "go", "ent")
+	check(c.Go.Payloads, "go", "payloads")
 	check(c.Migrations.Dir, "migrations", "dir")
 	for _, x := range c.Exports {
 		check(x.Path, "export", x.Format)

@@ -32,6 +32,9 @@ func (g *generator) addAttributes() {
 	dir := path.Clean(g.catalogue.Go.Dir)
 	lines := map[string][]string{".": rootAttributes}
 	lines[dir] = slices.Concat(lines[dir], packageAttributes)
+	if payloads := g.catalogue.Go.Payloads; payloads != "" {
+		lines[payloads] = []string{"*.gen.go linguist-generated"}
+	}
 	for _, dir := range sortedKeys(lines) {
 		name := path.Join(dir, ".gitattributes")
 		data, err := fs.ReadFile(g.Dir, name)

@@ -31,6 +31,7 @@ type Scaffold struct {
 	Migrations   string
 	HideFromSQLC bool   // the service's own sqlc reads the migrations
 	GORM         bool   // the service uses GORM
+	SQLX         bool   // the service uses sqlx
 	Ent          string // the directory of the service's ent package, or ""
 	// Stores makes Program write a service with several stores; see docs/scaling.md.
 	Stores bool
@@ -44,6 +45,9 @@ func ScaffoldOf(text *catalogue.Text) (Scaffold, error) {
 	if c == nil {
 		return Scaffold{}, fmt.Errorf("%s has errors, which outboxgen check lists: %s", text.Name,
 			list[0].Message)
+	}
+	if c.TypesOnly() {
+		return Scaffold{}, fmt.Errorf("%s has only types, and no database", text.Name)
 	}
 	return Scaffold{
 		Service: c.Service, Package: c.Go.Package, Dir: c.Go.Dir, Engine: c.Database.Engine,

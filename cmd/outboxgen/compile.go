@@ -151,6 +151,7 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 		ImportPath: func(below string) (string, error) {
 			return packagePath(filepath.Join(filepath.Dir(s.path), below))
 		},
+		Package:    s.nearbyPackage,
 		Neighbours: s.neighbours,
 		OwnSQLC: func(dir string) []migrate.SQLCPackage {
 			return layout.SQLCReading(below(filepath.Dir(s.path), dir))
@@ -172,6 +173,19 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 		return command.Compile(ctx, at, files)
 	}
 	return in, nil
+}
+
+// nearbyPackage returns the directory of a package whose place follows from its import path, such
+// as any package of the catalogue's module. It returns nil for other packages.
+func (s *session) nearbyPackage(importPath string) fs.FS {
+	home := filepath.Dir(s.path)
+	own, _ := packagePath(home)
+	relative, _ := filepath.Rel(own, importPath)
+	dir := filepath.Join(home, relative)
+	if found, _ := packagePath(dir); found != importPath { // also after any error
+		return nil
+	}
+	return output.DirFS(dir)
 }
 
 // sqlcPath returns the flag's value. One with a separator is a file's path, relative to the

@@ -131,6 +131,10 @@ func (d detector) findORMs() {
 	if d.GORM {
 		d.found("GORM")
 	}
+	d.SQLX = d.uses("github.com/jmoiron/sqlx")
+	if d.SQLX {
+		d.found("sqlx")
+	}
 	if dir := layout.Ent(d.dirs); dir != "" && dir != d.root {
 		d.Ent = d.relative(dir)
 		d.found("the ent package %s", d.Ent)

@@ -37,6 +37,9 @@ func runSQLCConfig(ctx context.Context, args []string, env Env) (int, error) {
 	if parsed == nil {
 		return exitProblems, s.report(list, text.Files)
 	}
+	if parsed.TypesOnly() {
+		return exitFailed, fmt.Errorf("%s has only types, and no database", text.Name)
+	}
 	_, err = fmt.Fprint(env.Stdout, sqlcConfig(parsed))
 	return failedIf(err)
 }

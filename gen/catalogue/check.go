@@ -13,7 +13,7 @@ func check(c *draft, list *diag.List) {
 	k := &checker{
 		draft: c, list: list, typesByName: map[string]*typeDraft{},
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
-		collisions: map[[2]diag.Pos]bool{},
+		collisions: map[[2]diag.Pos]bool{}, spellings: c.Go.Initialisms,
 	}
 	k.addBodies()
 	k.wrapVariants()
@@ -30,6 +30,7 @@ var checks = []func(*checker){
 	(*checker).jsonNames,
 	(*checker).goTypes,
 	(*checker).resolveTypes,
+	(*checker).dropUnusedImportedTypes,
 	(*checker).enums,
 	(*checker).unions,
 	(*checker).constraints,
@@ -63,6 +64,7 @@ var checks = []func(*checker){
 
 type checker struct {
 	*draft
+	spellings
 	list         *diag.List
 	typesByName  map[string]*typeDraft // those that have a name in the catalogue
 	draftOf      map[*Type]*typeDraft
@@ -89,9 +91,9 @@ func (k *checker) nearest(s string, candidates []string) string {
 func (k *checker) add(d diag.Diagnostic) { k.list.Add(d) }
 
 func (k *checker) index() {
-	for _, t := range k.typeDrafts {
+	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		k.draftOf[t.Type] = t
-		if t.place == "" {
+		if t.place == "" && strings.Count(t.Name, ".") < 2 { // not that of an import's import
 			k.typesByName[t.Name] = t
 			k.typeNames = append(k.typeNames, t.Name)
 		}
@@ -107,7 +109,9 @@ func (k *checker) index() {
 	}
 	for _, i := range k.Imports {
 		for _, name := range i.Offers {
-			k.eventNames = append(k.eventNames, i.Name+":"+name)
+			if strings.Contains(name, "@") {
+				k.eventNames = append(k.eventNames, i.Name+":"+name)
+			}
 		}
 		if i.Contract == nil {
 			continue
@@ -147,7 +151,7 @@ func (k *checker) nameObjects() {
 		name(t.GoName, t.valid, nil, t.fieldDrafts)
 		for i, x := range t.memberExprs {
 			m := t.Union.Members[i]
-			add(x, Type{Name: enumGoName(t.GoName, m.Value), Pos: m.Pos}, m.Value, t.valid)
+			add(x, Type{Name: k.enumGoName(t.GoName, m.Value), Pos: m.Pos}, m.Value, t.valid)
 		}
 	}
 	for _, e := range k.eventDrafts {
@@ -170,7 +174,7 @@ func (x *typeExpr) innermost() typeExpr {
 
 // complete puts the drafts' parts of the model together.
 func (k *checker) complete() {
-	for _, t := range k.typeDrafts {
+	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		t.Fields = fieldsOf(t.fieldDrafts)
 		k.Types = append(k.Types, t.Type)
 	}
@@ -253,6 +257,10 @@ func (k *checker) resolve(x *typeExpr) *Ref {
 }
 
 func (k *checker) unknownType(x *typeExpr) {
+	if strings.Contains(x.name, ".") {
+		k.unknownImportedType(word{x.name, x.pos})
+		return
+	}
 	d := diag.New(diag.TypeUnknown, x.pos, "unknown type %q", x.name)
 	near, other := k.nearest(x.name, k.typeNames), scalarCalled(x.name)
 	switch {
@@ -286,7 +294,7 @@ func (k *checker) enums() {
 					v.Value).
 					WithHelp("give it a name: {Other: %s}", enumText(t.Enum, v.Value)))
 			default:
-				v.GoName = enumGoName(t.GoName, v.Value)
+				v.GoName = k.enumGoName(t.GoName, v.Value)
 			}
 			if _, ok := first[v.Value]; !ok {
 				first[v.Value] = v.Pos

@@ -75,16 +75,19 @@ var encodings = offered([]string{
 	"string", "unix_seconds", "unix_millis", "unix_micros", "unix_nanos", "zoneless",
 })
 
-// encoding applies json.allow_zero, and checks that encode suits the field or its elements.
+// encoding applies json.allow_zero and go.strict_types, and checks that encode suits the field or
+// its elements.
 func (k *checker) encoding(f *fieldDraft) {
 	base, help := innermost(f.Type).Base(), ""
 	f.AllowZero = k.allowZero && (base == Timestamp || base == UUID)
+	custom := innermost(f.Type).Go
+	f.Strict = k.Go.StrictTypes && custom != nil && custom.IsText
 	switch {
 	case f.Encode == "":
 	case f.restKey.isSet():
 		help = "remove it from the rest field"
-	case f.Encode == "string" && base != Int32 && base != Int64:
-		help = "it applies to int32 and int64"
+	case f.Encode == "string" && !base.IsInteger():
+		help = "it applies to integers"
 	case f.Encode != "string" && base != Timestamp:
 		help = f.Encode + " applies to timestamp"
 	}
@@ -99,11 +102,6 @@ func (k *checker) constraint(r Ref, c constraintDraft, into *Constraints) bool {
 	if !r.takes(c.name) {
 		k.add(diag.New(diag.ConstraintType, c.keyPos, "%s does not apply to type %s", c.name, r).
 			WithHelp("it applies to %s", takers(c.name)))
-		return false
-	}
-	if r.Go != nil && r.Go.IsText || r.Named != nil && r.Named.Go != nil {
-		k.add(diag.New(diag.GoType, c.keyPos, "%s does not apply to %s, which has a custom Go type",
-			c.name, r).WithHelp("remove it, and check the value in that type"))
 		return false
 	}
 	switch c.name {
@@ -202,6 +200,17 @@ func integerLimit(bits int) func(text string) (literal, help string) {
 			return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1,
 				most)
 		}
+	}
+}
+
+// unsignedLimit is like integerLimit for unsigned integers.
+func unsignedLimit(bits int) func(text string) (literal, help string) {
+	return func(text string) (literal, help string) {
+		n, err := strconv.ParseUint(text, 10, bits)
+		if err != nil {
+			return "", fmt.Sprintf("write an integer from 0 to %d", ^uint64(0)>>(64-bits))
+		}
+		return strconv.FormatUint(n, 10), ""
 	}
 }
 

@@ -23,13 +23,13 @@ func (k *checker) formerNames() {
 	}
 	for _, e := range k.eventDrafts {
 		e.PreviousNames = k.former(e.previousWords, diag.EventName, "an event", e.TypeName(),
-			formerEvent, func(name string) bool { return k.eventsByName[name] != nil })
+			k.formerEvent, func(name string) bool { return k.eventsByName[name] != nil })
 	}
 	for _, c := range k.consumerDrafts {
 		c.PreviousNames = k.former(c.previousWords, diag.ConsumerName, "a consumer", c.Name,
 			func(name string) string {
 				if snakePattern.MatchString(name) {
-					return camel(name)
+					return k.camel(name)
 				}
 				return ""
 			}, func(name string) bool {
@@ -80,13 +80,13 @@ func (t *typeDraft) nameFormerConstants() {
 }
 
 // formerEvent returns the Go name of name@version, or "" if it is none.
-func formerEvent(text string) string {
+func (k *checker) formerEvent(text string) string {
 	name, digits, _ := strings.Cut(text, "@")
 	if !eventPattern.MatchString(name) || !versionPattern.MatchString(digits) {
 		return ""
 	}
 	version, _ := strconv.Atoi(digits)
-	return eventGoName(name, version)
+	return k.eventGoName(name, version)
 }
 
 // former reads the former names of what is called now. The function goName returns "" for a text

@@ -55,7 +55,7 @@ func (k *checker) queueOf(j *jobDraft) *Queue {
 		names = append(names, q.Name)
 	}
 	if len(k.Queues) == 0 && (name == "" || name == defaultQueue) {
-		k.Queues = []*Queue{{Name: defaultQueue, GoName: camel(defaultQueue), Pos: k.pos}}
+		k.Queues = []*Queue{{Name: defaultQueue, GoName: k.camel(defaultQueue), Pos: k.pos}}
 		return k.Queues[0]
 	}
 	if name == "" {

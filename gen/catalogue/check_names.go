@@ -96,7 +96,7 @@ func (k *checker) packageNames() {
 		}
 	}
 	k.workNames(claimAll)
-	for _, t := range k.typeDrafts {
+	for _, t := range slices.Concat(k.importedTypes, k.typeDrafts) {
 		if !t.valid {
 			continue
 		}
@@ -147,6 +147,22 @@ func (k *checker) packageNames() {
 		}
 	}
 	k.formerParts(s)
+	k.listFuncs(s)
+}
+
+// listFuncs names the functions that list the values of enums. They yield to every other name,
+// because catalogues from before these functions can use their names.
+func (k *checker) listFuncs(s scope) {
+	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
+		if t.Enum == nil {
+			continue
+		}
+		for _, name := range append([]Former{{GoName: t.GoName}}, t.PreviousNames...) {
+			if _, taken := s.taken[name.GoName+"Values"]; !taken {
+				t.Enum.ListFuncs = append(t.Enum.ListFuncs, name.GoName+"Values")
+			}
+		}
+	}
 }
 
 // isDuplicate reports whether an equal value stands before v, which has been reported as such.

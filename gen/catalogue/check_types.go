@@ -17,9 +17,8 @@ func (k *checker) recursion() {
 	var arrows []arrow[*fieldDraft]
 	for i, t := range k.typeDrafts {
 		for _, f := range t.fieldDrafts {
-			if f.expr != nil && f.Type.Kind == KindNamed && !f.Type.MayLack() {
-				arrows = append(arrows,
-					arrow[*fieldDraft]{from: i, to: nodes[f.Type.Named], why: f})
+			if to, isOwn := nodes[f.Type.Named]; isOwn && f.expr != nil && !f.Type.MayLack() {
+				arrows = append(arrows, arrow[*fieldDraft]{from: i, to: to, why: f})
 			}
 		}
 	}

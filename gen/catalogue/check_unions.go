@@ -50,6 +50,11 @@ func (k *checker) memberType(x *typeExpr) *Type {
 			WithHelp("use the name of a struct or enum, a list, a map, or a scalar other than " +
 				"json; none can be optional"))
 		return nil
+	case ref.Named.Import != nil: // Go cannot give the union's method to another package's type.
+		k.add(diag.New(diag.UnionType, x.pos,
+			"a union cannot contain %s, which another catalogue declares", ref).
+			WithHelp("make it a field of a struct, or declare the union in that catalogue"))
+		return nil
 	case ref.Named.Go != nil:
 		k.add(diag.New(diag.UnionType, x.pos,
 			"a union cannot contain %s, which has a custom Go type", ref).
@@ -121,6 +126,9 @@ func (k *checker) hasRoom(t *typeDraft, m UnionMember) bool {
 // endless reports unions whose types all contain the union again, so that it has no value.
 func (k *checker) endless() {
 	ends := map[*Type]bool{}
+	for _, t := range k.importedTypes {
+		ends[t.Type] = true
+	}
 	contains := func(f *fieldDraft) bool { // a type that is not known to end
 		return f.expr != nil && f.Type.Kind == KindNamed && !f.Type.MayLack() && !ends[f.Type.Named]
 	}

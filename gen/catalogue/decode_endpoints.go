@@ -125,7 +125,7 @@ func (d *decoder) endpoints(p source.Pair, c *draft) {
 		e.valid = d.named(diag.EndpointName, wordOf(entry.Key), dottedPattern.MatchString(e.Name),
 			"an endpoint", "write lower-case words without a version, such as charge.create")
 		if e.valid {
-			e.GoName, e.FileName = camel(e.Name), snake(e.Name)+"_bodies.gen.go"
+			e.GoName, e.FileName = d.camel(e.Name), snake(e.Name)+"_bodies.gen.go"
 		}
 		if d.fitsAs(entry, kindMapping, "an endpoint, such as {scope: caller}") {
 			endpointTable.decode(d, entry.Value, entry.Key.Pos, e)
@@ -138,7 +138,7 @@ func (d *decoder) endpoints(p source.Pair, c *draft) {
 }
 
 func (e *endpointDraft) body(role string, fields []*fieldDraft) *typeDraft {
-	t := newBody(e.Name, role, e.GoName+camel(role), e.Pos, e.valid)
+	t := newBody(e.Name, role, e.GoName+defaultSpellings.camel(role), e.Pos, e.valid)
 	t.fieldDrafts = fields
 	return t
 }
@@ -157,7 +157,7 @@ func (d *decoder) endpointErrors(p source.Pair, e *endpointDraft) {
 				"status %d asks clients to retry, so it cannot be stored", x.Status).
 				WithHelp("remove store, or choose a 4xx status"))
 		}
-		x.GoName = "Err" + e.GoName + camel(x.Name)
+		x.GoName = "Err" + e.GoName + d.camel(x.Name)
 		e.Errors = append(e.Errors, x)
 	}
 }

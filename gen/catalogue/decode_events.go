@@ -141,7 +141,8 @@ func (d *decoder) events(p source.Pair, c *draft) {
 		e := &eventDraft{Event: &Event{Pos: entry.Key.Pos}}
 		e.Name, e.Version, e.valid = d.eventName(entry.Key)
 		if e.valid {
-			e.GoName, e.FileName = eventGoName(e.Name, e.Version), eventFileName(e.Name, e.Version)
+			e.GoName = d.eventGoName(e.Name, e.Version)
+			e.FileName = eventFileName(e.Name, e.Version)
 		}
 		if d.fitsAs(entry, kindMapping, "an event, such as {payload: {order_id: uuid}}") {
 			eventTable.decode(d, entry.Value, entry.Key.Pos, e)
@@ -264,7 +265,7 @@ func (d *decoder) consumers(p source.Pair, c *draft) {
 	for _, entry := range p.Value.Pairs {
 		x := &consumerDraft{Consumer: &Consumer{Name: entry.Key.Text, Pos: entry.Key.Pos}}
 		if x.valid = d.consumerName(entry.Key); x.valid {
-			x.GoName, x.FileName = camel(x.Name), consumerFileName(x.Name)
+			x.GoName, x.FileName = d.camel(x.Name), consumerFileName(x.Name)
 		}
 		if d.fitsAs(entry, kindMapping, "a consumer, such as {handles: [order.placed@1]}") {
 			consumerTable.decode(d, entry.Value, entry.Key.Pos, x)

@@ -74,7 +74,7 @@ func (d *decoder) queues(p source.Pair, c *draft) {
 		q := &Queue{Name: entry.Key.Text, Pos: entry.Key.Pos}
 		if d.named(diag.JobName, wordOf(entry.Key), snakePattern.MatchString(q.Name), "a queue",
 			snakeHelp(q.Name)) {
-			q.GoName = camel(q.Name)
+			q.GoName = d.camel(q.Name)
 		}
 		if d.fitsAs(entry, kindMapping, "a queue, such as {workers: 8}") {
 			queueTable.decode(d, entry.Value, entry.Key.Pos, q)
@@ -218,8 +218,8 @@ func (d *decoder) jobName(n *source.Node, j *jobDraft) {
 	}
 	j.Name = name
 	j.Version, _ = strconv.Atoi(digits) // versionPattern allows only digits
-	j.GoName, j.FileName = eventGoName(name, j.Version), eventFileName(name, j.Version)
+	j.GoName, j.FileName = d.eventGoName(name, j.Version), eventFileName(name, j.Version)
 	if j.Stem = j.GoName; j.Version == 1 {
-		j.Stem = camel(name)
+		j.Stem = d.camel(name)
 	}
 }

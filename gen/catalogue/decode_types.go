@@ -288,7 +288,7 @@ func (d *decoder) mark(f *fieldDraft, key word, sign string, into *bool) {
 
 // decideNames decides what a field is called in JSON and in Go.
 func (f *fieldDraft) decideNames(d *decoder) {
-	f.JSONName, f.GoName = f.Name, camel(f.Name)
+	f.JSONName, f.GoName = f.Name, d.camel(f.Name)
 	if f.jsonNameWord.isSet() && d.jsonName(f.jsonNameWord) {
 		f.JSONName = f.jsonNameWord.text
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
@@ -22,7 +21,7 @@ func (e *Event) SchemaText() (string, error) {
 	if e.Schema.Definition != "" {
 		return e.Schema.Definition, nil
 	}
-	record := cmp.Or(e.Schema.Record, camel(e.Name)+"V"+strconv.Itoa(e.Version))
+	record := cmp.Or(e.Schema.Record, defaultSpellings.eventGoName(e.Name, e.Version))
 	dot := strings.LastIndex(record, ".")
 	d := &deriver{event: e, namespace: record[:max(0, dot)],
 		names: map[string]*Type{record[dot+1:]: nil}}
@@ -82,8 +81,9 @@ var schemaName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 
 // declare returns the name of a struct, and whether the schema has yet to define the struct.
 func (d *deriver) declare(f *Field, t *Type) (name string, isNew bool) {
-	name = t.Name
-	if !schemaName.MatchString(name) {
+	// A type keeps its name in schemas when it moves to a shared catalogue, if that name is free.
+	name = t.Name[strings.LastIndex(t.Name, ".")+1:]
+	if other, known := d.names[name]; known && other != t || !schemaName.MatchString(name) {
 		name = t.GoName
 	}
 	other, known := d.names[name]

@@ -10,7 +10,8 @@ import (
 
 var avroScalars = map[string]string{
 	"bool": `"boolean"`, "int32": `"int"`, "int64": `"long"`, "float64": `"double"`,
-	"string": `"string"`, "bytes": `"bytes"`,
+	"string": `"string"`, "bytes": `"bytes"`, "uint32": `"long"`,
+	"uint64":    `{"type":"bytes","logicalType":"decimal","precision":20,"scale":0}`,
 	"uuid":      `{"type":"string","logicalType":"uuid"}`,
 	"date":      `{"type":"int","logicalType":"date"}`,
 	"timestamp": `{"type":"long","logicalType":"timestamp-micros"}`,
@@ -33,7 +34,7 @@ func (d *deriver) avroRecord(name string, t *Type) string {
 			case "string", "uuid":
 				quoted, _ := json.Marshal(*f.Default)
 				fallback = `,"default":` + string(quoted)
-			case "bool", "int32", "int64", "float64":
+			case "bool", "int32", "int64", "uint32", "float64":
 				if json.Valid([]byte(*f.Default)) {
 					fallback = `,"default":` + *f.Default
 				}

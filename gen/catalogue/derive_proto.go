@@ -9,6 +9,7 @@ import (
 var protoScalars = map[string]string{
 	"bool": "bool", "int32": "int32", "int64": "int64", "float64": "double", "string": "string",
 	"bytes": "bytes", "uuid": "string", "date": "string", "timestamp": "google.protobuf.Timestamp",
+	"uint32": "uint32", "uint64": "uint64",
 }
 
 // NumbersComment starts the last line of a derived .proto file, which repeats schema.numbers. A

@@ -24,6 +24,8 @@ type draft struct {
 	jobDrafts      []*jobDraft
 	endpointDrafts []*endpointDraft
 	refusedImports []string // the names of those with mistakes, which have been reported
+	// importedTypes are the types of the imports' copies, under their qualified names.
+	importedTypes []*typeDraft
 }
 
 // word is a text and where it stands. The zero word is that of a key that the catalogue lacks.
@@ -124,7 +126,11 @@ type typeExpr struct {
 }
 
 // decoder reads nodes into a draft.
-type decoder struct{ list diag.List }
+type decoder struct {
+	spellings
+	list      diag.List
+	usedTypes []string // the qualified names that type expressions have, such as common.Money
+}
 
 func (d *decoder) add(x diag.Diagnostic) { d.list.Add(x) }
 

@@ -47,7 +47,7 @@ func exportKey(format, extension string) key[Catalogue] {
 func (t *Text) Root() *source.Node { return t.root }
 
 // GoName returns the default Go name for a field or event name: OrderID for order_id.
-func GoName(name string) string { return camel(name) }
+func GoName(name string) string { return defaultSpellings.camel(name) }
 
 // ConstantName returns the default name of an enum value's constant, without the name of its type.
 // It returns "" if the value needs an explicit name.
@@ -55,7 +55,7 @@ func ConstantName(value string) string {
 	if !enumPattern.MatchString(value) || len(value) > maxName {
 		return ""
 	}
-	return enumGoName("", value)
+	return defaultSpellings.enumGoName("", value)
 }
 
 // ReservedNames returns the Go names that types, and those that fields, must avoid.

@@ -2,8 +2,12 @@ package catalogue
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/source"
 )
 
 // initialisms are the words that Go writes in capitals throughout.
@@ -17,22 +21,55 @@ var initialisms = func() map[string]bool {
 	return m
 }()
 
+// spellings has a catalogue's own initialisms, by the word in lower case. It may be nil.
+type spellings map[string]string
+
+// defaultSpellings is for names that go.initialisms must not change.
+var defaultSpellings spellings
+
+var initialismPattern = regexp.MustCompile(`^[A-Za-z][A-Za-z0-9]*$`)
+
+// initialisms reads go.initialisms. A word that starts with a capital keeps its spelling, such as
+// OAuth, and any other word is written in capitals.
+func (d *decoder) initialisms(p source.Pair, g *Go) {
+	if len(p.Value.Items) == 0 {
+		return
+	}
+	g.Initialisms = map[string]string{}
+	for _, w := range d.texts(p) {
+		if !d.named(diag.GoName, w, initialismPattern.MatchString(w.text), "an initialism",
+			"write one word of letters and digits, such as SKU") {
+			continue
+		}
+		if !exportedPattern.MatchString(w.text) {
+			w.text = strings.ToUpper(w.text)
+		}
+		g.Initialisms[strings.ToLower(w.text)] = w.text
+	}
+}
+
 // camel turns a snake_case or dotted name into an exported Go name: order_id becomes OrderID.
-func camel(name string) string {
+func (s spellings) camel(name string) string {
 	var b strings.Builder
 	for _, word := range strings.FieldsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) &&
 			!unicode.IsDigit(r)
 	}) {
-		b.WriteString(camelWord(word))
+		b.WriteString(s.camelWord(word))
 	}
 	return b.String()
 }
 
-func camelWord(word string) string {
+func (s spellings) camelWord(word string) string {
 	lower := strings.ToLower(word)
+	if s[lower] != "" {
+		return s[lower]
+	}
 	if initialisms[lower] {
 		return strings.ToUpper(word)
+	}
+	if own := s[strings.TrimSuffix(lower, "s")]; own != "" {
+		return own + "s"
 	}
 	if singular, ok := strings.CutSuffix(lower, "s"); ok && initialisms[singular] {
 		return strings.ToUpper(singular) + "s"
@@ -42,15 +79,15 @@ func camelWord(word string) string {
 
 // enumGoName names the constant of a value. A value of one word keeps its capitals: Currency and
 // USD become CurrencyUSD.
-func enumGoName(typeName, value string) string {
+func (s spellings) enumGoName(typeName, value string) string {
 	if !strings.ContainsAny(value, "_-. :/") && strings.ToLower(value) != value {
 		return typeName + strings.ToUpper(value[:1]) + value[1:]
 	}
-	return typeName + camel(value)
+	return typeName + s.camel(value)
 }
 
-func eventGoName(name string, version int) string {
-	return fmt.Sprintf("%sV%d", camel(name), version)
+func (s spellings) eventGoName(name string, version int) string {
+	return fmt.Sprintf("%sV%d", s.camel(name), version)
 }
 
 // The names of generated files end in .gen.go. The go command leaves out files whose names end in

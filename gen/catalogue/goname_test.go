@@ -10,7 +10,7 @@ func TestCamel(t *testing.T) {
 		"line_2": "Line2", "utf8_text": "UTF8Text", "idle": "Idle", "x": "X", "css": "CSS",
 		"dns": "DNS",
 	} {
-		if got := camel(name); got != want {
+		if got := defaultSpellings.camel(name); got != want {
 			t.Errorf("camel(%q): got %s, want %s", name, got, want)
 		}
 	}
@@ -23,7 +23,7 @@ func TestEnumGoName(t *testing.T) {
 		"IN_STORE": "TInStore", "in-store": "TInStore",
 		"10": "T10", "v1.2": "TV12", "id": "TID",
 	} {
-		if got := enumGoName("T", value); got != want {
+		if got := defaultSpellings.enumGoName("T", value); got != want {
 			t.Errorf("enumGoName(%q): got %s, want %s", value, got, want)
 		}
 	}

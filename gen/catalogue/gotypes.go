@@ -39,14 +39,21 @@ func (k *checker) goTypes() {
 	used := map[string]Scalar{}
 	for _, name := range names {
 		g, scalar := k.Go.Types[name], Scalar(name)
+		from, unqualified, isImported := strings.Cut(name, ".")
+		if isImported {
+			scalar = Scalar(unqualified)
+		}
 		t := k.typesByName[name]
 		if t != nil {
 			scalar = t.Scalar
 		}
 		row := scalar.row()
-		g.IsText = row.limit == nil && scalar != Bool
+		g.Scalar, g.IsText = scalar, row.limit == nil && scalar != Bool
 		switch {
-		case t == nil && !isScalarName(name):
+		case isImported && !k.knowsImport(word{name, g.Pos}, from):
+		case isImported && t == nil && row.scalar == "":
+			k.unknownImportedType(word{name, g.Pos})
+		case t == nil && row.scalar == "":
 			d := diag.New(diag.TypeUnknown, g.Pos, "unknown type %q", name)
 			if near := k.nearest(name, k.typeNames); near != "" {
 				d = d.WithHelp("did you mean %q?", near)
@@ -71,7 +78,7 @@ func hasGoType(s Scalar) bool { return s != String && s != Bytes && s != JSON &&
 // goTypeOf returns the team's own type for what a reference names, or nil.
 func (k *checker) goTypeOf(r *Ref) *GoType {
 	if r.Named != nil {
-		return k.Go.Types[r.Named.Name]
+		return r.Named.Go
 	}
 	return k.Go.Types[string(r.Scalar)]
 }

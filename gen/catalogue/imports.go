@@ -13,13 +13,17 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// Import is another service whose events this catalogue's consumers handle.
+// Import is another catalogue, whose events consumers handle or whose types fields have.
 type Import struct {
 	Name string // also the name of its generated Go package
 	From Location
 	// Events are those that consumers handle or lift, sorted: payment.settled@1.
 	Events []string
-	// Copy holds these events and their types as last fetched, or is nil if they have not been
+	// Types are the named types that the catalogue refers to, sorted: Money.
+	Types []string
+	// GoName starts the Go names of those types in this catalogue: Common. Text.Parse sets it.
+	GoName string
+	// Copy holds these events and types as last fetched, or is nil if they have not been
 	// fetched.
 	Copy *Text
 	// Contract is Copy, resolved and checked. Text.Parse sets it.
@@ -28,7 +32,7 @@ type Import struct {
 
 	// What became of fetching it, if that was tried.
 
-	Offers  []string          // the events that the service has
+	Offers  []string          // the events and types that the service has
 	Renamed map[string]string // current names, keyed by former name
 	Err     error             // why fetching failed
 }
@@ -55,6 +59,9 @@ func (l Location) String() string {
 		return l.File
 	}
 }
+
+// Used returns the events and types that the copy must have.
+func (i *Import) Used() []string { return slices.Concat(i.Events, i.Types) }
 
 // CopyName returns the path of an import's copy, from the catalogue's directory.
 func (i *Import) CopyName() string { return path.Join("outboxgen.imports", i.Name+".yaml") }
@@ -105,6 +112,7 @@ func (t *Text) imports() []*Import {
 		return nil
 	}
 	var all []*Import
+	types := t.usedTypes()
 	for _, entry := range p.Value.Pairs {
 		i := &Import{Name: entry.Key.Text, Pos: entry.Key.Pos}
 		ok := d.importName(entry.Key) && d.location(entry, importTable.what, &i.From)
@@ -114,7 +122,7 @@ func (t *Text) imports() []*Import {
 			ok = false
 		}
 		if ok {
-			i.Events = t.eventsOf(i.Name)
+			i.Events, i.Types = t.eventsOf(i.Name), types[i.Name]
 			all = append(all, i)
 		} else {
 			t.refusedImports = append(t.refusedImports, i.Name)
@@ -195,18 +203,19 @@ func (t *Text) eventsOf(name string) []string {
 func ReadCopy(name string, data []byte) *Text {
 	t := &Text{Name: name, Files: map[string][]byte{}, isCopy: true}
 	t.root = t.load(name, data)
+	t.Imports = t.nestedCopies()
 	return t
 }
 
 // contracts resolves what is copied of other services.
-func (d *decoder) contracts(c *draft) {
+func (d *decoder) contracts(c *draft, custom customTypes) {
 	for _, i := range c.Imports {
 		switch {
 		case i.Err != nil:
 			d.add(diag.New(diag.ImportCopy, i.Pos, "%s cannot be fetched from %s: %v", i.Name,
 				i.From, i.Err).WithHelp("check the location of its catalogue"))
 			continue
-		case i.Copy == nil && len(i.Events) > 0:
+		case i.Copy == nil && len(i.Used()) > 0:
 			d.add(diag.New(diag.ImportCopy, i.Pos, "%s has not been fetched from %s", i.Name,
 				i.From).WithHelp("run outboxgen generate"))
 			continue
@@ -214,12 +223,14 @@ func (d *decoder) contracts(c *draft) {
 			continue
 		}
 		var list diag.List
-		i.Contract, list = i.Copy.Parse()
+		copied := i.copyFor(c.Go, custom)
+		i.Contract, list = copied.Parse()
 		d.list.Add(list...)
 		if i.Contract == nil {
 			continue
 		}
-		i.Contract.Go = Go{Package: i.Name, Dir: path.Join(c.Go.Dir, i.Name)}
+		i.GoName = d.camel(i.Name)
+		c.importedTypes = append(c.importedTypes, i.qualifiedTypes(copied)...)
 		i.Contract.Database.Engine = c.Database.Engine
 		for _, e := range i.Contract.Events {
 			e.Import = i
@@ -233,7 +244,7 @@ var contractKeys = []string{"outboxgen", "service", "json", "defaults", "topics"
 // contract returns the part of the catalogue that says what its events are.
 func (t *Text) contract() *Text {
 	c := *t
-	c.isCopy, c.Imports, c.directives = true, nil, nil
+	c.isCopy, c.directives = true, nil
 	if t.root != nil {
 		root := *t.root
 		root.Pairs = slices.DeleteFunc(slices.Clone(root.Pairs), func(p source.Pair) bool {
@@ -245,12 +256,17 @@ func (t *Text) contract() *Text {
 }
 
 // EventNames returns the names of the events that the text declares, such as order.placed@1.
-func (t *Text) EventNames() []string {
+func (t *Text) EventNames() []string { return t.namesIn("events") }
+
+// Declared returns the names of the text's events and named types.
+func (t *Text) Declared() []string { return append(t.EventNames(), t.namesIn("types")...) }
+
+func (t *Text) namesIn(section string) []string {
 	var names []string
 	if t == nil || t.root == nil {
 		return nil
 	}
-	if p := t.root.Get("events"); p != nil {
+	if p := t.root.Get(section); p != nil {
 		for _, entry := range p.Value.Pairs {
 			names = append(names, entry.Key.Text)
 		}
@@ -272,7 +288,7 @@ func (t *Text) Offered() []string {
 		}
 		return nil
 	}
-	names := slices.AppendSeq(t.EventNames(), maps.Keys(t.Renamed()))
+	names := slices.AppendSeq(t.EventNames(), maps.Keys(t.renamedIn("events")))
 	for n := range names {
 		names[n], _, _ = strings.Cut(names[n], "@")
 	}
@@ -280,14 +296,16 @@ func (t *Text) Offered() []string {
 	return slices.Compact(names)
 }
 
-// Renamed maps former event names to current ones.
-func (t *Text) Renamed() map[string]string {
+// Renamed maps the former names of events and types to current ones.
+func (t *Text) Renamed() map[string]string { return t.renamedIn("events", "types") }
+
+func (t *Text) renamedIn(sections ...string) map[string]string {
 	names := map[string]string{}
 	if t.root == nil {
 		return names
 	}
-	if events := t.root.Get("events"); events != nil {
-		for _, e := range events.Value.Pairs {
+	for _, section := range only(t.root.Pairs, sections) {
+		for _, e := range section.Value.Pairs {
 			if former := e.Value.Get("previous_names"); former != nil {
 				for _, item := range former.Value.Items {
 					names[item.Text] = e.Key.Text
@@ -312,39 +330,49 @@ func only(pairs []source.Pair, keys []string) []source.Pair {
 	})
 }
 
-// Cut returns a canonical catalogue containing only the named events and the types that they use,
-// with the catalogue's diagnostics. It skips unknown events.
-func (t *Text) Cut(events []string) ([]byte, diag.List) {
+// Cut returns a canonical catalogue containing only the named events and types, and the types that
+// they use, with the catalogue's diagnostics. It skips unknown names.
+func (t *Text) Cut(names []string) ([]byte, diag.List) {
+	root, list := t.cut(names)
+	if root == nil || list.HasErrors() {
+		return nil, list
+	}
+	return source.Marshal(root), nil
+}
+
+// needed returns the entries that a copy of some events and types needs, such as "types Money", and
+// the types that it needs of each import.
+func (c *Catalogue) needed(names []string) (kept map[string]bool, imported map[*Import][]string) {
+	kept, imported = map[string]bool{}, map[*Import][]string{}
+	used := typeSet{}
+	for _, e := range c.Events {
+		if slices.Contains(names, e.TypeName()) {
+			kept["events "+e.TypeName()], kept["topics "+e.Topic] = true, true
+			used.add(e.Payload)
+			used.addFields(e.Fields)
+		}
+	}
+	for _, t := range c.Types {
+		if slices.Contains(names, t.Name) {
+			used.add(t)
+		}
+	}
+	for t := range used {
+		kept["types "+t.Name] = true
+		if i := t.Import; i != nil {
+			imported[i] = append(imported[i], strings.TrimPrefix(t.Name, i.Name+"."))
+		}
+	}
+	return kept, imported
+}
+
+func (t *Text) cut(names []string) (*source.Node, diag.List) {
 	whole := t.contract()
 	c, list := whole.Parse()
 	if c == nil {
 		return nil, list
 	}
-	kept := map[string]bool{}
-	var keep func(fields []*Field)
-	keepType := func(t *Type) {
-		if t != nil && !kept["types "+t.Name] {
-			kept["types "+t.Name] = true
-			keep(t.Fields)
-			if t.Union != nil {
-				for _, m := range t.Union.Members {
-					keep([]*Field{{Type: Ref{Named: m.Type}}})
-				}
-			}
-		}
-	}
-	keep = func(fields []*Field) {
-		for _, f := range fields {
-			keepType(innermost(f.Type).Named)
-		}
-	}
-	for _, e := range c.Events {
-		if slices.Contains(events, e.TypeName()) {
-			kept["events "+e.TypeName()], kept["topics "+e.Topic] = true, true
-			keepType(e.Payload)
-			keep(e.Fields)
-		}
-	}
+	kept, imported := c.needed(names)
 	root := &source.Node{Kind: source.Mapping}
 	for _, key := range contractKeys {
 		p := whole.root.Get(key)
@@ -372,5 +400,5 @@ func (t *Text) Cut(events []string) ([]byte, diag.List) {
 		}
 		root.Pairs = append(root.Pairs, source.Pair{Key: p.Key, Value: &value})
 	}
-	return source.Marshal(root), nil
+	return root, c.appendNestedCopies(root, imported)
 }

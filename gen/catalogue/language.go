@@ -1,6 +1,7 @@
 package catalogue
 
 import (
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -32,9 +33,7 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 			d.service(p.Value, &c.Service)
 		}},
 	{"go", kindMapping, true, "settings for the generated Go code",
-		func(d *decoder, p source.Pair, c *draft) {
-			goTable.decode(d, p.Value, p.Key.Pos, &c.Go)
-		}},
+		func(*decoder, source.Pair, *draft) {}}, // decoded first, by goSettings
 	{"database", kindMapping, true, "the database that holds the outbox",
 		func(d *decoder, p source.Pair, c *draft) {
 			c.Database.Pos = p.Key.Pos
@@ -80,7 +79,7 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		"additional files with declarations, such as [events/*.yaml]",
 		func(*decoder, source.Pair, *draft) {}}, // Read has done it
 	{"imports", kindMapping, false,
-		"the catalogues of other services whose events are handled",
+		"other catalogues, whose events are handled or whose types are used",
 		func(*decoder, source.Pair, *draft) {}}, // as before
 	{"queues", kindMapping, false, "job queues by name", (*decoder).queues},
 	{"jobs", kindMapping, false, "jobs by name and version", (*decoder).jobs},
@@ -92,7 +91,7 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 var copyTable = func() table[draft] {
 	t := table[draft]{what: "a catalogue"}
 	for _, k := range catalogueTable.keys {
-		if slices.Contains(contractKeys, k.name) {
+		if slices.Contains(contractKeys, k.name) || k.name == "imports" {
 			t.keys = append(t.keys, k)
 		}
 	}
@@ -118,6 +117,8 @@ var goTable = table[Go]{what: "go", keys: []key[Go]{
 		func(_ *decoder, p source.Pair, g *Go) {
 			g.GORM = p.Value.Text == "true"
 		}},
+	{"sqlx", kindBool, false, "true: generate a function that converts a transaction for sqlx",
+		func(_ *decoder, p source.Pair, g *Go) { g.SQLX = p.Value.Text == "true" }},
 	{"ent", kindText, false, "the directory of an ent package, to convert its transactions",
 		func(d *decoder, p source.Pair, g *Go) {
 			d.goDir(p, &g.Ent)
@@ -127,6 +128,13 @@ var goTable = table[Go]{what: "go", keys: []key[Go]{
 		func(d *decoder, p source.Pair, g *Go) {
 			d.goTypes(p.Value, g)
 		}},
+	{"strict_types", kindBool, false,
+		"true: refuse to enqueue a value that its custom type's UnmarshalText refuses",
+		func(_ *decoder, p source.Pair, g *Go) { g.StrictTypes = p.Value.Text == "true" }},
+	{"payloads", kindText, false, "the directory of a separate package for events and types",
+		func(d *decoder, p source.Pair, g *Go) { d.goDir(p, &g.Payloads) }},
+	{"initialisms", kindList, false, "further words that Go names have in capitals: [SKU, VAT]",
+		(*decoder).initialisms},
 }}
 
 var databaseTable = table[Database]{what: "database", keys: []key[Database]{
@@ -246,16 +254,52 @@ func (d *decoder) catalogue(t *Text) *draft {
 	c.File, c.Imports, c.refusedImports = file, t.Imports, t.refusedImports
 	c.Relay.Shards = DefaultShards
 	if t.isCopy {
+		c.Go, d.spellings = t.settings, t.settings.Initialisms
+		c.Imports = typeImports(t.Imports)
 		copyTable.decode(d, root, root.Pos, c)
+		d.contracts(c, t.customTypes)
 		return c
 	}
 	c.Legacy = t.Legacy
-	catalogueTable.decode(d, root, root.Pos, c)
+	d.goSettings(root, c)
+	tableFor(root).decode(d, root, root.Pos, c)
 	if export := root.Get("export"); export == nil || export.Value.Get("full") == nil {
 		c.ExportFull = c.Legacy
 	}
-	d.contracts(c)
+	d.contracts(c, c.customTypesOfImports())
 	return c
+}
+
+// goSettings reads the key go, on which the Go names of all declarations depend.
+func (d *decoder) goSettings(root *source.Node, c *draft) {
+	p := root.Get("go")
+	if p == nil || p.Value.Kind != source.Mapping {
+		return // The catalogue's table reports it.
+	}
+	before := len(d.list)
+	goTable.decode(d, p.Value, p.Key.Pos, &c.Go)
+	d.spellings = c.Go.Initialisms
+	if c.Go.Payloads != "" && len(d.list) == before {
+		d.payloadsDir(p.Value.Get("payloads").Value.Pos, c)
+	}
+}
+
+// payloadsDir checks that go.payloads can hold a package that is named after the directory.
+func (d *decoder) payloadsDir(pos diag.Pos, c *draft) {
+	d.goPackage(&source.Node{Text: path.Base(c.Go.Payloads), Pos: pos}, new(string))
+	taken := []string{".", "outboxdb", "internal/outboxstore"}
+	isTaken := false
+	for _, i := range c.Imports {
+		taken = append(taken, i.Name)
+		isTaken = isTaken || strings.EqualFold(path.Join(c.Go.Payloads, i.Name), c.Go.Dir)
+	}
+	for _, below := range taken {
+		isTaken = isTaken || strings.EqualFold(path.Join(c.Go.Dir, below), c.Go.Payloads)
+	}
+	if isTaken {
+		d.add(diag.New(diag.DirPath, pos, "%s has another generated package", c.Go.Payloads).
+			WithHelp("choose a separate directory, such as api/payloads"))
+	}
 }
 
 // readsVersion reports whether the catalogue is in the version of the language that Parse reads. If

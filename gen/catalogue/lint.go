@@ -44,7 +44,7 @@ func (l *linter) soften() {
 }
 
 func (l *linter) empty() {
-	if len(l.Events)+len(l.Consumers)+len(l.Jobs)+len(l.Endpoints) == 0 {
+	if len(l.Events)+len(l.Consumers)+len(l.Jobs)+len(l.Endpoints) == 0 && !l.TypesOnly() {
 		l.list.Add(diag.New(diag.LintCatalogueEmpty, l.pos, "the catalogue has no events").
 			WithHelp("add one under events, such as order.placed@1"))
 	}
@@ -174,32 +174,14 @@ func innermost(r Ref) Ref {
 }
 
 func (l *linter) unused() {
-	used := map[*Type]bool{}
-	var use func(t *Type)
-	useAll := func(fields []*Field) {
-		for _, f := range fields {
-			use(innermost(f.Type).Named)
-		}
-	}
-	use = func(t *Type) {
-		if t == nil || used[t] {
-			return
-		}
-		used[t] = true
-		useAll(t.Fields)
-		if t.Union != nil {
-			for _, m := range t.Union.Members {
-				use(m.Type)
-			}
-		}
-	}
+	used := typeSet{}
 	for _, e := range l.eventDrafts {
-		use(e.Payload)
-		useAll(e.Fields)
+		used.add(e.Payload)
+		used.addFields(e.Fields)
 	}
 	for _, t := range l.Types {
-		if t.Role != "" {
-			use(t)
+		if t.Role != "" || l.TypesOnly() { // Other catalogues may import the type.
+			used.add(t)
 		}
 	}
 	for _, t := range l.typeDrafts {
@@ -209,7 +191,7 @@ func (l *linter) unused() {
 		}
 	}
 	for _, i := range l.Imports {
-		if len(i.Events) == 0 {
+		if len(i.Used()) == 0 {
 			l.list.Add(diag.New(diag.LintImportUnused, i.Pos, "no consumer handles events from %s",
 				i.Name).WithHelp("remove it, or handle one: handles: [%s:…]", i.Name))
 		}

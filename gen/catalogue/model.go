@@ -24,7 +24,7 @@ type Catalogue struct {
 	Types      []*Type
 	Events     []*Event
 	Consumers  []*Consumer
-	Imports    []*Import // only those that consumers use
+	Imports    []*Import
 	Exceptions []Exception
 	Exports    []Export
 	ExportFull bool // exports include the parts that other teams do not need
@@ -38,6 +38,10 @@ type Catalogue struct {
 	Jobs      []*Job
 	Endpoints []*Endpoint
 }
+
+// TypesOnly reports whether the catalogue only declares types for others to import. Such a
+// catalogue has no database, and Go.Dir is "" unless it asks for Go code.
+func (c *Catalogue) TypesOnly() bool { return c.Database.Engine == "" && len(c.Events) == 0 }
 
 // Exception accepts a breaking change.
 type Exception struct {
@@ -64,15 +68,25 @@ type Go struct {
 	GORM bool
 	// Ent is the directory of an ent package that gets such functions, or "".
 	Ent string
-	// Types maps scalars and named scalars to custom Go types.
+	// Types maps scalars and named scalars to custom Go types. A name such as common.TenantID
+	// belongs to an import.
 	Types map[string]*GoType
+	// StrictTypes makes writers refuse a value that its custom type cannot read.
+	StrictTypes bool
+	// SQLX enables the function that converts a transaction for sqlx.
+	SQLX bool
+	// Payloads is the directory of a separate package for events and named types, or "".
+	Payloads string
+	// Initialisms has the spelling of words in Go names, by the word in lower case.
+	Initialisms map[string]string
 }
 
 // GoType is a user-defined Go type.
 type GoType struct {
 	Path, Name string // its package and its name there
-	// IsText reports whether the type is encoded with MarshalText, rather than as a number or bool.
+	// IsText reports whether the type is a string in JSON, rather than a number or bool.
 	IsText bool
+	Scalar Scalar // the built-in type that it stands for
 	Pos    diag.Pos
 }
 
@@ -115,7 +129,7 @@ type Relay struct {
 // Type is a named type: an enum, a union, a scalar with constraints, or else a struct.
 type Type struct {
 	Name        string // as in the catalogue
-	GoName      string // the same
+	GoName      string // the same, or CommonMoney for common.Money
 	Doc         string
 	Fields      []*Field
 	Enum        *Enum
@@ -137,6 +151,8 @@ type Type struct {
 	Owner string
 	// Role is args, result, request or response if the type is that part of its Owner, or "".
 	Role string
+	// Import is the catalogue that declares the type, or nil for this catalogue.
+	Import *Import
 }
 
 // Former is a previous name of a declaration.
@@ -153,6 +169,9 @@ type Enum struct {
 	Values  []EnumValue
 	Integer bool // the values are 64-bit integers, not strings
 	Open    bool // readers preserve unknown values
+	// ListFuncs names the functions that list the values, under the enum's name and its previous
+	// names. It omits a name that something else in the catalogue has.
+	ListFuncs []string
 }
 
 // EnumValue is one value of an enum.
@@ -202,6 +221,8 @@ type Field struct {
 	Whole bool
 	// AllowZero lets writers send the zero time or UUID, which readers always accept.
 	AllowZero bool
+	// Strict makes writers refuse a value that the field's custom type cannot read.
+	Strict bool
 }
 
 // Constraints limit a field's value. Nil pointers and an empty pattern impose no limit.

@@ -15,6 +15,14 @@ func Parse(file string, data []byte) (*Catalogue, diag.List) {
 // Parse checks a catalogue. If there are errors, it returns nil and all of them; otherwise it
 // returns the catalogue and any lint diagnostics. The list is sorted.
 func (t *Text) Parse() (*Catalogue, diag.List) {
+	draft, list := t.parse()
+	if draft == nil {
+		return nil, list
+	}
+	return &draft.Catalogue, list
+}
+
+func (t *Text) parse() (*draft, diag.List) {
 	d := &decoder{list: append(diag.List(nil), t.problems...)}
 	draft := d.catalogue(t)
 	if draft != nil {
@@ -33,7 +41,7 @@ func (t *Text) Parse() (*Catalogue, diag.List) {
 		lint(draft, &d.list)
 		d.list.Sort()
 	}
-	return &draft.Catalogue, d.list
+	return draft, d.list
 }
 
 // typeName returns an event's name in messages, such as order.placed@1.

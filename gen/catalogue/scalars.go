@@ -14,6 +14,8 @@ const (
 	String    Scalar = "string"
 	Int32     Scalar = "int32"
 	Int64     Scalar = "int64"
+	Uint32    Scalar = "uint32"
+	Uint64    Scalar = "uint64"
 	Float64   Scalar = "float64"
 	Decimal   Scalar = "decimal"
 	UUID      Scalar = "uuid"
@@ -33,8 +35,12 @@ var scalars = []scalarRow{
 		hasLength: true, hasPattern: true},
 	{scalar: Int32, others: "int16", form: "number", isKey: true, hasValues: true,
 		limit: integerLimit(32)},
-	{scalar: Int64, others: "int integer long bigint uint64 uint32", form: "number",
+	{scalar: Int64, others: "int integer long bigint", form: "number",
 		isKey: true, hasValues: true, limit: integerLimit(64)},
+	{scalar: Uint32, others: "uint8 uint16", form: "number", isKey: true, hasValues: true,
+		limit: unsignedLimit(32)},
+	{scalar: Uint64, others: "uint unsigned", form: "number", isKey: true, hasValues: true,
+		limit: unsignedLimit(64)},
 	{scalar: Float64, others: "float double", form: "number", hasValues: true, limit: floatLimit},
 	{scalar: Decimal, others: "number numeric money", hasValues: true},
 	{scalar: UUID, others: "guid", isKey: true},
@@ -81,6 +87,9 @@ func (s Scalar) row() scalarRow {
 
 // IsKey reports whether an event's key can be of type s.
 func (s Scalar) IsKey() bool { return s.row().isKey }
+
+// IsInteger reports whether s is a signed or unsigned integer type.
+func (s Scalar) IsInteger() bool { return s == Int32 || s == Int64 || s == Uint32 || s == Uint64 }
 
 // Takes reports whether the named constraint applies to type s.
 func (s Scalar) Takes(constraint string) bool {

@@ -48,7 +48,11 @@ func Schema() []byte {
 	})
 	// A file that is included has no version, and nothing else that is required.
 	root["if"] = schema{"required": []string{"outboxgen"}}
-	root["then"] = schema{"required": root["required"]}
+	root["then"] = schema{"anyOf": []schema{
+		{"required": root["required"]},
+		{"required": []string{"service", "types"},
+			"propertyNames": schema{"not": schema{"enum": serviceKeys}}},
+	}}
 	delete(root, "required")
 	root["$schema"] = "http://json-schema.org/draft-07/schema#"
 	root["title"] = "outboxgen: a catalogue of events"

@@ -125,7 +125,7 @@ func subjectProblem(f *Field, last bool) (problem, help string) {
 			"choose an id, and mark only the personal fields as pii"
 	case f.Const != nil || f.Default != nil:
 		return "has a constant or default value", "choose a field that identifies one person"
-	case last && !slices.Contains([]Scalar{String, UUID, Int32, Int64}, t.Base()):
+	case last && t.Base() != String && t.Base() != UUID && !t.Base().IsInteger():
 		return "is of type " + f.Type.String(), "choose a string, uuid, int32 or int64"
 	case !last && !isStruct:
 		return "is of type " + f.Type.String() + " and has no fields", "use a path through structs"

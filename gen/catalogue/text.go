@@ -16,7 +16,7 @@ type Text struct {
 	Files map[string][]byte // the contents of each file, by name
 	// Included are the paths of the files that it includes, from its directory.
 	Included []string
-	// Imports lists the services whose events consumers handle.
+	// Imports lists the catalogues whose events or types this one uses.
 	Imports []*Import
 	// Legacy is the default of the key legacy_defaults. Callers take it from lock.Lock.IsLegacy.
 	Legacy bool
@@ -27,6 +27,10 @@ type Text struct {
 	problems   diag.List
 	places     map[string]diag.Pos // of what the sections have, by section and name
 	isCopy     bool                // it says what events are, and nothing else
+
+	// A copy is parsed with these settings of the catalogue that imports it.
+	settings    Go
+	customTypes customTypes
 
 	refusedImports []string // the names of imports with mistakes, which have been reported
 

@@ -72,7 +72,14 @@ func (d *decoder) mapExpr(n *source.Node) *typeExpr {
 
 // isMap reports whether a mapping is meant as the type of a map, such as {string: T}, and not as
 // the fields of an object.
-func isMap(n *source.Node) bool { return len(n.Pairs) == 1 && isScalarName(n.Pairs[0].Key.Text) }
+func isMap(n *source.Node) bool {
+	if len(n.Pairs) != 1 {
+		return false
+	}
+	// Catalogues from before the unsigned types can have fields with their names.
+	name := n.Pairs[0].Key.Text
+	return isScalarName(name) && Scalar(name) != Uint32 && Scalar(name) != Uint64
+}
 
 // objectExpr reads the fields of an object that is declared where it is used.
 func (d *decoder) objectExpr(n *source.Node) *typeExpr {
@@ -92,6 +99,9 @@ func (d *decoder) textExpr(n *source.Node) *typeExpr {
 	if p.problem != "" {
 		d.badType(p.problemPos, "%s", p.problem)
 		return nil
+	}
+	if name := t.innermost().name; strings.Contains(name, ".") {
+		d.usedTypes = append(d.usedTypes, name)
 	}
 	return t
 }
@@ -145,7 +155,7 @@ func (p *exprParser) parse(depth int) *typeExpr {
 
 func (p *exprParser) name() *typeExpr {
 	end := p.at
-	for end < len(p.text) && (p.text[end] == '_' || isAlphanumeric(p.text[end])) {
+	for end < len(p.text) && isInTypeName(p.text[end]) {
 		end++
 	}
 	if end == p.at {
@@ -160,6 +170,8 @@ func (p *exprParser) name() *typeExpr {
 	p.at = end
 	return t
 }
+
+func isInTypeName(c byte) bool { return c == '_' || c == '.' || isAlphanumeric(c) }
 
 func isAlphanumeric(c byte) bool {
 	return c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z'

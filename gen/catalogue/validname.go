@@ -53,7 +53,7 @@ func (d *decoder) named(rule string, w word, ok bool, what, help string) bool {
 
 func (d *decoder) typeName(n *source.Node) bool {
 	help := "start with a capital letter, and use only letters and digits"
-	if s := camel(n.Text); exportedPattern.MatchString(s) && s != n.Text {
+	if s := d.camel(n.Text); exportedPattern.MatchString(s) && s != n.Text {
 		help = "call it " + s
 	}
 	return d.named(diag.TypeName, wordOf(n), exportedPattern.MatchString(n.Text), "a type", help)

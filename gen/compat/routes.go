@@ -70,6 +70,7 @@ var (
 	// segmentForms match at least the valid path parameters of each type other than string.
 	segmentForms = map[string]*regexp.Regexp{
 		"int32": integerSegment, "int64": integerSegment,
+		"uint32": integerSegment, "uint64": integerSegment,
 		"uuid": regexp.MustCompile(`[[:xdigit:]-]{32}`), "date": regexp.MustCompile(`^[0-9-]{10}$`),
 	}
 )

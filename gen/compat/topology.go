@@ -61,12 +61,18 @@ func (c *comparer) settings() {
 		{"go.dir", old.Go.Dir, next.Go.Dir, diag.PackageSamePath, Source,
 			"code that imports it will not compile", "change that code in the same release"},
 	} {
-		if s.old != s.next {
+		switch {
+		case s.old == s.next:
+		case old.Database.Engine == "" && s.old == "":
+			// A catalogue of types alone has no tables, and may have no package, that could break.
+			c.fine(strings.Split(s.subject, "."), s.subject, s.subject+" is "+was(s.old, s.next))
+		default:
 			c.breaks(s.rule, s.breaks, strings.Split(s.subject, "."), s.subject,
 				fmt.Sprintf("%s is %s: %s", s.subject, was(s.old, s.next), s.what), s.help)
 		}
 	}
 	c.prefixes()
+	c.payloadsPackage()
 	for name, r := range map[string][2]string{
 		"retention":      {old.Relay.Retention, next.Relay.Retention},
 		"dead_retention": {old.Relay.DeadRetention, next.Relay.DeadRetention},
@@ -87,6 +93,20 @@ func (c *comparer) settings() {
 	}
 	c.imports()
 	c.migrations()
+}
+
+// payloadsPackage compares go.payloads. Adding the key breaks nothing, because aliases remain.
+func (c *comparer) payloadsPackage() {
+	old, next := c.old.Go.Payloads, c.next.Go.Payloads
+	at, text := []string{"go", "payloads"}, "go.payloads is "+was(old, next)
+	switch old {
+	case next:
+	case "":
+		c.fine(at, "go.payloads", text)
+	default:
+		c.breaks(diag.PackageSamePath, Source, at, "go.payloads",
+			text+": code that imports it will not compile", "change that code in the same release")
+	}
 }
 
 // usedTypes returns the types that the old catalogue declares or uses.

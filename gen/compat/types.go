@@ -41,11 +41,16 @@ func (c *comparer) types() {
 				"keep the name; or write previous_names: ["+name+"] under types, or change the "+
 					"code that uses it in the same release")
 			c.last().was = at
+			if strings.Contains(to, ".") { // previous_names cannot name another catalogue's type
+				c.last().Help = "use " + c.next.Types[to].GoName + " in your code"
+			}
 			c.typeIn(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
 		case before && now:
 			c.typeIn(name, old, next)
 		case before && (old.Deprecated != "" || len(c.reached[name]) > 0 && len(kept()[name]) == 0):
 			c.fine(at, name, "removes type "+name+", which was deprecated")
+		case before && strings.Contains(name, "."): // The fields that had the type are compared.
+			c.fine(at, name, "no longer uses type "+name)
 		case before:
 			c.breaks(diag.TypeNoDelete, Source, at, name, "removes type "+name,
 				"keep it for as long as code uses it")
@@ -114,6 +119,8 @@ func (c *comparer) tellReach(changes []Change, events []string) {
 				changes[i].Reaches = c.readersOf(stable)
 			}
 		}
+	case c.old.Database.Engine == "" && len(c.old.Events) == 0:
+		// A catalogue of types alone cannot tell which events of its importers have them.
 	case len(events) > 0:
 		spareReaders(changes, "only experimental events use it")
 	default:
@@ -202,7 +209,7 @@ func withConstantsOf(old, next lock.Type) lock.Type {
 }
 
 // typeName matches the names in a type of a field.
-var typeName = regexp.MustCompile(`[A-Za-z][A-Za-z0-9_]*`)
+var typeName = regexp.MustCompile(`[A-Za-z][A-Za-z0-9_.]*`)
 
 // typeIn compares a type that both models have.
 func (c *comparer) typeIn(name string, old, next lock.Type) {

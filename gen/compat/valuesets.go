@@ -25,6 +25,8 @@ var scalars = map[string]valueSet{
 	"bool":    {kind: "boolean"},
 	"int32":   {kind: "number", format: "integer", limits: integers("-2147483648", "2147483647")},
 	"int64":   {kind: "number", format: "integer", limits: integers(minInt64, maxInt64)},
+	"uint32":  {kind: "number", format: "integer", limits: integers("0", "4294967295")},
+	"uint64":  {kind: "number", format: "integer", limits: integers("0", "18446744073709551615")},
 	"float64": {kind: "number"},
 	"string":  {kind: "string"},
 	"decimal": {kind: "string", format: "decimal"},

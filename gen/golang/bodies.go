@@ -41,7 +41,7 @@ func (g *generator) personalBody(owner, role string) *catalogue.Type {
 func (g *generator) bodySource(file, owner string) source {
 	s := source{name: file}
 	s.declarations, s.err = g.typesOf(g.bodies[owner])
-	s.declarations = append(s.declarations, privacyOf(g.bodies[owner])...)
+	s.declarations = append(s.declarations, g.privacyOf(g.bodies[owner])...)
 	return s
 }
 

@@ -124,6 +124,9 @@ func number(literal string) (*jen.Statement, error) {
 	if n, err := strconv.ParseInt(literal, 10, 64); err == nil {
 		return integer(n), nil
 	}
+	if n, err := strconv.ParseUint(literal, 10, 64); err == nil {
+		return jen.Id(strconv.FormatUint(n, 10)), nil
+	}
 	x, err := strconv.ParseFloat(literal, 64)
 	if err != nil {
 		return nil, err

@@ -19,8 +19,7 @@ func (g *generator) routeFields(e *catalogue.Endpoint) []jen.Code {
 	}
 	var params []jen.Code
 	for _, f := range e.Params {
-		base := f.Type.Base()
-		number := f.Encode == "" && (base == catalogue.Int32 || base == catalogue.Int64)
+		number := f.Encode == "" && f.Type.Base().IsInteger()
 		params = append(params, jen.Values(pair("Name", jen.Lit(f.Name)),
 			pair("Member", jen.Lit(f.JSONName)), pair("Number", jen.Lit(number))))
 	}

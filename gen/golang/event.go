@@ -1,6 +1,7 @@
 package golang
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -12,55 +13,57 @@ import (
 // eventSource is order_placed_v1.gen.go and so on: an event's payload and how to enqueue it, if it
 // is the catalogue's own.
 func (g *generator) eventSource(e *catalogue.Event) source {
-	s := source{name: e.FileName}
-	key, err := eventKey(e)
-	if err != nil {
-		s.err = err
-		return s
-	}
-	validation, err := g.validation(e.GoName, "e", fieldValues("e", e.Fields))
-	if err != nil {
-		s.err = err
-		return s
-	}
+	declarations, payloadErr := g.eventPayload(e)
 	objects, err := g.typesOf(g.types[e])
-	if err != nil {
-		s.err = err
-		return s
+	s := source{
+		name: e.FileName, declarations: append(declarations, objects...),
+		err: cmp.Or(payloadErr, err),
 	}
-	s.declarations = append(s.declarations, eventStruct(e), eventType(e), key)
-	if isEnqueued(e) {
-		s.declarations = append(s.declarations, isEvent(e))
-	}
-	if len(e.ID) > 0 {
-		s.declarations = append(s.declarations, eventID(e))
-	}
-	if len(e.Headers) > 0 {
-		s.declarations = append(s.declarations, eventHeaders(e))
-	}
-	s.declarations = append(s.declarations, validation...)
-	s.declarations = append(s.declarations, objects...)
-	if isEnqueued(e) {
+	if g.hasStore() && isEnqueued(e) {
 		s.declarations = append(s.declarations, g.enqueueEvent(e))
-	}
-	if isEnqueued(e) && g.driver.Batch.Name != "" {
-		s.declarations = append(s.declarations, g.queueEvent(e))
+		if g.driver.Batch.Name != "" {
+			s.declarations = append(s.declarations, g.queueEvent(e))
+		}
 	}
 	s.declarations = append(s.declarations, g.formerEvents(e)...)
-	if e.Personal {
+	if e.Personal && g.payloadsPath == "" {
 		s.declarations = append(s.declarations, logValueMethod(e.GoName, e.TypeName()),
 			formatMethod(e.GoName, e.TypeName()))
 	}
-	s.declarations = append(s.declarations, privacyOf(g.types[e])...)
-	if e.Import == nil {
-		s.declarations = append(s.declarations, g.addPayloadType(e))
-		s.declarations = append(s.declarations, g.erasableEvent(e)...)
+	s.declarations = append(s.declarations, g.privacyOf(g.types[e])...)
+	if !g.hasStore() || s.err != nil {
+		return s
 	}
-	if e.Import == nil && isReconciled(e) {
+	s.declarations = append(s.declarations, g.addPayloadType(e))
+	s.declarations = append(s.declarations, g.erasableEvent(e)...)
+	if isReconciled(e) {
 		rule, err := g.reconciliation(e)
 		s.declarations, s.err = append(s.declarations, rule...), err
 	}
 	return s
+}
+
+// eventPayload makes an event's struct and its methods, or an alias if another package has them.
+func (g *generator) eventPayload(e *catalogue.Event) ([]jen.Code, error) {
+	if g.payloadsPath != "" {
+		return []jen.Code{alias(e.GoName, g.payloadsPath, e.GoName, e.Doc, e.Deprecated)}, nil
+	}
+	key, err := eventKey(e)
+	if err != nil {
+		return nil, err
+	}
+	all := []jen.Code{eventStruct(e), eventType(e), key}
+	if isEnqueued(e) {
+		all = append(all, isEvent(e))
+	}
+	if len(e.ID) > 0 {
+		all = append(all, eventID(e))
+	}
+	if len(e.Headers) > 0 {
+		all = append(all, eventHeaders(e))
+	}
+	validation, err := g.validation(e.GoName, "e", fieldValues("e", e.Fields))
+	return append(all, validation...), err
 }
 
 // eventStruct makes:

@@ -63,7 +63,7 @@ func (g *generator) formerEvents(e *catalogue.Event) []jen.Code {
 	}
 	for _, f := range e.PreviousNames {
 		all = append(all, formerName(f.GoName, e.GoName, jen.Type()))
-		if !isEnqueued(e) {
+		if !g.hasStore() || !isEnqueued(e) {
 			continue
 		}
 		method("Enqueue", f.GoName, "tx", g.txParam())

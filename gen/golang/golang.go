@@ -7,6 +7,8 @@ package golang
 import (
 	"errors"
 	"fmt"
+	"path"
+	"path/filepath"
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
@@ -20,45 +22,65 @@ type File struct {
 	Content []byte
 }
 
-// Emit returns a catalogue's Go files in a deterministic order. importPath is the path of the
-// generated package, whose subpackage outboxdb holds sqlc's output.
+// Emit is like EmitWith for a catalogue whose packages are in one module and have no other files.
+// importPath is the path of the package in go.dir.
 func Emit(c *catalogue.Catalogue, importPath string) ([]File, error) {
+	return EmitWith(c, Options{ImportPath: func(dir string) (string, error) {
+		relative, err := filepath.Rel(c.Go.Dir, dir)
+		return path.Join(importPath, filepath.ToSlash(relative)), err
+	}})
+}
+
+// Options describes the surroundings of generated code. Directories are relative to the catalogue.
+type Options struct {
+	// ImportPath returns the import path of the package in a directory.
+	ImportPath func(dir string) (string, error)
+	// Declared returns the names that a team's own files in a directory declare, with methods in
+	// the form Store.Migrate. Optional declarations yield to those names. It may be nil.
+	Declared func(dir string) []string
+}
+
+// EmitWith returns a catalogue's Go files in a deterministic order.
+func EmitWith(c *catalogue.Catalogue, o Options) ([]File, error) {
 	engine := dialect.Of(c.Database.Engine)
-	if engine == nil {
+	switch {
+	case engine == nil && !c.TypesOnly():
 		return nil, fmt.Errorf("golang: unknown engine %q", c.Database.Engine)
+	case engine == nil && c.Go.Dir == "":
+		return nil, nil
 	}
-	g := newGenerator(c, engine, importPath)
-	constant := parallel.Start(g.storeFiles)
-	files, err := g.renderAll(g.sources())
+	packages, err := o.packages(c)
 	if err != nil {
 		return nil, err
 	}
-	for _, i := range c.Imports {
-		if i.Contract == nil {
-			continue
-		}
-		other := newGenerator(i.Contract, engine, g.importedPath(i))
-		more, err := other.renderAll(other.importedSources())
+	store := func() ([]File, error) { return nil, nil }
+	if g := packages[0]; engine != nil {
+		g.dialect, g.driver = engine, engine.Driver(c.Database.Driver)
+		store = parallel.Start(g.storeFiles)
+	}
+	var files []File
+	for _, g := range packages {
+		more, err := g.renderAll(g.sources())
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, more...)
 	}
-	more, err := constant()
+	more, err := store()
 	return append(files, more...), err
 }
 
-func newGenerator(
-	c *catalogue.Catalogue, engine *dialect.Dialect, importPath string,
-) *generator {
+// newGenerator returns a generator of the catalogue's types, for the package in c.Go.Dir.
+func (o Options) newGenerator(c *catalogue.Catalogue, importPath string) *generator {
 	g := &generator{
 		catalogue:  c,
-		dialect:    engine,
-		driver:     engine.Driver(c.Database.Driver),
 		importPath: importPath,
 		bodies:     map[string][]*catalogue.Type{},
 		patterns:   namePatterns(c),
 		types:      map[*catalogue.Event][]*catalogue.Type{},
+	}
+	if o.Declared != nil {
+		g.declared = o.Declared(c.Go.Dir)
 	}
 	for _, t := range c.Types {
 		if t.Owner != "" {
@@ -97,7 +119,7 @@ func (g *generator) renderAll(sources []func() source) ([]File, error) {
 // generator is what the constructs share. None of them changes it, since they run side by side.
 type generator struct {
 	catalogue  *catalogue.Catalogue
-	dialect    *dialect.Dialect
+	dialect    *dialect.Dialect // nil, like driver, for a package without a store
 	driver     *dialect.Driver
 	importPath string
 	patterns   map[*catalogue.Constraints]string // the variables' names
@@ -106,7 +128,16 @@ type generator struct {
 	types map[*catalogue.Event][]*catalogue.Type
 	// bodies are the types that jobs and endpoints declare, by their owner.
 	bodies map[string][]*catalogue.Type
+
+	declared []string // the names in the team's own files
+	// payloadsPath is the package that declares the events and named types, if this package has
+	// only aliases of them.
+	payloadsPath string
+	// equalTypes has the package that already declares a type, for some types of a nested copy.
+	equalTypes map[*catalogue.Type]string
 }
+
+func (g *generator) hasStore() bool { return g.dialect != nil }
 
 // source is a file before it is rendered: its name and its declarations.
 type source struct {
@@ -119,6 +150,10 @@ type source struct {
 
 // sources returns what makes the files that depend on the catalogue as a whole.
 func (g *generator) sources() []func() source {
+	if !g.hasStore() {
+		return append([]func() source{g.serviceSource, g.typesSource, g.privacySource},
+			g.eventSources()...)
+	}
 	sources := []func() source{
 		g.typesSource, g.privacySource, g.payloadTypesSource, g.importedTypesSource,
 	}

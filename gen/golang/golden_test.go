@@ -40,13 +40,15 @@ func write(t *testing.T, name string, files []golang.File) {
 // goldens returns the golden files of a case, as they are called in Emit's result.
 func goldens(t *testing.T, name string) []string {
 	t.Helper()
-	files, err := fs.Glob(os.DirFS(filepath.Join("testdata", name)), "events/*.gen.go")
-	tests, err3 := fs.Glob(os.DirFS(filepath.Join("testdata", name)), "events/*_gen_test.go")
-	imported, err2 := fs.Glob(os.DirFS(filepath.Join("testdata", name)), "events/*/*.gen.go")
-	if err != nil || err2 != nil || err3 != nil {
-		t.Fatal(err, err2, err3)
+	var files []string
+	for _, pattern := range []string{"*_gen_test.go", "*.gen.go", "*/*.gen.go", "*/*/*.gen.go"} {
+		found, err := fs.Glob(os.DirFS(filepath.Join("testdata", name)), "events/"+pattern)
+		if err != nil {
+			t.Fatal(err)
+		}
+		files = append(files, found...)
 	}
-	return sorted(slices.Concat(files, imported, tests))
+	return sorted(files)
 }
 
 func sorted(names []string) []string { return slices.Sorted(slices.Values(names)) }

@@ -5,13 +5,6 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// importedSources returns what makes the files of a package with events of another service: their
-// payloads, and nothing to enqueue them.
-func (g *generator) importedSources() []func() source {
-	return append([]func() source{g.serviceSource, g.typesSource, g.privacySource},
-		g.eventSources()...)
-}
-
 // serviceSource is service.gen.go. It makes:
 //
 //	// Package payments holds events of shop/payments that consumers of this service handle.
@@ -20,15 +13,24 @@ func (g *generator) importedSources() []func() source {
 //	// Service is the CloudEvents source of the events.
 //	const Service = "shop/payments"
 func (g *generator) serviceSource() source {
-	return source{
-		name: "service.gen.go",
-		doc: commentText("", "Package "+g.catalogue.Go.Package+" holds events of "+
-			oneLine(g.catalogue.Service)+" that consumers of this service handle."),
-		declarations: []jen.Code{
-			comment("Service is the CloudEvents source of the events.").Line().
-				Const().Id("Service").Op("=").Lit(g.catalogue.Service),
-		},
+	c := g.catalogue
+	s := source{name: "service.gen.go", declarations: []jen.Code{
+		comment("Service is the CloudEvents source of the events.").Line().
+			Const().Id("Service").Op("=").Lit(c.Service),
+	}}
+	contents := "events of " + oneLine(c.Service) + " that consumers of this service handle."
+	switch {
+	case c.Go.Dir == c.Go.Payloads:
+		contents = "the events and types of " + oneLine(c.Service) + ", without their store."
+		s.declarations = append(s.declarations,
+			comment("Event is an event of this catalogue. Only this package's payload types "+
+				"implement it.").Line().
+				Type().Id("Event").Interface(outbox("Event"), jen.Id("event").Params()))
+	case len(c.Events) == 0:
+		contents = "types of " + oneLine(c.Service) + "."
 	}
+	s.doc = commentText("", "Package "+c.Go.Package+" holds "+contents)
+	return s
 }
 
 // importedTypesSource is importedtypes.gen.go, by which operators' tools read what consumers could

@@ -81,8 +81,11 @@ func payload(name string) *jen.Statement { return jen.Qual(payloadPath, name) }
 
 func (g *generator) databasePath() string { return path.Join(g.importPath, sql.Package) }
 
-// importedPath returns the import path of the package that has the events of another service.
+// importedPath returns the import path of the package that has the declarations of an import.
 func (g *generator) importedPath(i *catalogue.Import) string {
+	if g.payloadsPath != "" && len(i.Types) > 0 {
+		return path.Join(g.payloadsPath, i.Name)
+	}
 	return path.Join(g.importPath, i.Name)
 }
 
@@ -116,7 +119,17 @@ func (g *generator) newFile(s source) *jen.File {
 	f.ImportName(g.importPath, g.catalogue.Go.Package)
 	f.ImportNames(standard)
 	f.ImportNames(others)
-	f.ImportName(g.driver.Tx.Path, g.driver.Tx.Package)
+	if g.hasStore() {
+		f.ImportName(g.driver.Tx.Path, g.driver.Tx.Package)
+	}
+	if name := path.Base(g.payloadsPath); catalogue.IsWordOfGo(name) {
+		f.ImportAlias(g.payloadsPath, "payloads")
+	} else if g.payloadsPath != "" {
+		f.ImportName(g.payloadsPath, name)
+	}
+	for _, other := range g.equalTypes {
+		f.ImportName(other, path.Base(other))
+	}
 	f.ImportName(g.databasePath(), sql.Package)
 	f.ImportName(path.Join(g.importPath, adapterDir), path.Base(adapterDir))
 	for _, t := range g.catalogue.Go.Types {

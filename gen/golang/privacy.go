@@ -9,12 +9,15 @@ import (
 // hold some, in their own fields or in what these contain. Events, and the types that they declare
 // in place, have theirs in the events' files.
 func (g *generator) privacySource() source {
-	return source{name: "privacy.gen.go", declarations: privacyOf(g.types[nil])}
+	return source{name: "privacy.gen.go", declarations: g.privacyOf(g.types[nil])}
 }
 
 // privacyOf returns the methods that hide the personal data of types.
-func privacyOf(types []*catalogue.Type) (methods []jen.Code) {
+func (g *generator) privacyOf(types []*catalogue.Type) (methods []jen.Code) {
 	for _, t := range types {
+		if other, _ := g.declaringPackage(t); other != "" {
+			continue
+		}
 		if t.Union != nil && t.Union.Open { // nobody knows what is in it
 			name := unknownName(t)
 			methods = append(methods, logValueMethod(name, t.Name), formatMethod(name, t.Name))

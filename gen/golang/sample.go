@@ -277,7 +277,7 @@ func scalarSample(s catalogue.Scalar, c catalogue.Constraints, text *string) (sa
 	case catalogue.Decimal:
 		v := said("1.50")
 		return sample{code: jen.Lit(v), json: strconv.Quote(v)}, true
-	case catalogue.Int32, catalogue.Int64, catalogue.Float64:
+	case catalogue.Int32, catalogue.Int64, catalogue.Uint32, catalogue.Uint64, catalogue.Float64:
 		v, ok := sampleNumber(s, c)
 		v = said(v)
 		if s == catalogue.Float64 {

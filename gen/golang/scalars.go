@@ -12,6 +12,8 @@ var scalars = map[catalogue.Scalar]scalarRow{
 	catalogue.String:  {goType: jen.String, keyText: asItIs, length: "Length"},
 	catalogue.Int32:   {goType: jen.Int32, keyText: formatInt32},
 	catalogue.Int64:   {goType: jen.Int64, keyText: formatInt64},
+	catalogue.Uint32:  {goType: jen.Uint32, keyText: formatInt32},
+	catalogue.Uint64:  {goType: jen.Uint64, keyText: formatUint64},
 	catalogue.Float64: {goType: jen.Float64},
 	catalogue.Decimal: {goType: qualified(payloadPath, "Decimal"), hasMethods: true},
 	catalogue.UUID: {goType: qualified(uuidPath, "UUID"), hasMethods: true,
@@ -67,6 +69,13 @@ func formatInt64(value *jen.Statement) jen.Code {
 	return jen.Qual("strconv", "FormatInt").Call(value, jen.Lit(10))
 }
 
+// formatUint64 makes:
+//
+//	strconv.FormatUint(e.OrderID, 10)
+func formatUint64(value *jen.Statement) jen.Code {
+	return jen.Qual("strconv", "FormatUint").Call(value, jen.Lit(10))
+}
+
 // formatInt32 makes:
 //
 //	strconv.FormatInt(int64(e.OrderID), 10)
@@ -81,7 +90,7 @@ func keyText(r catalogue.Ref, value *jen.Statement) jen.Code {
 	}
 	switch {
 	case row.keyText != nil && own != nil && own.IsText:
-		return payload("Text").Call(jen.Op("&").Add(value))
+		return payload("Key").Call(jen.Op("&").Add(value))
 	case row.keyText == nil:
 		return nil
 	case (r.Named != nil || own != nil) && !row.hasMethods: // a type of its own

@@ -141,13 +141,17 @@ var timeUnits = map[string]time.Duration{
 }
 
 func scalarShape(s catalogue.Scalar, encode string) *shape.Type {
-	integer := func(low, high int64) *shape.Type {
-		return &shape.Type{Kind: shape.Integer, Min: big.NewInt(low), Max: big.NewInt(high),
-			Quoted: encode == "string", Unit: timeUnits[encode]}
+	integer := func(low int64, high uint64) *shape.Type {
+		return &shape.Type{Kind: shape.Integer, Min: big.NewInt(low),
+			Max: new(big.Int).SetUint64(high), Quoted: encode == "string", Unit: timeUnits[encode]}
 	}
 	switch {
 	case s == catalogue.Int32:
 		return integer(math.MinInt32, math.MaxInt32)
+	case s == catalogue.Uint32:
+		return integer(0, math.MaxUint32)
+	case s == catalogue.Uint64:
+		return integer(0, math.MaxUint64)
 	case s == catalogue.Int64, strings.HasPrefix(encode, "unix_"):
 		return integer(math.MinInt64, math.MaxInt64)
 	case encode == "zoneless":

@@ -160,7 +160,14 @@ type holes struct {
 
 	Reconciles bool
 	Debezium   debezium.Names // zero without the feature
+
+	PayloadsApart bool // another package declares the events
+	declared      []string
 }
+
+// Lacks reports whether the team's own files lack a name, such as Store.Migrate. Earlier releases
+// only promoted such methods from the adapter, so a team can have declared its own.
+func (h holes) Lacks(name string) bool { return !slices.Contains(h.declared, name) }
 
 // Tables returns the quoted names of a PostgreSQL store's tables, as lines of Go literals.
 func (h holes) Tables() (lines []string, _ error) {
@@ -221,6 +228,8 @@ func (g *generator) holes() (h holes, err error) {
 		Handlers:      len(c.Consumers)+len(c.Jobs) > 0,
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
 		Reconciles:    slices.ContainsFunc(c.Events, isReconciled),
+		PayloadsApart: g.payloadsPath != "",
+		declared:      g.declared,
 	}
 	if c.Database.Has(catalogue.FeatureIdempotency) { // keys expire even if the endpoints are gone
 		h.Keys, h.Handlers = true, true

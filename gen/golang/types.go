@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
@@ -13,31 +14,41 @@ import (
 func (g *generator) typesSource() source {
 	s := source{name: "types.gen.go"}
 	s.declarations, s.err = g.typesOf(g.types[nil])
-	s.declarations = append(s.declarations, g.ownTypes()...)
+	switch {
+	case g.payloadsPath == "":
+		s.declarations = append(s.declarations, g.ownTypes()...)
+	case g.hasStore():
+		s.declarations = append(s.declarations, alias("Event", g.payloadsPath, "Event", "", ""))
+	}
 	return s
 }
 
-// ownTypes makes the team's own types known to the codec, for scalars that are texts in JSON, and
-// has the compiler see that the others are declared as what they stand for:
+// ownTypes makes the team's own types known to the codec. For numbers and booleans, the compiler
+// also checks the underlying type:
 //
-//	var _ = payload.RegisterText[decimal.Decimal, payload.Decimal]()
+//	var _ = payload.Register[decimal.Decimal, payload.Decimal]()
 //
-//	// declaredAs compiles if types of the service's own are declared as what they stand for.
-//	func declaredAs[T1 ~int64]() {}
+//	func declaredAs[T1 ~int64 | ~int]() {}
 //
 //	var _ = declaredAs[shop.Cents]
 func (g *generator) ownTypes() []jen.Code {
 	var all, params, own []jen.Code
 	for _, name := range slices.Sorted(maps.Keys(g.catalogue.Go.Types)) {
-		t, scalar := g.catalogue.Go.Types[name], g.scalarOf(name)
+		if strings.Contains(name, ".") {
+			continue // The import's package registers it.
+		}
+		t := g.catalogue.Go.Types[name]
+		all = append(all, jen.Var().Id("_").Op("=").Add(payload("Register")).
+			Types(scalarType("", t), scalarType(t.Scalar, nil)).Call())
 		if t.IsText {
-			all = append(all, jen.Var().Id("_").Op("=").Add(payload("RegisterText")).
-				Types(scalarType("", t), scalarType(scalar, nil)).Call())
 			continue
 		}
 		own = append(own, scalarType("", t))
-		params = append(params, jen.Id("T"+strconv.Itoa(len(own))).Op("~").
-			Add(scalarType(scalar, nil)))
+		underlying := jen.Op("~").Add(scalarType(t.Scalar, nil))
+		if t.Scalar.IsInteger() {
+			underlying.Op("|").Op("~").Id(strings.TrimRight(string(t.Scalar), "2346"))
+		}
+		params = append(params, jen.Id("T"+strconv.Itoa(len(own))).Add(underlying))
 	}
 	if len(own) == 0 {
 		return all
@@ -46,16 +57,6 @@ func (g *generator) ownTypes() []jen.Code {
 		comment("declaredAs checks at compile time that custom types have the right underlying "+
 			"types.").Line().Func().Id("declaredAs").Types(params...).Params().Block(),
 		jen.Var().Id("_").Op("=").Id("declaredAs").Types(own...))
-}
-
-// scalarOf returns the scalar that a name stands for: its own, or that of a type.
-func (g *generator) scalarOf(name string) catalogue.Scalar {
-	for _, t := range g.catalogue.Types {
-		if t.Name == name {
-			return t.Scalar
-		}
-	}
-	return catalogue.Scalar(name)
 }
 
 // ownType makes:
@@ -77,6 +78,13 @@ func (g *generator) typesOf(types []*catalogue.Type) ([]jen.Code, error) {
 			return nil, err
 		}
 		all = append(append(all, declarations...), formerTypes(t)...)
+		if t.Enum != nil {
+			all = append(all, g.enumLists(t)...)
+		}
+		// A custom type has no generated Validate method, so the structs that hold it check it.
+		if t.Go != nil && t.Constraints.Pattern != "" {
+			all = append(all, patternVariable(g.patterns[&t.Constraints], t.Constraints.Pattern))
+		}
 	}
 	return all, nil
 }
@@ -85,11 +93,15 @@ func (g *generator) typesOf(types []*catalogue.Type) ([]jen.Code, error) {
 func (g *generator) namedType(t *catalogue.Type) ([]jen.Code, error) {
 	var declaration jen.Code
 	checked := fieldValues("v", t.Fields)
-	switch {
+	switch other, prefix := g.declaringPackage(t); {
+	case other != "":
+		return typeAliases(t, other, prefix), nil
 	case t.Enum != nil:
 		return enum(t), nil
 	case t.Union != nil:
 		return union(t), nil
+	case t.Go != nil && t.Go.Path == g.importPath && t.Go.Name == t.GoName:
+		return nil, nil // The team declares it beside the generated files.
 	case t.Go != nil:
 		return []jen.Code{ownType(t)}, nil
 	case t.Scalar == "":
@@ -198,6 +210,31 @@ func enumConstants(t *catalogue.Type) jen.Code {
 		constants = append(constants, jen.Id(v.GoName).Id(t.GoName).Op("=").Add(literal))
 	}
 	return comment("The values of " + t.GoName + ".").Line().Const().Defs(constants...)
+}
+
+// enumLists makes the following, unless the team has declared that name:
+//
+//	// ChannelValues returns the constants of Channel, in the catalogue's order.
+//	func ChannelValues() []Channel {
+//		return []Channel{
+//			ChannelWeb,
+//		}
+//	}
+func (g *generator) enumLists(t *catalogue.Type) (all []jen.Code) {
+	var constants []jen.Code
+	for _, v := range t.Enum.Values {
+		constants = append(constants, jen.Id(v.GoName))
+	}
+	for _, name := range t.Enum.ListFuncs {
+		if slices.Contains(g.declared, name) {
+			continue
+		}
+		doc := name + " returns the constants of " + t.GoName + ", in the catalogue's order."
+		all = append(all, deprecatedComment(t.Deprecated, doc).Line().
+			Func().Id(name).Params().Index().Id(t.GoName).
+			Block(jen.Return(jen.Index().Id(t.GoName).Add(valueLines(constants...)))))
+	}
+	return all
 }
 
 // enumValid makes:

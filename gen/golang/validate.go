@@ -1,7 +1,9 @@
 package golang
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dave/jennifer/jen"
@@ -105,7 +107,7 @@ func (g *generator) validation(goName, receiver string, values []value) ([]jen.C
 		if name := g.patterns[v.Constraints]; name != "" {
 			declarations = append(declarations, patternVariable(name, v.Pattern))
 		}
-		valueChecks, err := g.checks(v)
+		valueChecks, err := g.fieldChecks(v)
 		if err != nil {
 			return nil, err
 		}
@@ -197,6 +199,39 @@ func guard(v value, checks []jen.Code) jen.Code {
 // formatChecks has the function of runtime/payload that checks each format.
 var formatChecks = map[string]string{
 	"email": "Email", "hostname": "Hostname", "ipv4": "IPv4", "ipv6": "IPv6", "uri": "URI",
+}
+
+// fieldChecks makes the calls that check a value's own constraints, and those of the custom type
+// that it has or contains.
+func (g *generator) fieldChecks(v value) ([]jen.Code, error) {
+	checks, err := g.checks(v)
+	if v.Go != nil && v.Go.IsText {
+		checks, err = g.customChecks(v, v.Base(), v.Constraints)
+	}
+	t, _ := namedType(v.Ref)
+	if isConstant := slices.Contains(v.path, "_"); t == nil || t.Go == nil || isConstant {
+		return checks, err
+	}
+	more, moreErr := g.customChecks(v, t.Scalar, &t.Constraints)
+	return append(checks, more...), cmp.Or(err, moreErr)
+}
+
+// customChecks makes the following, if there are constraints:
+//
+//	payload.Each("tenant", &e.Tenant, func(x string) error {
+//		return payload.Check(payload.Length("", &x, 1, -1))
+//	})
+func (g *generator) customChecks(
+	v value, s catalogue.Scalar, c *catalogue.Constraints,
+) ([]jen.Code, error) {
+	checks, err := g.checks(value{"", []string{"x"}, catalogue.Ref{Scalar: s}, c})
+	if len(checks) == 0 {
+		return nil, err
+	}
+	field := jen.Op("&").Add(selector(v.path[0], v.path[1:]...))
+	check := jen.Func().Params(jen.Id("x").Add(scalarType(s, nil))).Error().
+		Block(jen.Return(payload("Check").Add(argumentLines(checks...))))
+	return []jen.Code{payload("Each").Call(jen.Lit(v.name), field, check)}, nil
 }
 
 // checks makes the calls that check one value:

@@ -51,6 +51,9 @@ func layoutOf(c *catalogue.Catalogue) []string {
 	keys = append(keys, heading+"all events")
 	for _, e := range c.Events {
 		keys = append(keys, heading+e.TypeName(), "model.events "+e.TypeName(), file(e.FileName))
+		if c.Go.Payloads != "" {
+			keys = append(keys, "files "+path.Join(c.Go.Payloads, e.FileName))
+		}
 		keys = append(keys, inline[e]...)
 	}
 	keys = append(keys, heading+"all consumers")
@@ -213,8 +216,10 @@ func (l *Lock) hashes() map[string]string {
 		shared = append(shared, queue+queueSuffix)
 	}
 	for _, name := range shared {
-		if name = path.Join(l.Model.Go.Dir, name); files[name] != "" {
-			files[name] = ""
+		for _, dir := range []string{l.Model.Go.Dir, l.Model.Go.Payloads} {
+			if file := path.Join(dir, name); files[file] != "" {
+				files[file] = ""
+			}
 		}
 	}
 	return files

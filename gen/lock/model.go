@@ -39,6 +39,8 @@ type Go struct {
 	Dir     string `json:"dir"`
 	// Driver is database.driver, unless it is the default. It affects only the Go code.
 	Driver string `json:"driver,omitempty"`
+	// Payloads is the directory of the package of events and types, if they have their own.
+	Payloads string `json:"payloads,omitempty"`
 	// Types maps scalars to custom Go types.
 	Types map[string]string `json:"types,omitempty"`
 }
@@ -183,7 +185,10 @@ type Import struct {
 func Normalise(c *catalogue.Catalogue) Model {
 	m := Model{
 		Service: c.Service,
-		Go:      Go{Package: c.Go.Package, Dir: c.Go.Dir, Driver: c.Database.Driver},
+		Go: Go{
+			Package: c.Go.Package, Dir: c.Go.Dir, Driver: c.Database.Driver,
+			Payloads: c.Go.Payloads,
+		},
 		Database: Database{
 			Engine: c.Database.Engine, Schema: c.Database.Schema, Prefix: c.Database.Prefix,
 			Prefixes: c.Database.Prefixes,

@@ -59,10 +59,23 @@ func fieldHints(f *catalogue.Field) object {
 		hints["go_name"] = f.GoName
 	}
 	if f.Encode != "" { // The schema describes the encoded form.
-		hints["type"] = f.Type.String()
+		hints["type"] = exportedType(f.Type)
 	}
 	addSizes(hints, f.Type.Base(), f.Constraints)
 	return hints
+}
+
+// exportedType returns a type's text with the name that its definition has in the export, which is
+// CommonMoney for common.Money.
+func exportedType(r catalogue.Ref) string {
+	text := r.String()
+	for r.Elem != nil {
+		r = *r.Elem
+	}
+	if r.Named == nil {
+		return text
+	}
+	return strings.Replace(text, r.Named.Name, r.Named.GoName, 1)
 }
 
 // addSizes adds the limits of bytes, which the schema states in characters of base64.
@@ -77,7 +90,7 @@ func addSizes(hints object, s catalogue.Scalar, c catalogue.Constraints) {
 func typeHints(t *catalogue.Type) object {
 	var former, constants []string
 	for _, f := range t.PreviousNames {
-		former = append(former, f.Name)
+		former = append(former, f.GoName)
 	}
 	if t.Enum != nil {
 		for _, v := range t.Enum.Values {

@@ -134,7 +134,7 @@ func (p *page) fields(fields []*catalogue.Field) {
 }
 
 func typeLink(t *catalogue.Type) string {
-	return "[" + t.Name + "](#" + strings.ToLower(t.Name) + ")"
+	return "[" + t.Name + "](#" + strings.ToLower(strings.ReplaceAll(t.Name, ".", "")) + ")"
 }
 
 func typeText(r catalogue.Ref) string {

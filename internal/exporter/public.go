@@ -36,7 +36,7 @@ func publicTypes(c *catalogue.Catalogue) []*catalogue.Type {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(c.Types), func(t *catalogue.Type) bool {
-		return t.Owner != "" || !used[t] && !c.ExportFull
+		return t.Owner != "" || !used[t] && !c.ExportFull && !c.TypesOnly()
 	})
 }
 

@@ -97,8 +97,42 @@ func (c *converter) floatType(a alternative) typeRef {
 // int64Bound is 2^63 as JavaScript prints it.
 var int64Bound = new(big.Int).SetUint64(9223372036854776000)
 
+// uint64Bound is 2^64 as JavaScript prints it.
+var uint64Bound = new(big.Int).Lsh(int64Bound, 1)
+
+// unsignedBits returns the size of the unsigned type that an integer's format names or its limits
+// require, or 0 if there is none.
+func unsignedBits(a alternative, low, high *big.Rat) int {
+	largest := new(big.Int)
+	for _, x := range []*big.Rat{low, high} {
+		if x == nil {
+			continue
+		}
+		if x.Sign() < 0 || x.Num().Cmp(uint64Bound) > 0 {
+			return 0
+		}
+		largest = x.Num()
+	}
+	switch {
+	case a.format() == "uint32" && largest.BitLen() <= 32:
+		return 32
+	case a.format() == "uint64", low != nil && high != nil && largest.Cmp(int64Bound) > 0:
+		return 64
+	}
+	return 0
+}
+
 func (c *converter) integerType(a alternative) typeRef {
 	low, high := c.bounds(a, leastInteger)
+	if bits := unsignedBits(a, low, high); bits > 0 {
+		limits := c.numberLimits(a, low, high, func(x *big.Rat) string {
+			if _, err := strconv.ParseUint(x.RatString(), 10, bits); err != nil {
+				return ""
+			}
+			return x.RatString()
+		})
+		return typeRef{text: "uint" + strconv.Itoa(bits), limits: limits}
+	}
 	bits, isWide := 64, false
 	for _, p := range a.parts {
 		if isWide = isWide || p.str("format") == "uint64"; p.str("format") == "int32" {

@@ -5,11 +5,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// protoTypes maps scalars and well-known messages to catalogue types, or to an unsigned type.
+// protoTypes maps scalars and well-known messages to catalogue types.
 var protoTypes = map[string]string{
 	"bool": "bool", "string": "string", "bytes": "bytes", "float": "float64", "double": "float64",
 	"int32": "int32", "sint32": "int32", "sfixed32": "int32", "uint32": "uint32",
@@ -135,7 +133,7 @@ func (c *converter) protoField(p protoField, owner *definition, taken names) *fi
 	var symbols []string
 	switch {
 	case builtIn != "":
-		t, isMessage = c.protoScalar(builtIn, p.at), strings.Contains(builtIn, ".")
+		t, isMessage = typeRef{text: protoTypes[builtIn]}, strings.Contains(builtIn, ".")
 	case def == nil:
 		c.raw(p.at, "unknown Protobuf type %q; import the file that defines it, or set --include",
 			p.typeName)
@@ -148,16 +146,14 @@ func (c *converter) protoField(p protoField, owner *definition, taken names) *fi
 	if p.option("deprecated") == "true" {
 		p.at.add(&node{key: "deprecated", kind: kindBoolean, text: "true"})
 	}
-	unsigned := exported(protoTypes[builtIn])
-	element := naming{candidates: []string{unsigned}, own: unsigned}
 	// Messages that are older than a field lack it. Lists, maps and bytes can have no default, so
 	// they are optional.
 	m := &member{jsonName: p.name, at: p.at}
 	switch p.label {
 	case "repeated":
-		return newField(m, listOf(c.asElement(t, element, p.at)), taken)
+		return newField(m, listOf(t), taken)
 	case "map":
-		return newField(m, mapOf(c.asElement(t, element, p.at)), taken)
+		return newField(m, mapOf(t), taken)
 	}
 	f := newField(m, t, taken)
 	presence := cmp.Or(p.option(presenceFeature), p.at.doc.presence)
@@ -194,17 +190,4 @@ func protoZero(t typeRef, symbols []string) string {
 		return "false"
 	}
 	return "0"
-}
-
-func (c *converter) protoScalar(name string, at *node) typeRef {
-	limits := []source.Pair{pair("min", plain("0"))}
-	switch protoTypes[name] {
-	case "uint32":
-		limits = append(limits, pair("max", plain("4294967295")))
-	case "uint64":
-		c.assumed(at, "the %s is assumed to fit in an int64; a decimal holds any value", name)
-	default:
-		return typeRef{text: protoTypes[name]}
-	}
-	return typeRef{text: "int64", limits: limits}
 }

@@ -138,6 +138,11 @@ func (f *field) setDefault(value string, symbols []string) {
 		if n, err := strconv.ParseInt(value, 0, bits); err == nil {
 			f.fallback = plain(strconv.FormatInt(n, 10))
 		}
+	case "uint32", "uint64":
+		bits, _ := strconv.Atoi(f.text[len("uint"):])
+		if n, err := strconv.ParseUint(value, 0, bits); err == nil {
+			f.fallback = plain(strconv.FormatUint(n, 10))
+		}
 	case "float64":
 		if x, err := strconv.ParseFloat(value, 64); err == nil && !math.IsNaN(x-x) {
 			f.fallback = plain(strconv.FormatFloat(x, 'g', -1, 64))

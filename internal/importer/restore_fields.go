@@ -94,6 +94,7 @@ func (r *restorer) element(n *node) string {
 var ownScalars = map[string]string{
 	"int32": "int32", "decimal": "decimal", "signed-duration": "duration", kindBoolean: "bool",
 	kindString: "string", kindInteger: "int64", kindNumber: "float64",
+	"uint32": "uint32", "uint64": "uint64",
 }
 
 func (r *restorer) typeText(n *node) string {

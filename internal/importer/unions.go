@@ -107,8 +107,8 @@ func (o *object) countRequired() (n int) {
 }
 
 // wrapperSuffixes end the names that the compiler gives to variants without a name.
-var wrapperSuffixes = strings.Fields(
-	"String Int32 Int64 Float64 Bool List Map Timestamp Date UUID Bytes Decimal Zoneless")
+var wrapperSuffixes = strings.Fields("String Int32 Int64 Uint32 Uint64 Float64 Bool " +
+	"List Map Timestamp Date UUID Bytes Decimal Zoneless")
 
 func (c *converter) untagged(groups map[string][]alternative, origin *node) typeRef {
 	if g := groups[kindNumber]; g != nil && c.scalar(kindNumber, g).text == rawJSON.text {

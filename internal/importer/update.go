@@ -2,6 +2,7 @@ package importer
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,7 +90,11 @@ func (u updater) sections() {
 		u.fields(old, e[1], "fields")
 		u.variants(child(old, "union", "of"), child(e[1], "union", "of"))
 		for _, key := range []string{"enum", "union", "type"} {
-			if spelling(child(old, key)) != spelling(child(e[1], key)) {
+			switch was, is := spelling(child(old, key)), spelling(child(e[1], key)); {
+			case was == is:
+			case key != "enum" && u.standsForUnsigned(was, is):
+				u.warn(old, keptType, e[0].Value, was, is)
+			default:
 				u.warn(old, "the schema replaces the %s of %s", key, e[0].Value)
 				put(old, key, child(e[1], key))
 			}
@@ -244,10 +249,11 @@ func (u updater) field(name, existing, imported *yaml.Node) *yaml.Node {
 	}
 	base := strings.Trim(was, "[]?")
 	refined := []string{"uuid", "decimal", "timestamp", "date", "duration"}
-	if child(old, "encode") != nil ||
+	isShared := strings.Contains(was, ".")
+	if child(old, "encode") != nil || isShared || u.standsForUnsigned(was, is) ||
 		slices.Contains(refined, base) && strings.Replace(was, base, "string", 1) == is ||
 		child(u.old, "types", base) != nil && child(u.fresh, "types", base) == nil {
-		u.warn(name, "%s keeps the type %s, although the schema gives %s", name.Value, was, is)
+		u.warn(name, keptType, name.Value, was, is)
 		return existing
 	}
 	u.warn(name, "the schema changes %s from %s to %s", name.Value, cmp.Or(was, "a constant"),
@@ -256,4 +262,29 @@ func (u updater) field(name, existing, imported *yaml.Node) *yaml.Node {
 		put(old, key, child(fresh, key))
 	}
 	return old
+}
+
+const keptType = "%s keeps the type %s, although the schema gives %s"
+
+var typeWord = regexp.MustCompile(`\w+`)
+
+// standsForUnsigned reports whether an existing type differs from the schema's type only in how it
+// holds unsigned integers. Releases up to 0.4 imported those as int64 or json, and advised decimal.
+// Replacing such a type would break the code that uses it.
+func (u updater) standsForUnsigned(was, is string) bool {
+	if strings.Contains(was, "json") {
+		is = strings.TrimSuffix(is, "|null") // Raw JSON includes null.
+		was, is = strings.ReplaceAll(was, "?", ""), strings.ReplaceAll(is, "?", "")
+	}
+	before, after := typeWord.FindAllString(was, -1), typeWord.FindAllString(is, -1)
+	if was == is || typeWord.ReplaceAllString(was, "T") != typeWord.ReplaceAllString(is, "T") {
+		return false
+	}
+	return slices.EqualFunc(before, after, func(old, fresh string) bool {
+		scalar := cmp.Or(childText(u.old, "types", old, "type"), old)
+		named := child(u.fresh, "types", fresh)
+		definition := cmp.Or(childText(named, "type"), spelling(child(named, "union")), fresh)
+		return old == fresh || strings.Contains(definition, "uint") &&
+			(scalar == "int64" || scalar == "json" || scalar == "decimal")
+	})
 }

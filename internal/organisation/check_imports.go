@@ -48,11 +48,12 @@ func breaksImporter(c compat.Change) bool {
 		(c.Breaks&compat.OldReaders != 0 || c.Rule == diag.TopicSame || c.Rule == diag.WireSame)
 }
 
-// changesSinceCopy returns the producer's changes to the imported events that still exist.
+// changesSinceCopy returns the producer's changes to the imported declarations that still exist.
 func changesSinceCopy(i *catalogue.Import, producer *service) ([]compat.Change, error) {
-	events := slices.DeleteFunc(slices.Clone(i.Events), func(name string) bool {
+	events := slices.DeleteFunc(i.Used(), func(name string) bool {
 		_, exists := producer.model.Events[name]
-		return !exists
+		_, isType := producer.model.Types[name]
+		return !exists && !isType
 	})
 	if len(events) == 0 {
 		return nil, nil

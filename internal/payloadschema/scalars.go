@@ -17,6 +17,10 @@ var scalars = map[catalogue.Scalar]object{
 	catalogue.Int32: {
 		"type": "integer", "format": "int32", "minimum": math.MinInt32, "maximum": math.MaxInt32,
 	},
+	catalogue.Uint32: {
+		"type": "integer", "format": "uint32", "minimum": 0, "maximum": int64(math.MaxUint32),
+	},
+	catalogue.Uint64:    {"type": "integer", "format": "uint64", "minimum": 0},
 	catalogue.Int64:     {"type": "integer", "format": "int64"},
 	catalogue.Float64:   {"type": "number", "format": "double"},
 	catalogue.Decimal:   {"type": "string", "pattern": decimalPattern + "$", "maxLength": 1000},
@@ -36,6 +40,7 @@ var scalars = map[catalogue.Scalar]object{
 // spellings has the keywords that differ with Builder.Spellings.
 var spellings = map[catalogue.Scalar]object{
 	catalogue.Int64:    {"minimum": int64(math.MinInt64), "maximum": int64(math.MaxInt64)},
+	catalogue.Uint64:   {"maximum": uint64(math.MaxUint64)},
 	catalogue.Decimal:  {"type": []string{"string", "number"}, "format": "decimal"},
 	catalogue.Duration: {"format": "signed-duration", "not": object{"pattern": "[PT]$"}},
 	catalogue.Bytes: {
@@ -63,7 +68,11 @@ func (b *Builder) Scalar(s catalogue.Scalar) object {
 
 // encoded returns the schema of an integer or timestamp in a field with the key encode.
 func (b *Builder) encoded(r catalogue.Ref, encode string) object {
-	const integer, year0, year10000 = `^-?(0|[1-9][0-9]*)$`, -62167219200, 253402300800
+	const year0, year10000 = -62167219200, 253402300800
+	integer := `^-?(0|[1-9][0-9]*)$`
+	if r.Base() == catalogue.Uint32 || r.Base() == catalogue.Uint64 {
+		integer = `^(0|[1-9][0-9]*)$`
+	}
 	switch {
 	case encode == "zoneless":
 		return object{"type": "string", "pattern": zonelessPattern}
@@ -150,6 +159,8 @@ func literal(s catalogue.Scalar, text string) (v any) {
 		v = text == "true"
 	case catalogue.Int32, catalogue.Int64:
 		v, _ = strconv.ParseInt(text, 10, 64)
+	case catalogue.Uint32, catalogue.Uint64:
+		v, _ = strconv.ParseUint(text, 10, 64)
 	case catalogue.Float64:
 		v, _ = strconv.ParseFloat(text, 64)
 	default:

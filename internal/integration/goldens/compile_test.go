@@ -95,13 +95,8 @@ func compilable(t *testing.T, cases ...string) string {
 		for _, events := range glob(t, filepath.Join(goldens, name, "events")) {
 			to := filepath.Join(dir, "goldens", filepath.Base(filepath.Dir(events)),
 				"events")
-			copyFiles(t, to, glob(t, filepath.Join(events, "*.go")))
-			imported, err := filepath.Glob(filepath.Join(events, "*", "*.gen.go"))
-			if err != nil {
+			if err := os.CopyFS(to, os.DirFS(events)); err != nil {
 				t.Fatal(err)
-			}
-			for _, file := range imported {
-				copyFiles(t, filepath.Join(to, filepath.Base(filepath.Dir(file))), []string{file})
 			}
 			queries := postgresqlQueries
 			switch filepath.Base(filepath.Dir(events)) {

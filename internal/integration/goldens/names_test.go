@@ -89,7 +89,7 @@ var (
 		payload outbox inbox regexp slog fmt io ctx tx err e v s c q value event key test linux
 		windows amd64 unix main init x 1 2b get null rest is default`)
 	scalarNames = []string{"bool", "string", "int32", "int64", "float64", "decimal", "uuid",
-		"timestamp", "date", "duration", "bytes", "json"}
+		"timestamp", "date", "duration", "bytes", "json", "uint32", "uint64"}
 )
 
 // drawn writes a random catalogue.

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/internal/corpus"
@@ -87,7 +89,12 @@ func TestExportThenImportChangesNothing(t *testing.T) {
 				if !p.isFull {
 					want, got = public(want), public(got)
 				}
-				if changes := compat.Compare(want, got); len(changes) > 0 {
+				changes := compat.Compare(want, got)
+				if slices.ContainsFunc(before.Types, isShared) { // which become the catalogue's own
+					changes = slices.DeleteFunc(changes,
+						func(c compat.Change) bool { return c.Breaks&^compat.Source == 0 })
+				}
+				if len(changes) > 0 {
 					t.Errorf("%s as %s, full %t: %s\n%s", name, format, p.isFull, changes[0].Text,
 						printed(warnings, nil))
 				}
@@ -95,6 +102,8 @@ func TestExportThenImportChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+func isShared(t *catalogue.Type) bool { return t.Import != nil }
 
 // public returns the part of a model that every export describes.
 func public(m lock.Model) lock.Model {

@@ -146,6 +146,10 @@ events:
     doc: A key of type int64.
     key: id
     payload: {id: int64}
+  unsigned.keyed@1:
+    doc: A key of type uint32.
+    key: id
+    payload: {id: uint32, large: {type: uint64, min: 18446744073709551615}}
   day.keyed@1:
     doc: A key of type date.
     key: id

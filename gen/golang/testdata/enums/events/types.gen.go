@@ -36,6 +36,18 @@ func (v Channel) Valid() bool {
 // OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}
 
+// ChannelValues returns the constants of Channel, in the catalogue's order.
+func ChannelValues() []Channel {
+	return []Channel{
+		ChannelWeb,
+		ChannelApp,
+		ChannelStore,
+		ChannelHTTPAPI,
+		ChannelV12,
+		Channel24h,
+	}
+}
+
 // Currency is one of the constants below. Readers reject any other value.
 type Currency string
 
@@ -55,6 +67,14 @@ func (v Currency) Valid() bool {
 	}
 }
 
+// CurrencyValues returns the constants of Currency, in the catalogue's order.
+func CurrencyValues() []Currency {
+	return []Currency{
+		CurrencyEUR,
+		CurrencyUSD,
+	}
+}
+
 // Only is one of the constants below. Readers reject any other value.
 type Only string
 
@@ -70,5 +90,12 @@ func (v Only) Valid() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// OnlyValues returns the constants of Only, in the catalogue's order.
+func OnlyValues() []Only {
+	return []Only{
+		OnlyOne,
 	}
 }

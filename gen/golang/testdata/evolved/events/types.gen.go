@@ -53,6 +53,24 @@ const ChannelCallCentre = SalesChannelCallCentre
 // Deprecated: use SalesChannelPlusOne.
 const ChannelPlusOne = SalesChannelPlusOne
 
+// SalesChannelValues returns the constants of SalesChannel, in the catalogue's order.
+func SalesChannelValues() []SalesChannel {
+	return []SalesChannel{
+		SalesChannelWeb,
+		SalesChannelCallCentre,
+		SalesChannelPlusOne,
+	}
+}
+
+// ChannelValues returns the constants of SalesChannel, in the catalogue's order.
+func ChannelValues() []SalesChannel {
+	return []SalesChannel{
+		SalesChannelWeb,
+		SalesChannelCallCentre,
+		SalesChannelPlusOne,
+	}
+}
+
 // Amount is used in payloads.
 //
 // Deprecated: use Money.

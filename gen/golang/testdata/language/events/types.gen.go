@@ -87,6 +87,17 @@ func (v Weather) Valid() bool {
 	}
 }
 
+// WeatherValues returns the constants of Weather, in the catalogue's order.
+func WeatherValues() []Weather {
+	return []Weather{
+		WeatherTooHeated,
+		WeatherOffTopic,
+		WeatherTextPlain,
+		WeatherPlusOne,
+		WeatherSize,
+	}
+}
+
 // Priority is one of the constants below, or a value added later, which readers preserve.
 //
 // How soon it is done.
@@ -112,6 +123,15 @@ func (v Priority) Valid() bool {
 // OpenEnum marks an enum that can hold values other than its constants.
 func (Priority) OpenEnum() {}
 
+// PriorityValues returns the constants of Priority, in the catalogue's order.
+func PriorityValues() []Priority {
+	return []Priority{
+		PriorityLow,
+		PriorityHigh,
+		PriorityNever,
+	}
+}
+
 // Status is one of the constants below. Readers reject any other value.
 type Status int64
 
@@ -128,6 +148,14 @@ func (v Status) Valid() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// StatusValues returns the constants of Status, in the catalogue's order.
+func StatusValues() []Status {
+	return []Status{
+		Status200,
+		Status404,
 	}
 }
 

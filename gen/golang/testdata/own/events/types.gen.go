@@ -14,11 +14,13 @@ import (
 // Where somebody came from.
 type Address = netip.Addr
 
-var _ = payload.RegisterText[netip.Addr, string]()
+var _ = payload.Register[netip.Addr, string]()
 
-var _ = payload.RegisterText[big.Int, payload.Decimal]()
+var _ = payload.Register[big.Int, payload.Decimal]()
+
+var _ = payload.Register[Cents, int64]()
 
 // declaredAs checks at compile time that custom types have the right underlying types.
-func declaredAs[T1 ~int64]() {}
+func declaredAs[T1 ~int64 | ~int]() {}
 
 var _ = declaredAs[Cents]

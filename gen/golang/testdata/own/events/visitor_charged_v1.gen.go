@@ -29,7 +29,7 @@ func (VisitorChargedV1) EventType() outbox.EventType {
 }
 
 // EventKey implements outbox.Event.
-func (e VisitorChargedV1) EventKey() string { return payload.Text(&e.Address) }
+func (e VisitorChargedV1) EventKey() string { return payload.Key(&e.Address) }
 
 func (VisitorChargedV1) event() {}
 

@@ -133,6 +133,17 @@ func ExampleBigKeyedV1() {
 	// Output: {"id":1} <nil>
 }
 
+// A key of type uint32.
+func ExampleUnsignedKeyedV1() {
+	e := events.UnsignedKeyedV1{
+		ID:    1,
+		Large: 18446744073709551615,
+	}
+	data, err := payload.Marshal(e)
+	fmt.Println(string(data), err)
+	// Output: {"id":1,"large":18446744073709551615} <nil>
+}
+
 // A key of type date.
 func ExampleDayKeyedV1() {
 	e := events.DayKeyedV1{

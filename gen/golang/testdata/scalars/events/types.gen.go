@@ -26,3 +26,11 @@ func (v Colour) Valid() bool {
 		return false
 	}
 }
+
+// ColourValues returns the constants of Colour, in the catalogue's order.
+func ColourValues() []Colour {
+	return []Colour{
+		ColourRed,
+		ColourGreen,
+	}
+}

@@ -77,6 +77,14 @@ func (v State) Valid() bool {
 	}
 }
 
+// StateValues returns the constants of State, in the catalogue's order.
+func StateValues() []State {
+	return []State{
+		StateNone,
+		StateOpen,
+	}
+}
+
 // Order is used in payloads.
 type Order struct {
 	Tags  Tags                     `json:"tags"`

@@ -21,6 +21,14 @@ func (v Plan) Valid() bool {
 	}
 }
 
+// PlanValues returns the constants of Plan, in the catalogue's order.
+func PlanValues() []Plan {
+	return []Plan{
+		PlanFree,
+		PlanPaid,
+	}
+}
+
 // Tier is one of the constants below. Readers reject any other value.
 type Tier int64
 
@@ -37,5 +45,13 @@ func (v Tier) Valid() bool {
 		return true
 	default:
 		return false
+	}
+}
+
+// TierValues returns the constants of Tier, in the catalogue's order.
+func TierValues() []Tier {
+	return []Tier{
+		TierLow,
+		TierHigh,
 	}
 }

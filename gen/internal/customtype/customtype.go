@@ -1,0 +1,126 @@
+// Package customtype checks a team's Go type against the scalar that it stands for.
+//
+// It reads only the type's own package, because loading the dependencies would be slow and can need
+// the network. It reports nothing if the answer depends on another package. The Go compiler and
+// payload.Register then apply the same rules.
+package customtype
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/beside"
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/diag"
+)
+
+// fitting lists the types from which a custom type without methods can be declared.
+var fitting = map[catalogue.Scalar][]string{
+	catalogue.Bool: {"bool"}, catalogue.Float64: {"float64"},
+	catalogue.Int32: {"int32", "int", "rune"}, catalogue.Int64: {"int64", "int", "time.Duration"},
+	catalogue.Uint32: {"uint32", "uint"}, catalogue.Uint64: {"uint64", "uint"},
+	catalogue.String: {"string"}, catalogue.Decimal: {"string"},
+	catalogue.UUID:      {"uuid.UUID", "string"},
+	catalogue.Timestamp: {"time.Time", "string"},
+	catalogue.Date:      {"payload.Date", "string", "struct{Year int; Month time.Month; Day int}"},
+	catalogue.Duration:  {"time.Duration", "string", "int64"},
+}
+
+var directive = regexp.MustCompile(`(?m)^//go:generate .*`)
+
+// Check returns a diagnostic if t cannot work. sources are the files of its package.
+func Check(t *catalogue.GoType, sources [][]byte) diag.List {
+	p := parse(sources)
+	spec := p.types[t.Name]
+	if spec == nil || spec.Assign.IsValid() {
+		return nil
+	}
+	writes, reads := p.methods[t.Name+".MarshalText"], p.methods[t.Name+".UnmarshalText"]
+	underlying := p.underlying(spec.Type)
+	fits := slices.Contains(fitting[t.Scalar], underlying)
+	help := fmt.Sprintf("declare it as: type %s %s", t.Name, fitting[t.Scalar][0])
+	switch {
+	case underlying == "", t.IsText && writes && reads, fits && !(t.IsText && writes):
+		return nil
+	case !t.IsText:
+	case writes:
+		help = fmt.Sprintf("it has MarshalText, so add: func (*%s) UnmarshalText([]byte) error",
+			t.Name)
+	case reads:
+		help = fmt.Sprintf("add: func (%s) MarshalText() ([]byte, error)", t.Name)
+	default:
+		help = "add the methods MarshalText and UnmarshalText, or " + help
+	}
+	d := diag.New(diag.GoType, t.Pos, "the Go type %s cannot stand for %s", t.Name, t.Scalar)
+	if t.IsText && p.hasGenerator { // which may not have written the methods yet
+		d.Severity = diag.Warning
+	}
+	return diag.List{d.WithHelp("%s", help)}
+}
+
+// declarations describes a package.
+type declarations struct {
+	types        map[string]*ast.TypeSpec // nil for a type that differs between builds
+	methods      map[string]bool          // such as SKU.MarshalText
+	hasGenerator bool                     // other than outboxgen
+}
+
+func parse(sources [][]byte) declarations {
+	p := declarations{types: map[string]*ast.TypeSpec{}, methods: map[string]bool{}}
+	for _, source := range sources {
+		f, err := parser.ParseFile(token.NewFileSet(), "", source, parser.SkipObjectResolution)
+		if err != nil {
+			return declarations{} // The compiler reports it.
+		}
+		for _, name := range beside.Declared(source) {
+			p.methods[name] = true
+		}
+		for _, line := range directive.FindAllString(string(source), -1) {
+			p.hasGenerator = p.hasGenerator || !strings.Contains(line, "outboxgen")
+		}
+		for n := range ast.Preorder(f) {
+			if spec, ok := n.(*ast.TypeSpec); ok {
+				name := spec.Name.Name
+				if _, twice := p.types[name]; twice {
+					spec = nil
+				}
+				p.types[name] = spec
+			}
+		}
+	}
+	return p
+}
+
+// underlying returns the text of the type that x is declared from, or "" if it is unknown or can
+// have methods from elsewhere.
+func (p declarations) underlying(x ast.Expr) string {
+	for range len(p.types) { // Invalid declarations can form a cycle.
+		if spec := p.types[types.ExprString(x)]; spec != nil {
+			x = spec.Type
+		}
+	}
+	text, isKnown := types.ExprString(x), false
+	switch x := x.(type) {
+	case *ast.Ident:
+		isKnown = types.Universe.Lookup(text) != nil
+	case *ast.SelectorExpr:
+		isKnown = text == "uuid.UUID" || text == "time.Time" || text == "time.Duration"
+	case *ast.StructType:
+		isEmbedded := func(f *ast.Field) bool { return f.Names == nil }
+		isKnown = !slices.ContainsFunc(x.Fields.List, isEmbedded)
+	case *ast.ArrayType:
+		isKnown = x.Len == nil // An array may be a UUID.
+	case *ast.MapType, *ast.StarExpr, *ast.FuncType, *ast.InterfaceType:
+		isKnown = true
+	}
+	if !isKnown {
+		return ""
+	}
+	return text
+}
