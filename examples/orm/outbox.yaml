@@ -5,6 +5,7 @@ go:
   package: events
   dir: internal/events
   gorm: true
+  sqlx: true
   ent: ent
 
 database:

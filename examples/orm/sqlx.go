@@ -36,12 +36,7 @@ func (s SQLX) Place(ctx context.Context, total int64) error {
 func (s SQLX) HandleOrderPlacedV1(
 	ctx context.Context, tx events.InventoryTx, e events.OrderPlacedV1,
 ) error {
-	// A sqlx.Tx built like this does not know its driver, so s.DB binds the named parameters.
-	txx, order := &sqlx.Tx{Tx: tx.Tx, Mapper: s.DB.Mapper}, Order{ID: e.OrderID}
-	query, args, err := s.DB.BindNamed(
-		"UPDATE orders SET reservations = reservations + 1 WHERE id = :id RETURNING *", order)
-	if err != nil {
-		return err
-	}
-	return txx.GetContext(ctx, &order, query, args...)
+	_, err := events.SQLXTx(s.DB, tx.Tx).NamedExecContext(ctx,
+		"UPDATE orders SET reservations = reservations + 1 WHERE id = :id", Order{ID: e.OrderID})
+	return err
 }

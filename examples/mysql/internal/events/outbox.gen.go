@@ -15,7 +15,7 @@ import (
 
 // If this line does not compile, the runtime is older than the generator. Run go get
 // github.com/outboxgen/outboxgen with the generator's version or a newer one.
-const _ = outbox.SupportsGenerated5
+const _ = outbox.SupportsGenerated6
 
 const (
 	// Service is the CloudEvents source of every event.
@@ -37,6 +37,8 @@ type Event interface {
 // Store gives access to the service's MySQL tables. Pass it to relays, consumers and operator
 // commands. It is safe for concurrent use. Create one per database: an enqueue immediately wakes
 // the relay that shares its Store.
+//
+// Store also has the methods of [storage.Store] and [storage.Operator], which the runtime calls.
 type Store struct {
 	storeAdapter
 	// Deprecated: BaseStore is unused.
@@ -69,6 +71,34 @@ func (s *Store) EnqueueVersions(
 
 // enqueueVersions serves handlers, whose runner wakes the relay after the commit.
 var enqueueVersions = outboxstore.Emit[Event]
+
+// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
+// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
+// fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
+// transaction, they commit with that transaction, and its handler is the events' cause.
+//
+// The function must pass on the context that it receives. It must not commit or roll back tx, or
+// use either argument after returning. Concurrent calls in one transaction run one at a time.
+func (s *Store) Atomically(
+	ctx context.Context, f func(ctx context.Context, tx *sql.Tx) error,
+) error {
+	return s.storeAdapter.Atomically(ctx, f)
+}
+
+// TransactSeparately is like Atomically, but always begins a transaction of its own. Inside a
+// handler, the writes of f remain if the handler fails, and a retry repeats them.
+func (s *Store) TransactSeparately(
+	ctx context.Context, f func(ctx context.Context, tx *sql.Tx) error,
+) error {
+	return s.storeAdapter.TransactSeparately(ctx, f)
+}
+
+// CountBacklog counts the events that have not been published yet.
+func (s *Store) CountBacklog(
+	ctx context.Context, p storage.CountBacklogParams,
+) (storage.CountBacklogResult, error) {
+	return s.storeAdapter.CountBacklog(ctx, p)
+}
 
 // Transact runs f in a transaction. It commits if f returns nil; otherwise it rolls back and
 // returns f's error. Unlike a plain transaction, it commits nothing if f ignores a deadlock.

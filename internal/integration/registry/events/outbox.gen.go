@@ -16,7 +16,7 @@ import (
 
 // If this line does not compile, the runtime is older than the generator. Run go get
 // github.com/outboxgen/outboxgen with the generator's version or a newer one.
-const _ = outbox.SupportsGenerated5
+const _ = outbox.SupportsGenerated6
 
 const (
 	// Service is the CloudEvents source of every event.
@@ -38,6 +38,8 @@ type Event interface {
 // Store gives access to the service's PostgreSQL tables. Pass it to relays, consumers and operator
 // commands. It is safe for concurrent use. Create one per database: an enqueue immediately wakes
 // the relay that shares its Store.
+//
+// Store also has the methods of [storage.Store] and [storage.Operator], which the runtime calls.
 type Store struct {
 	storeAdapter
 	// Deprecated: BaseStore is unused.
@@ -70,6 +72,50 @@ func (s *Store) EnqueueVersions(
 
 // enqueueVersions serves handlers, whose runner wakes the relay after the commit.
 var enqueueVersions = outboxstore.Emit[Event]
+
+// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
+// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
+// fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
+// transaction, they commit with that transaction, and its handler is the events' cause.
+//
+// The function must pass on the context that it receives. It must not commit or roll back tx, or
+// use either argument after returning. Concurrent calls in one transaction run one at a time.
+func (s *Store) Atomically(
+	ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error,
+) error {
+	return s.storeAdapter.Atomically(ctx, f)
+}
+
+// TransactSeparately is like Atomically, but always begins a transaction of its own. Inside a
+// handler, the writes of f remain if the handler fails, and a retry repeats them.
+func (s *Store) TransactSeparately(
+	ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error,
+) error {
+	return s.storeAdapter.TransactSeparately(ctx, f)
+}
+
+// Migrate creates or upgrades outboxgen's tables, and touches no others. Call it before using the
+// store, outside any transaction. Concurrent calls take turns, also between processes, and the next
+// call completes an interrupted one. Tables that a newer release has upgraded are left as they are.
+func (s *Store) Migrate(ctx context.Context) error { return s.storeAdapter.Migrate(ctx) }
+
+// CountBacklog counts the events that have not been published yet.
+func (s *Store) CountBacklog(
+	ctx context.Context, p storage.CountBacklogParams,
+) (storage.CountBacklogResult, error) {
+	return s.storeAdapter.CountBacklog(ctx, p)
+}
+
+// Transact runs f in a transaction at the connection's isolation level. It commits if f returns
+// nil; otherwise it rolls back and returns f's error. It then wakes the relay and the job queues
+// that f wrote to. The function must not commit or roll back tx, or use it after returning.
+// Inside a handler, Transact commits on its own and logs a warning. Use Atomically there.
+//
+// BEGIN is sent with the first statement, and events with the next one or with COMMIT. Enqueue
+// methods still validate at once, but a database error may be returned by a later call.
+func (s *Store) Transact(ctx context.Context, f func(tx pgx.Tx) error) error {
+	return s.storeAdapter.Transact(ctx, f)
+}
 
 // QueueVersions adds the statements of EnqueueVersions to batch. Send it with tx.SendBatch: a batch
 // sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and

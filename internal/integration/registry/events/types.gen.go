@@ -34,6 +34,14 @@ func (v Channel) Valid() bool {
 	}
 }
 
+// ChannelValues returns the constants of Channel, in the catalogue's order.
+func ChannelValues() []Channel {
+	return []Channel{
+		ChannelWEB,
+		ChannelAPP,
+	}
+}
+
 // Card is used in payloads.
 type Card struct {
 	Number string `json:"number"` // personal data

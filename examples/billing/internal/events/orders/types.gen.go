@@ -51,6 +51,15 @@ func (v Channel) Valid() bool {
 // OpenEnum marks an enum that can hold values other than its constants.
 func (Channel) OpenEnum() {}
 
+// ChannelValues returns the constants of Channel, in the catalogue's order.
+func ChannelValues() []Channel {
+	return []Channel{
+		ChannelWeb,
+		ChannelApp,
+		ChannelStore,
+	}
+}
+
 // OrderLine is used in payloads.
 //
 // One article of an order.

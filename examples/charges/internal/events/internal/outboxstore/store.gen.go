@@ -45,20 +45,15 @@ type Store struct {
 	doorbell storage.Doorbell
 }
 
-// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
-// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
-// fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
-// transaction, they commit with that transaction, and its handler is the events' cause.
-//
-// The function must pass on the context that it receives. It must not commit or roll back tx, or
-// use either argument after returning. Concurrent calls in one transaction run one at a time.
+// CodeGeneration lets the runtime warn if this code is older than the runtime.
+func (*Store) CodeGeneration() int { return 6 }
+
+// Atomically runs f in the transaction that ctx comes from, or else in a new one.
 func (s *Store) Atomically(ctx context.Context, f func(ctx context.Context, tx Tx) error) error {
 	return adapter.Atomically(ctx, &s.doorbell, f, s.Transact, adapter.ControlSQLite)
 }
 
-// TransactSeparately is like Atomically, but always begins a transaction of its own. Inside a
-// handler, the writes of f remain if the handler fails, and a retry repeats them.
-// SQLite has one writer, so inside a transaction on the same file, the call waits until ctx ends.
+// TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {

@@ -47,19 +47,15 @@ type Store struct {
 	doorbell storage.Doorbell
 }
 
-// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
-// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
-// fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
-// transaction, they commit with that transaction, and its handler is the events' cause.
-//
-// The function must pass on the context that it receives. It must not commit or roll back tx, or
-// use either argument after returning. Concurrent calls in one transaction run one at a time.
+// CodeGeneration lets the runtime warn if this code is older than the runtime.
+func (*Store) CodeGeneration() int { return 6 }
+
+// Atomically runs f in the transaction that ctx comes from, or else in a new one.
 func (s *Store) Atomically(ctx context.Context, f func(ctx context.Context, tx Tx) error) error {
 	return adapter.Atomically(ctx, &s.doorbell, f, s.Transact, adapter.Control)
 }
 
-// TransactSeparately is like Atomically, but always begins a transaction of its own. Inside a
-// handler, the writes of f remain if the handler fails, and a retry repeats them.
+// TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {
@@ -127,10 +123,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 
 func fromMicros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// Transact runs f in a transaction at the connection's isolation level. It commits if f returns
-// nil; otherwise it rolls back and returns f's error. It then wakes the relay and the job queues
-// that f wrote to. The function must not commit or roll back tx, or use it after returning.
-// Inside a handler, Transact commits on its own and logs a warning. Use Atomically there.
+// Transact runs f in a transaction, and wakes the relay after the commit.
 func (s *Store) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return adapter.Transact(&s.doorbell, f, func(f func(Tx) error) error {
 		return s.pool.TransactAtDefaultLevel(ctx, f)

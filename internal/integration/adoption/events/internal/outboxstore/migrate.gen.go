@@ -9,9 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
 )
 
-// Migrate creates or upgrades outboxgen's tables, and touches no others. Call it before using the
-// store, outside any transaction. Concurrent calls take turns, also between processes, and the next
-// call completes an interrupted one. Tables that a newer release has upgraded are left as they are.
+// Migrate creates or upgrades outboxgen's tables.
 func (s *Store) Migrate(ctx context.Context) error {
 	db := stdlib.OpenDBFromPool(s.pool)
 	defer func() { _ = db.Close() }() // the pool stays open
