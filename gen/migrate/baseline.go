@@ -161,8 +161,6 @@ func (p *planner) statement(verb, table string) *regexp.Regexp {
 		`\b(?:[^;]* from stdin;[^\\]*|[^;]*)`)
 }
 
-const writesRows = `(?:into|copy|update) `
-
 var (
 	insertedVersion = regexp.MustCompile(`\b([a-z]+)'?[,\s]+'?(\d+)`)
 	updatedVersion  = regexp.MustCompile(`set version ?= ?(\d+) where feature ?= ?'(\w+)'`)
@@ -177,7 +175,7 @@ func (p *planner) versionsIn(statements string) map[catalogue.Feature]int {
 		feature := catalogue.Feature(name)
 		versions[feature] = max(versions[feature], version)
 	}
-	writes := p.statement(writesRows, p.Catalogue.Database.Prefix+"outbox_schema")
+	writes := p.statement(`(?:into|copy|update) `, p.Catalogue.Database.Prefix+"outbox_schema")
 	for _, statement := range writes.FindAllString(statements, -1) {
 		for _, m := range insertedVersion.FindAllStringSubmatch(statement, -1) {
 			note(m[1], m[2])
@@ -199,7 +197,7 @@ func (p *planner) checkRows(statements string, isHeld func(*step) bool) error {
 	for i, s := range p.steps {
 		for _, m := range insertsRows.FindAllStringSubmatch(p.folded(s.up), -1) {
 			if (i == 0 || isHeld(s)) && !slices.Contains(empty, m[1]) &&
-				!p.statement(writesRows, m[1]).MatchString(statements) {
+				!p.statement(`(?:into|copy) `, m[1]).MatchString(statements) {
 				empty = append(empty, m[1])
 			}
 		}
