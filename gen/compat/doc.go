@@ -39,6 +39,6 @@
 // A seeded differential test mutates catalogues, compiles both sides of 300 accepted changes, and
 // passes boundary values between them. Another test merges pairs of branches without merge=union.
 //
-//	go test ./gen/compat -run GeneratedCode -seed 2
-//	go test ./gen -run WithoutUnionDriver
+//	go test -tags servers ./gen/compat -run GeneratedCode -seed 2
+//	go test -tags servers ./gen -run WithoutUnionDriver
 package compat
