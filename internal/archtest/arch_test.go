@@ -67,7 +67,7 @@ var imports = []struct {
 	{"runtime/inbox", []string{"github.com/google/uuid", root + "/runtime/payload",
 		root + "/runtime/metrics", root + "/runtime/outbox", root + "/runtime/internal",
 		root + "/runtime/health", root + "/runtime/tracing", root + "/runtime/backoff",
-		root + "/runtime/inbox/inboxstore"}},
+		root + "/runtime/inbox/inboxstore", root + "/runtime/inbox/internal"}},
 	{"runtime/cloudevents", []string{"github.com/google/uuid", root + "/runtime/outbox",
 		root + "/runtime/internal/external"}},
 	{"runtime/subscribe", []string{root + "/runtime/backoff", root + "/runtime/cloudevents",

@@ -69,6 +69,8 @@ func (i *Inbox[Tx]) callOrAbandon(
 	ctx context.Context, m *outbox.Message, call func(watcher) error,
 ) error {
 	i.calledAt.Store(time.Now().UnixNano())
+	i.scheduler.Handlers.Add(1)
+	defer i.scheduler.Handlers.Add(-1)
 	if i.config.CancelSlowAfter == 0 {
 		return call(nil)
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -89,11 +90,11 @@ func (i *Inbox[Tx]) applyAll(batch []*batchMember) {
 			d.turn <- turns[n]
 		}
 	}()
-	err := i.inTurn(batch[0].shared, chance{}, i.batchOptions(batch),
+	err := i.inScheduledTx(batch[0].shared, schedule.AttemptKey{}, i.batchOptions(batch),
 		func(ctx context.Context, tx Tx) error {
 			begun()
 			defer context.AfterFunc(ctx, func() {
-				if context.Cause(ctx) == errCrowded {
+				if refusalOf(ctx) != nil {
 					cancel()
 				}
 			})()
@@ -139,7 +140,7 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*batchMember, turns []ticket, giveUp 
 	claims := make([]ClaimParams, len(batch))
 	for n, d := range batch {
 		p.Events = append(p.Events, d.message.ID)
-		claims[n] = i.claimOf(d.ctx, d.message)
+		claims[n] = i.stored.ClaimOf(d.ctx, d.message)
 		if claims[n].Hold != (outbox.ID{}) {
 			p.Holds = append(p.Holds, claims[n].Hold)
 		}
@@ -172,7 +173,7 @@ func (i *Inbox[Tx]) callAll(tx Tx, batch []*batchMember, turns []ticket, giveUp 
 		if err := i.call(d.shared, tx, d.message); err != nil {
 			turns[n].wasSlow = d.shared.Err() != nil
 			if d.ctx.Err() != nil {
-				turns[n].failed = i.failure(d.message, hadItsTime(d.ctx, started), err)
+				turns[n].failed = i.failure(d.message, startedInTime(d.ctx, started), err)
 			}
 			return err
 		}

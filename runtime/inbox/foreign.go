@@ -39,7 +39,7 @@ func (i *Inbox[Tx]) HandleUnreadable(
 		return i.Handle(ctx, m) // which calls no handler in these cases
 	}
 	if i.config.OnFailure != PolicyBlock { // parking need not wait for the key
-		ctx = i.passingHold(ctx, m)
+		ctx = i.stored.PassingHold(ctx, m)
 	}
 	outcome, err := i.conclude(ctx, m, func(context.Context, Tx, *outbox.Message) error {
 		return fmt.Errorf("%w: %w", ErrUndecodable, reason)
@@ -55,7 +55,7 @@ func (i *Inbox[Tx]) claimWithFormerID(
 	ctx context.Context, tx Tx, m *outbox.Message,
 ) (Claim, error) {
 	var seen [3]bool
-	p, unseen := i.claimOf(ctx, m), ClaimFresh
+	p, unseen := i.stored.ClaimOf(ctx, m), ClaimFresh
 	for n, id := range []outbox.ID{m.ID, m.FormerID, uuid.NewSHA1(m.FormerID, []byte("migrated"))} {
 		p.Event = id
 		c, err := i.store.Claim(ctx, tx, p)
@@ -79,11 +79,6 @@ func (i *Inbox[Tx]) claimWithFormerID(
 // errFormerDuplicate rolls back the claims of a duplicate whose former id several events may share.
 // The older release may have applied any of them, so that id must not count as migrated.
 var errFormerDuplicate = errors.New("inbox: an older release has handled the event")
-
-// hasFormerID reports whether an earlier release may have recorded m under another id.
-func hasFormerID(m *outbox.Message) bool {
-	return m.FormerID != (outbox.ID{}) && m.RecordID() == m.ID
-}
 
 // sharesFormerID reports whether other events may have the same former id as m.
 func sharesFormerID(m *outbox.Message) bool {

@@ -31,7 +31,7 @@ type sets struct {
 
 // decide returns once r has been in a set, or its first delivery has ended before that.
 func (s *sets) decide(r *run) {
-	if first := r.members[0]; s.companyOf(chanceOf(first.message, first.pass)) == ownKey {
+	if first := r.members[0]; s.scopeOf(first.pass.Key(first.message)) == batchOwnKey {
 		go func() { // a handler may end the goroutine
 			defer close(r.decided)
 			s.apply(r.members, func() {})

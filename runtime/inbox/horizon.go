@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -54,12 +56,12 @@ func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
 		return nil
 	}
 	now := horizonReading{at: time.Now()}
-	_, err := i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) error {
+	_, err := i.store.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
 		r, err := i.store.ReadHorizon(ctx, tx, ReadHorizonParams{Consumer: i.consumer})
 		now.handledAt, now.readable = r.HandledAt, err == nil
 		return err
 	}})
-	if err != nil && !isDenied(err) && !errors.Is(err, storage.ErrUnsupported) {
+	if err != nil && !handlertx.IsDenied(err) && !errors.Is(err, storage.ErrUnsupported) {
 		return err
 	}
 	i.horizon.last.Store(&now)
@@ -97,7 +99,7 @@ func (i *Inbox[Tx]) checkHorizonAlone(ctx context.Context) error {
 		return err
 	}
 	_, err := i.store.InTx(ctx, InTxParams[Tx]{
-		Options: brief, Run: func(tx Tx) error { return i.checkHorizon(ctx, tx) },
+		Options: dbcall.Brief, Run: func(tx Tx) error { return i.checkHorizon(ctx, tx) },
 	})
 	return err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -35,7 +36,7 @@ func (i *Inbox[Tx]) countIgnored(ctx context.Context, m *outbox.Message, outcome
 	if external.IsUndeclared(m.Type) {
 		kind.Type = external.WireType(m.Type)
 	}
-	if !i.excludes(m) && (!i.isUnknownVersion(m) || i.ignored.add(m.ID, kind)) {
+	if !i.excludes(m) && (!i.stored.IsUnknownVersion(m) || i.ignored.add(m.ID, kind)) {
 		env.From(ctx).CountIgnored(kind)
 	}
 }
@@ -47,7 +48,8 @@ func (v *ignoredVersions) add(event outbox.ID, kind env.Ignored) bool {
 	if slices.Contains(v.counts[event], kind) {
 		return false
 	}
-	if v.counts == nil || len(v.counts) >= maxIgnoredEvents || len(v.counts[event]) >= maxVersions {
+	if v.counts == nil || len(v.counts) >= maxIgnoredEvents ||
+		len(v.counts[event]) >= waiting.MaxVersions {
 		v.counts = map[outbox.ID][]env.Ignored{}
 	}
 	v.counts[event] = append(v.counts[event], kind)

@@ -118,26 +118,11 @@ func (i *Inbox[Tx]) beginAttempt(
 	return r, err
 }
 
-// errOnlyAsked rolls a transaction back.
-var errOnlyAsked = errors.New("inbox: the claim was only a probe")
-
 // isInFlight reports whether another delivery of the event is being handled.
 func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
-	claim, err := i.probe(ctx, func(tx Tx) (Claim, error) {
+	claim, err := i.stored.Probe(ctx, func(tx Tx) (Claim, error) {
 		claimed, err := i.claim(ctx, tx, m)
 		return claimed.Claim, err
 	})
 	return claim == ClaimInFlight, err
-}
-
-// probe returns the result of a claim, and rolls the claim back.
-func (i *Inbox[Tx]) probe(ctx context.Context, try func(Tx) (Claim, error)) (c Claim, err error) {
-	_, err = i.store.InTx(ctx, InTxParams[Tx]{Options: brief, Run: func(tx Tx) (err error) {
-		c, err = try(tx)
-		return cmp.Or(err, errOnlyAsked)
-	}})
-	if errors.Is(err, errOnlyAsked) {
-		err = nil
-	}
-	return c, err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -52,20 +53,22 @@ func TestHandlerCanPassItsContextToAnotherInbox(t *testing.T) {
 			t.Error("the inner inbox took the outer one's place in the run")
 		}
 		other := &outbox.Message{ID: uuid.New()}
-		if inner.passOf(ctx, m) != (pass{}) || outer.passOf(ctx, other) != (pass{}) {
+		if inner.stored.PassOf(ctx, m) != (waiting.Pass{}) ||
+			outer.stored.PassOf(ctx, other) != (waiting.Pass{}) {
 			t.Error("another consumer or event may pass the hold")
 		}
 		if got, _ := inner.isOld(ctx); !got.Equal(published) {
 			t.Errorf("got the publish time %v, want %v", got, published)
 		}
-		nested := inner.passingHold(ContextWithRedelivery(ctx), m)
-		if !IsRedelivery(nested) || IsRedelivery(ctx) || outer.passOf(ctx, m) == (pass{}) {
+		nested := inner.stored.PassingHold(ContextWithRedelivery(ctx), m)
+		if !IsRedelivery(nested) || IsRedelivery(ctx) ||
+			outer.stored.PassOf(ctx, m) == (waiting.Pass{}) {
 			t.Error("the inner delivery changed the outer one")
 		}
 	})
 	attempts := []func(context.Context) (Outcome, error){
 		func(ctx context.Context) (Outcome, error) {
-			return outer.Handle(ContextWithRedelivery(outer.passingHold(ctx, m)), m)
+			return outer.Handle(ContextWithRedelivery(outer.stored.PassingHold(ctx, m)), m)
 		},
 	}
 	got := HandleRun(ContextWithPublishTime(t.Context(), published), slices.Values(attempts))

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,8 +40,11 @@ func (i *Inbox[Tx]) withObserver(ctx context.Context) context.Context {
 func (i *Inbox[Tx]) measure(
 	ctx context.Context, m *outbox.Message, began time.Time, outcome Outcome, err error,
 ) {
+	if errors.Is(err, delivery.ErrNotStarted) { // the delivery continues with its next offer
+		return
+	}
 	o := i.observerIn(ctx)
-	if o != nil && i.passOf(ctx, m).isReplay {
+	if o != nil && i.stored.PassOf(ctx, m).IsReplay {
 		if outcome == OutcomeApplied {
 			o.Observe(metrics.Replayed.With(1, i.consumer, m.TypeName()))
 		}
@@ -92,7 +97,7 @@ const maxDeadCount = 10_000
 
 func (i *Inbox[Tx]) countStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
 	i.census.ContinueDuring(ctx)
-	return inTime(ctx, recordTimeout, i.countAllStored, f)
+	return dbcall.Do(ctx, i.countAllStored, f)
 }
 
 func (i *Inbox[Tx]) countAllStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -36,20 +36,10 @@ func withAnyTopic(formats []Format) []Format {
 // forHandler returns m as its handler sees it. Older handlers get the id that the producer sent,
 // although the inbox deduplicates by an id that other events cannot share.
 func (i *Inbox[Tx]) forHandler(m *outbox.Message) *outbox.Message {
-	if !i.isOlder || !hasFormerID(m) || !sharesFormerID(m) {
+	if !i.isOlder || !waiting.HasFormerID(m) || !sharesFormerID(m) {
 		return m
 	}
 	sent := *m
 	sent.ID, sent.FormerID = m.FormerID, outbox.ID{}
 	return &sent
-}
-
-// mayPass reports whether later replays of a key may start before d, whose replay was requested.
-// With older code they pass a replay that has failed, or that began more than upkeepTimeout ago.
-func (i *Inbox[Tx]) mayPass(d DeadMessage) bool {
-	if !i.isOlder || d.Blocking || d.Replaying {
-		return false
-	}
-	return !replaymark.Parse(d.Error).Begun ||
-		i.replayAges.Unchanged(d.ID, d.Replays) > upkeepTimeout
 }

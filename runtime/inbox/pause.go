@@ -3,6 +3,8 @@ package inbox
 import (
 	"context"
 	"fmt"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 )
 
 // SetPaused pauses or resumes the consumer in every process that runs it with package service.
@@ -36,7 +38,7 @@ func (i *Inbox[Tx]) KeepPause(ctx context.Context) (bool, error) {
 
 // checkPause is Paused with a time limit, for Upkeep to call before it runs a handler.
 func (i *Inbox[Tx]) checkPause(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
 	return i.Paused(ctx)
 }

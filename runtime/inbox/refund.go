@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -17,7 +19,7 @@ func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
 	if len(all) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
 	_, err := i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
 		for _, p := range all {
@@ -34,7 +36,7 @@ func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
 // owe remembers attempts that err may have left counted. Unless they are refunded, their messages
 // look as if they had crashed the process.
 func (all *attempts) owe(err error, refunds ...EndAttemptParams) {
-	if err == nil || isDenied(err) || errors.Is(err, storage.ErrUnsupported) {
+	if err == nil || handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
 		return
 	}
 	all.mu.Lock()

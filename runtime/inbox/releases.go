@@ -25,10 +25,10 @@ func (i *Inbox[Tx]) usesNotices() bool {
 
 // handled describes this release to the others.
 func (i *Inbox[Tx]) handled(ctx context.Context) (presence.Handled, error) {
-	err := i.probeHolds(ctx)
+	respectsHolds, err := i.stored.ProbeHolds(ctx)
 	names := slices.AppendSeq(i.wireNames(), maps.Keys(i.names))
 	slices.Sort(names)
-	return presence.Handled{Events: names, RespectsHolds: i.holds.support.Load() == supported}, err
+	return presence.Handled{Events: names, RespectsHolds: respectsHolds}, err
 }
 
 func (i *Inbox[Tx]) reannounce(ctx context.Context) error {
@@ -42,7 +42,7 @@ func (i *Inbox[Tx]) reannounce(ctx context.Context) error {
 // Config.Unknown, but a stored message is not ignored: only a release that wanted it can have
 // stored it.
 func (i *Inbox[Tx]) unknownPolicy(ctx context.Context) Policy {
-	if i.config.Unknown == PolicyIgnore && i.isStored(ctx) {
+	if i.config.Unknown == PolicyIgnore && i.stored.IsStored(ctx) {
 		return PolicyWait
 	}
 	return i.config.Unknown
@@ -77,7 +77,7 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 	switch running, age, err := i.notices.Wanted(ctx, i.announcedName(m.Type, m.Topic)); {
 	case err != nil || running:
 		return err == nil, err
-	case age != presence.Absent && i.isStored(ctx):
+	case age != presence.Absent && i.stored.IsStored(ctx):
 		return false, errUnhandled
 	}
 	known, imported := i.config.Imported[m.Source]

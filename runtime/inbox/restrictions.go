@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -16,63 +18,50 @@ const maxRestricted = 10_000
 // restrictions lists the events that must not join just any batch or set, because they have delayed
 // others or have been delayed by them.
 type restrictions struct {
-	mu      sync.Mutex
-	company map[chance]company
+	mu     sync.Mutex
+	scopes map[schedule.AttemptKey]batchScope
 }
 
-// chance identifies an event until an operator replays it, which lets it join others again.
-type chance struct {
-	event   outbox.ID
-	replays int32
-}
-
-func chanceOf(m *outbox.Message, p pass) chance {
-	if p.isReplay {
-		return chance{m.ID, p.row.Replays}
-	}
-	return chance{event: m.ID}
-}
-
-// company says with which others an event may share a transaction.
-type company int
+// batchScope says with which others an event may share a transaction.
+type batchScope int
 
 const (
-	anyKey company = iota
-	ownKey         // it was in a set of several keys that was too slow
-	nobody         // it or its set timed out, or a set handler failed on it alone
+	batchAnyKey batchScope = iota
+	batchOwnKey            // it was in a set of several keys that was too slow
+	batchNever             // it or its set timed out, or a set handler failed on it alone
 )
 
 // restrict keeps an event away from others, which it would probably delay again.
-func (r *restrictions) restrict(event chance, to company) {
+func (r *restrictions) restrict(event schedule.AttemptKey, to batchScope) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.company == nil || len(r.company) >= maxRestricted {
-		r.company = map[chance]company{}
+	if r.scopes == nil || len(r.scopes) >= maxRestricted {
+		r.scopes = map[schedule.AttemptKey]batchScope{}
 	}
-	r.company[event] = to
+	r.scopes[event] = to
 }
 
-func (r *restrictions) restrictAll(members []*member, to company) {
+func (r *restrictions) restrictAll(members []*member, to batchScope) {
 	for _, d := range members {
-		r.restrict(chanceOf(d.message, d.pass), to)
+		r.restrict(d.pass.Key(d.message), to)
 	}
 }
 
-func (r *restrictions) companyOf(event chance) company {
+func (r *restrictions) scopeOf(event schedule.AttemptKey) batchScope {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.company[event]
+	return r.scopes[event]
 }
 
 // mayJoin reports whether this attempt at m may join a batch or set.
 func (i *Inbox[Tx]) mayJoin(ctx context.Context, m *outbox.Message) bool {
-	p := i.passOf(ctx, m)
-	return i.canShare(m) && !p.isAlone && i.restricted.companyOf(chanceOf(m, p)) != nobody
+	p := i.stored.PassOf(ctx, m)
+	return i.canShare(m) && !p.IsAlone && i.restricted.scopeOf(p.Key(m)) != batchNever
 }
 
 // canShare reports whether m may share a transaction. An event that needs two claims may not.
 func (i *Inbox[Tx]) canShare(m *outbox.Message) bool {
-	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !hasFormerID(m)
+	return i.routes[m.TypeName()] != nil && m.RecordID() == m.ID && !waiting.HasFormerID(m)
 }
 
 // failShared is fail for a message that was offered to a batch or set. A timeout can end before a
@@ -82,8 +71,8 @@ func (i *Inbox[Tx]) failShared(
 	ctx context.Context, m *outbox.Message, failed *HandlerError,
 ) (Outcome, error) {
 	timedOut := ctx.Err() == context.DeadlineExceeded || errors.Is(failed, context.DeadlineExceeded)
-	if timedOut || failed.Err == errCrowded || failed.Err == errTooLate {
-		i.restricted.restrict(chanceOf(m, i.passOf(ctx, m)), nobody)
+	if timedOut || delivery.GaveWay(failed) {
+		i.restricted.restrict(i.stored.PassOf(ctx, m).Key(m), batchNever)
 	}
 	return i.fail(ctx, m, failed)
 }

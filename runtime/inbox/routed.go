@@ -33,15 +33,16 @@ func maintainRouted(ctx context.Context, logger *slog.Logger, r router) {
 type routedRetrier struct {
 	router router
 	config RetryConfig
-	mu     sync.Mutex // held while a Retrier is created
+	slots  chan struct{} // a semaphore for the retries of all stores
+	mu     sync.Mutex    // held while a Retrier is created
 }
 
 func newRoutedRetrier(r router, config RetryConfig) *routedRetrier {
 	// All stores share Concurrency. Each leaves some of it, so that one store's slow retries do not
 	// stop those of others.
-	config.ofAllStores = make(chan struct{}, max(1, config.Concurrency))
+	slots := make(chan struct{}, max(1, config.Concurrency))
 	config.Concurrency -= max(1, config.Concurrency/7)
-	all := &routedRetrier{router: r, config: config}
+	all := &routedRetrier{router: r, config: config, slots: slots}
 	r.Prepare(func(m Maintained) { all.of(m) }) // RetryConfig.ByTopic affects every claim
 	return all
 }
@@ -52,15 +53,15 @@ func (all *routedRetrier) of(m Maintained) *Retrier {
 	if !ok {
 		return nil
 	}
-	if state := i.holdState(); state.owner.Load() != all {
-		all.mu.Lock()
-		defer all.mu.Unlock()
-		if state.owner.Load() != all {
-			NewRetrier(m, all.config)
-			state.owner.Store(all)
-		}
+	if r := i.lastRetrier(); r != nil && r.owner == all {
+		return r
 	}
-	return i.holdState().retrier.Load()
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if r := i.lastRetrier(); r != nil && r.owner == all {
+		return r
+	}
+	return i.newRetrier(all.config, all)
 }
 
 func (all *routedRetrier) run(ctx context.Context) {

@@ -23,7 +23,7 @@ func (i *Inbox[Tx]) Member() presence.Member {
 	}
 	return presence.Member{
 		Name: i.consumer, Events: events, Store: i.store, Poll: i.notices.Poll,
-		ProbeNotices: i.probeNotices,
+		ProbeNotices: i.probeNotices, FindPool: i.findPool,
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -12,7 +14,7 @@ import (
 type member struct {
 	ctx      context.Context
 	message  *outbox.Message
-	pass     pass
+	pass     waiting.Pass
 	run      *run
 	previous *member // in the run
 	// isDeferred makes the member wait until it is offered again, as the first of a run.
@@ -33,7 +35,7 @@ func (i *Inbox[Tx]) fitsSet(ctx context.Context, m *outbox.Message) bool {
 func (i *Inbox[Tx]) handleInSet(
 	ctx context.Context, m *outbox.Message, p *place,
 ) (Outcome, error) {
-	d := &member{ctx: ctx, message: m, pass: i.passOf(ctx, m)}
+	d := &member{ctx: ctx, message: m, pass: i.stored.PassOf(ctx, m)}
 	if p != nil {
 		p.run.add(i.sets, d)
 		close(p.joined)
@@ -58,7 +60,7 @@ func (i *Inbox[Tx]) handleInSet(
 		return outcome, nil
 	}
 	if failed.Called {
-		i.sets.restrict(chanceOf(m, d.pass), nobody)
+		i.sets.restrict(d.pass.Key(m), batchNever)
 	}
 	return i.failShared(ctx, m, failed)
 }
@@ -82,7 +84,7 @@ func (i *Inbox[Tx]) applyPart(members []*member, began time.Time) {
 		t.giveUp(func() {})
 	}
 	if t.gaveUp.Load() {
-		i.sets.restrictAll(members, ownKey)
+		i.sets.restrictAll(members, batchOwnKey)
 		return
 	}
 	switch err := t.commit(); {
@@ -91,14 +93,14 @@ func (i *Inbox[Tx]) applyPart(members []*member, began time.Time) {
 	case errors.Is(err, errExcluded):
 		i.applyPart(t.admitted, began)
 	case !t.called: // such as an outage, or a claim that waited for another delivery
-		if isDenied(err) {
+		if handlertx.IsDenied(err) {
 			i.sets.refused.Store(&err)
 		}
 	case t.settleCommitted(err):
 	case t.gaveUp.Load():
-		i.sets.restrictAll(t.fresh, ownKey)
+		i.sets.restrictAll(t.fresh, batchOwnKey)
 	case errors.Is(err, context.DeadlineExceeded): // each half could take as long again
-		i.sets.restrictAll(t.fresh, nobody)
+		i.sets.restrictAll(t.fresh, batchNever)
 	default:
 		i.applyPart(members[:len(members)/2], began)
 		i.applyPart(members[len(members)/2:], began)

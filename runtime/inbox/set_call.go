@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -98,7 +99,7 @@ func (c *setCall) finish() error {
 	ctx, cancel := untilAnyEnds(c.ctx, c.contexts)
 	defer cancel()
 	// The handler may see its deadline before the transaction does, and return nil.
-	return cmp.Or(withDeadline(ctx, c.handle(ctx)), ctx.Err())
+	return cmp.Or(dbcall.MarkTimeout(ctx, c.handle(ctx)), ctx.Err())
 }
 
 // callSet passes members through their middleware and routes to one call of the handler.

@@ -6,6 +6,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -39,17 +42,17 @@ func (t *setTx[Tx]) commit() (err error) {
 		ctx, stop = context.WithTimeout(ctx, time.Until(deadline)/2)
 		defer stop()
 	}
-	ctx, stop := t.whileUnchanged(ctx, rowsOf(t.members)...)
+	ctx, stop := t.stored.WhileUnchanged(ctx, rowsOf(t.members)...)
 	defer stop()
 	writes := (*wake.Bell)(t.store.Doorbell()).Hold()
 	defer func() { writes.End(err == nil) }()
 	options := t.txOptions(ctx)
 	options.Set, options.Retry = true, false
-	var first chance // stays zero for several keys, any of which may be the slow one
+	var first schedule.AttemptKey // stays zero for several keys, any of which may be the slow one
 	if t.hasOneKey() {
-		first = chanceOf(t.members[0].message, t.members[0].pass)
+		first = t.members[0].pass.Key(t.members[0].message)
 	}
-	err = t.inTurn(ctx, first, options, func(ctx context.Context, tx Tx) error {
+	err = t.inScheduledTx(ctx, first, options, func(ctx context.Context, tx Tx) error {
 		_, done := t.sets.patience.watch(t.leastPatience(), len(t.members),
 			func() { t.giveUp(cancel) })
 		defer done()
@@ -59,7 +62,7 @@ func (t *setTx[Tx]) commit() (err error) {
 			err = t.sort(tx, claims)
 		}
 		if err == nil {
-			err = t.checkRows(ctx, tx, rowsOf(t.fresh)...)
+			err = t.stored.CheckRows(ctx, tx, rowsOf(t.fresh)...)
 		}
 		if err != nil || len(t.fresh) == 0 {
 			return err
@@ -70,10 +73,10 @@ func (t *setTx[Tx]) commit() (err error) {
 		return t.callOrAbandon(ctx, fresh[0].message,
 			func(w watcher) error { return t.callSet(ctx, tx, fresh, w) })
 	})
-	if context.Cause(ctx) == errRowChanged || err == errCrowded {
+	if context.Cause(ctx) == waiting.ErrRowChanged || err == errCrowded {
 		t.gaveUp.Store(true)
 	}
-	return withDeadline(ctx, err)
+	return dbcall.MarkTimeout(ctx, err)
 }
 
 func (t *setTx[Tx]) hasOneKey() bool { return t.members[0].run == t.members[len(t.members)-1].run }
@@ -89,8 +92,8 @@ func (t *setTx[Tx]) giveUp(cancel context.CancelFunc) {
 // rowsOf returns the rows of those members that come from the database.
 func rowsOf(members []*member) (rows []*DeadMessage) {
 	for _, d := range members {
-		if d.pass.row != nil {
-			rows = append(rows, d.pass.row)
+		if d.pass.Row != nil {
+			rows = append(rows, d.pass.Row)
 		}
 	}
 	return rows
@@ -100,7 +103,7 @@ func rowsOf(members []*member) (rows []*DeadMessage) {
 func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
 	params := make([]ClaimParams, len(t.members))
 	for n, d := range t.members {
-		params[n] = t.claimOf(d.ctx, d.message)
+		params[n] = t.stored.ClaimOf(d.ctx, d.message)
 	}
 	r, err := t.store.ClaimSet(ctx, tx, ClaimSetParams{Consumer: t.consumer, Events: params})
 	claims, bulk := make([]Claim, len(params)), !errors.Is(err, storage.ErrUnsupported)

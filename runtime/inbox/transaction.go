@@ -6,17 +6,16 @@ import (
 	"fmt"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// brief describes the inbox's own transactions, whose rows a frozen process must not keep locked.
-var brief = TxOptions{Idle: recordTimeout}
-
 func (i *Inbox[Tx]) txOptions(ctx context.Context) TxOptions {
 	return TxOptions{
 		Owner: i.consumer, Isolation: i.config.Isolation, Settings: i.settings, Repeatable: true,
-		Retry: i.isStored(ctx),
+		Retry: i.stored.IsStored(ctx),
 	}
 }
 
@@ -38,7 +37,7 @@ func (i *Inbox[Tx]) committedEarly(ctx context.Context, m *outbox.Message, err e
 	if !errors.Is(err, ErrTxEnded) {
 		return false
 	}
-	r, err := inTime(context.WithoutCancel(ctx), recordTimeout, i.store.Handled,
+	r, err := dbcall.Do(context.WithoutCancel(ctx), i.store.Handled,
 		HandledParams{Consumer: i.consumer, Event: m.RecordID()})
 	return err == nil && r.Handled
 }
@@ -51,15 +50,16 @@ func (i *Inbox[Tx]) parkCommitted(
 	failed.Err = fmt.Errorf("the handler committed; check its writes before replaying: %w",
 		failed.Err)
 	d := DeadMessage{
-		Message: *m, Consumer: i.consumer, Error: storedError(ctx, m, failed.Err), Attempts: 1,
+		Message: *m, Consumer: i.consumer, Attempts: 1,
+		Error: waiting.StoredError(ctx, m, failed.Err),
 	}
 	d.ReplayID = uuid.NewSHA1(m.RecordID(), []byte("committed"))
 	var err error
-	if p := i.passOf(ctx, m); p.isReplay { // the request must not carry over to the new row
-		err = i.resolve(context.WithoutCancel(ctx), p.row.Number)
+	if p := i.stored.PassOf(ctx, m); p.IsReplay { // the request must not carry over to the new row
+		err = i.stored.Resolve(context.WithoutCancel(ctx), p.Row.Number)
 	}
 	if err == nil {
-		_, err = i.record(ctx, 0, d, nil)
+		_, err = i.stored.Record(ctx, 0, d, nil)
 	}
 	if err != nil {
 		failed.Err = fmt.Errorf("%w (the failure could not be recorded: %v)", failed.Err, err)
@@ -67,4 +67,15 @@ func (i *Inbox[Tx]) parkCommitted(
 	}
 	reportParked(ctx, d)
 	return OutcomeParked, nil
+}
+
+// checkClaimed makes the checks between a fresh claim and its handler. Stored is the field of
+// ClaimResult, and may be nil.
+func (i *Inbox[Tx]) checkClaimed(
+	ctx context.Context, tx Tx, m *outbox.Message, stored *DeadMessage,
+) error {
+	if err := i.checkHorizon(ctx, tx); err != nil {
+		return err
+	}
+	return i.stored.CheckClaimedRow(ctx, tx, m, stored)
 }

@@ -30,6 +30,7 @@ type core struct {
 	pace      time.Duration // Config.MinReadInterval, or 0 if the session is not paced
 	// cancelSession ends the session, and says why.
 	cancelSession context.CancelCauseFunc
+	reading       context.Context // ends when the session is asked to stop
 	// checkNow asks for a check of the database's incarnation at once.
 	checkNow atomic.Bool
 	// relays is how many shared the shards at the last heartbeat. shareChanged has an element if

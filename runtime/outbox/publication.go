@@ -13,6 +13,7 @@ type publication struct {
 	session context.Context // outlasts the attempt
 	item    *storage.Item
 	owned   storage.Ownership
+	offers  *relayed.Offers
 }
 
 func (p publication) send(ctx context.Context) error {
@@ -21,3 +22,6 @@ func (p publication) send(ctx context.Context) error {
 
 // WasTried implements relayed.Event.
 func (p publication) WasTried() bool { return p.item.Attempts > 0 }
+
+// Offers is for relayed.OffersOf.
+func (p publication) Offers() *relayed.Offers { return p.offers }

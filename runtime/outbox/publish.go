@@ -17,7 +17,7 @@ import (
 // batchSize is how many messages a BatchPublisher is given at once, at most.
 const batchSize = 256
 
-// ledgerConfig returns what a session'w ledger has to know.
+// ledgerConfig returns what a session's ledger has to know.
 func ledgerConfig(config Config, publisher Publisher) ledger.Config {
 	c := ledger.Config{
 		MaxEvents: config.MaxInFlight, MaxBytes: config.MaxInFlightBytes,
@@ -91,7 +91,7 @@ func (w worker) publishSingly(ctx context.Context, a *ledger.Attempt) []ledger.O
 		if !w.mayPublish(ctx) {
 			break
 		}
-		outcomes[i] = w.publishOne(ctx, e)
+		outcomes[i] = w.publishInTurn(ctx, a, e)
 		if r := outcomes[i].Result; r == ledger.Unreachable || r == ledger.Silent {
 			break
 		}
@@ -106,8 +106,10 @@ func (w worker) mayPublish(ctx context.Context) bool {
 
 // publishOne ends before the lease does, since there was enough of it left. A publisher that panics
 // has refused the event.
-func (w worker) publishOne(ctx context.Context, e *ledger.Event) (o ledger.Outcome) {
-	row := publication{worker: w, session: ctx, item: e.Item, owned: e.Ownership()}
+func (w worker) publishOne(
+	ctx context.Context, e *ledger.Event, offers *relayed.Offers,
+) (o ledger.Outcome) {
+	row := publication{worker: w, session: ctx, item: e.Item, owned: e.Ownership(), offers: offers}
 	defer liveness.Watch(ctx, "publisher", w.config.PublishTimeout).Done()
 	ctx, cancel := context.WithTimeout(ctx, w.config.PublishTimeout)
 	defer cancel()

@@ -57,6 +57,7 @@ func (s *session) run(ctx context.Context, once bool) error {
 	}
 	readCtx, stopReading := context.WithCancel(sessionCtx)
 	defer stopReading()
+	s.reading = readCtx
 	defer context.AfterFunc(ctx, stopReading)()
 
 	var members, workers, settler sync.WaitGroup

@@ -13,7 +13,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -51,6 +53,7 @@ func (s *Service) consume(ctx context.Context, names []string, started func()) e
 	for _, name := range names {
 		s.setConnected(name, false)
 	}
+	s.warnOfSmallPools(ctx, names)
 	if err := s.waitForBroker(); err != nil {
 		return unlessStopped(ctx, err)
 	}
@@ -77,6 +80,26 @@ func (s *Service) consume(ctx context.Context, names []string, started func()) e
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	return runTogether(ctx, stop, tasks)
+}
+
+// warnOfSmallPools warns if a hanging key could stop one of the named consumers. Several stores
+// have a budget of connections instead.
+func (s *Service) warnOfSmallPools(ctx context.Context, names []string) {
+	users := map[*handlertx.Slots][]string{}
+	for _, c := range s.config.Handlers.Consumers {
+		if s.config.Stores == nil && slices.Contains(names, c.Name) {
+			pool := presence.PoolOf(ctx, c.Inbox)
+			users[pool] = append(users[pool], c.Name)
+		}
+	}
+	delete(users, nil)
+	for pool, consumers := range users {
+		if missing := pool.Shortfall(len(consumers)); missing > 0 {
+			s.log().WarnContext(ctx, "the connection pool is too small for other keys to pass a "+
+				"hanging handler; raise pool_max_conns, MaxConns or SetMaxOpenConns",
+				"missing_connections", missing, "consumers", consumers)
+		}
+	}
 }
 
 // subscribe connects a consumer and returns a function that runs it. After a temporary failure,

@@ -3,6 +3,7 @@ package handlertx
 import (
 	"context"
 	"database/sql"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -161,25 +162,66 @@ func TestIdleLimitEndsSoonAfterTheDeadline(t *testing.T) {
 	})
 }
 
-func TestHangingRetriesLeaveSlotsForNewMessages(t *testing.T) {
-	s := slots(6, 3, "a", "b", "c")
-	var got [4]int
-	for n, o := range []Options{{Owner: "a", Retry: true}, {Owner: "b", Retry: true},
-		{Owner: "c", Retry: true}, {Owner: "a"}} {
-		got[n] = fill(s, SlotOwner(o))
+// keepBusy runs an owner's transactions, each of the given length, until the test ends. It returns
+// the number that have begun.
+func keepBusy(t *testing.T, s *Slots, name string, length time.Duration) *atomic.Int64 {
+	var begun atomic.Int64
+	for range 4 {
+		go func() {
+			for t.Context().Err() == nil && s.Take(t.Context(), name) == nil {
+				begun.Add(1)
+				select {
+				case <-time.After(length):
+				case <-t.Context().Done():
+				}
+				if !s.Pass(name, nil) {
+					s.Release(name)
+				}
+			}
+		}()
 	}
-	if want := [4]int{3, 1, 0, 1}; got != want {
-		t.Errorf("the owners took %v slots, want %v", got, want)
+	return &begun
+}
+
+func TestPinnedSlotsLeaveRoomForAHandler(t *testing.T) {
+	for size := 1; size <= 20; size++ {
+		s := slots(size, 8, "a", "b", "c", "d", "e", "f", Jobs, Endpoints)
+		for range s.MaxPinned() {
+			s.TryTake("")
+		}
+		if !s.TryTake("a") {
+			t.Errorf("an idle pool with %d slots has none for a handler", size)
+		}
 	}
-	if got := fill(slots(16, 1, "a"), "a"+retries); got != 14 {
-		t.Errorf("the retries of the only consumer took %d of 16 slots, want 14", got)
-	}
-	s = slots(16, 2, "a")
-	fill(s, "a"+retries)
-	if !s.TryTake("b" + retries) {
-		t.Error("one consumer's retries left no slot for those of a consumer that appeared later")
-	}
-	if !slots(1, 2, "a").TryTake("a" + retries) {
-		t.Error("a retry cannot use the only slot")
+}
+
+func TestOwnersTakeTurnsWhateverTheirQueues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 100 * time.Millisecond
+		s := slots(3, 4)
+		s.TryTake("hanging")
+		for range 8 {
+			for n, name := range []string{"b", "c", "d"} {
+				keepBusy(t, s, name, length+time.Duration(n))
+			}
+		}
+		begun := keepBusy(t, s, "a", length)
+		time.Sleep(1000 * length)
+		if begun.Load() < 400 {
+			t.Errorf("one of four consumers began %d of 2,000 transactions", begun.Load())
+		}
+	})
+}
+
+func TestPartIsWhatOtherOwnersLeave(t *testing.T) {
+	s := slots(15, 3, "a", "b", Jobs)
+	for _, step := range []struct{ taken, want int }{{0, 13}, {2, 12}, {10, 7}} {
+		for range step.taken {
+			s.TryTake("b")
+		}
+		if got := s.Part("a"); got != step.want {
+			t.Errorf("after b took %d more slots, a's part is %d, want %d",
+				step.taken, got, step.want)
+		}
 	}
 }

@@ -36,6 +36,8 @@ type Member struct {
 	Poll func(ctx context.Context, id storage.ID, age time.Duration) (bool, error)
 	// ProbeNotices returns the error that the inbox would get from leaving a notice.
 	ProbeNotices func(context.Context) error
+	// FindPool returns the slots of the store's pool, or nil if the store has none.
+	FindPool func(context.Context) *handlertx.Slots
 }
 
 // memberOf describes a handler that is or embeds an inbox.
@@ -45,6 +47,14 @@ func memberOf(handler any) (_ Member, ok bool) {
 		return Member{}, false
 	}
 	return inbox.Member(), true
+}
+
+// PoolOf returns the slots of the pool behind a handler, or nil if they are unknown.
+func PoolOf(ctx context.Context, handler any) *handlertx.Slots {
+	if m, _ := memberOf(handler); m.FindPool != nil {
+		return m.FindPool(ctx)
+	}
+	return nil
 }
 
 // Stores is the Member.Store of a service with several stores.

@@ -6,11 +6,12 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
-
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -26,10 +27,17 @@ type Config struct {
 }
 
 // Pool returns a new pool, without connecting.
-func (c Config) Pool() (*pgxpool.Pool, error) {
+func (c Config) Pool() (*pgxpool.Pool, error) { return c.PoolOfSize(0) }
+
+// PoolOfSize is like Pool, but the pool has up to size connections unless the URL sets
+// pool_max_conns. A size of zero selects pgx's default, which depends on the number of CPUs.
+func (c Config) PoolOfSize(size int32) (*pgxpool.Pool, error) {
 	config, err := c.parse()
 	if err != nil {
 		return nil, err
+	}
+	if size != 0 && !strings.Contains(config.ConnString(), "pool_max_conns") {
+		config.MaxConns = size
 	}
 	c.Configure(config)
 	return pgxpool.NewWithConfig(context.Background(), config)

@@ -53,7 +53,7 @@ func (p *Publisher) fanOut(ctx context.Context, row relayed.Event, m *outbox.Mes
 
 // deliverCopy passes a copy to its consumer, which may be any of the handlers without a name.
 func (p *Publisher) deliverCopy(ctx context.Context, m *outbox.Message) error {
-	var handlers []gated
+	var handlers []*gated
 	for _, h := range p.handlers {
 		if c, ok := h.Handler.(consumer); !ok || c.Consumer() == m.OnlyFor {
 			handlers = append(handlers, h)

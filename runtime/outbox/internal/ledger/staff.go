@@ -60,12 +60,26 @@ func (l *Ledger) replaceWaiting() {
 	l.callMore(now)
 }
 
+// Suspend notes that an attempt waits for a consumer's capacity until resume is called. Its worker
+// can be replaced meanwhile, so that a busy consumer does not stop other topics.
+func (l *Ledger) Suspend(a *Attempt) (resume func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	a.topic.suspended++
+	l.callMore(time.Now())
+	return func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		a.topic.suspended--
+	}
+}
+
 // replacements is how many workers may begin for each one that waits for a silent topic. With more
 // than one, even a few workers soon notice that many topics have fallen silent together.
 const replacements = 4
 
 // staff returns how many workers there may be: those that wait for topics which do not answer, or
-// have not answered yet, do not count.
+// have not answered yet, do not count. Nor do those whose attempts are suspended.
 func (l *Ledger) staff(now time.Time) int {
 	n := l.Workers
 	for _, t := range l.topics {
@@ -74,6 +88,8 @@ func (l *Ledger) staff(now time.Time) int {
 			n += replacements * t.out
 		case !t.proven:
 			n += t.out
+		default:
+			n += t.suspended
 		}
 	}
 	return n

@@ -17,15 +17,16 @@ import (
 // at a time is tried, another one each time and ever more rarely, until there is an answer.
 // Trials run beside those probes.
 type topic struct {
-	name     string
-	history  *history
-	ready    fifo // lanes whose head may be published
-	isolated fifo // the same, if the event may end the process
-	inTurn   bool // it is in Ledger.turns or Ledger.stalled
-	out      int  // attempts under way
-	most     int  // of those, up to which a silent topic gets trials
-	proven   bool // it has answered, and its breaker has not opened since
-	left     bool // events of it were left alone, and are to be read again once it answers
+	name      string
+	history   *history
+	ready     fifo // lanes whose head may be published
+	isolated  fifo // the same, if the event may end the process
+	inTurn    bool // it is in Ledger.turns or Ledger.stalled
+	out       int  // attempts under way
+	most      int  // of those, up to which a silent topic gets trials
+	suspended int  // attempts under way that wait for a consumer; see Ledger.Suspend
+	proven    bool // it has answered, and its breaker has not opened since
+	left      bool // events of it were left alone, and are to be read again once it answers
 
 	lastStart  time.Time
 	lastAnswer time.Time     // or if that was earlier, when it came to owe one
@@ -77,6 +78,8 @@ func (t *topic) mayStart(now time.Time, share int) bool {
 	case t.isOpen():
 		return t.closed(now) || t.hangs && t.out < t.most &&
 			now.Sub(t.lastStart) >= trialInterval && slices.ContainsFunc(t.ready, t.offersUntried)
+	case t.suspended > 0: // the consumer works, and chooses among the events that wait for it
+		return t.out < max(t.most, share)
 	case t.silent(now):
 		return t.out < share || t.out < t.most && t.untilTrial(now) <= 0
 	default:

@@ -1,0 +1,108 @@
+package waiting
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// DiscardHeld implements inbox.DiscardHeld.
+func DiscardHeld[Tx any](
+	ctx context.Context, store inboxstore.Store[Tx], tx Tx, d DeadMessage, discard func() error,
+) error {
+	if !d.Blocking {
+		return discard()
+	}
+	w := &Store[Tx]{consumer: d.Consumer, db: store}
+	holds := possibleHolds[Tx](&d)
+	for n, h := range holds {
+		var err error
+		if holds[n], err = store.LockHold(ctx, tx, h); err != nil {
+			return err
+		}
+	}
+	err := discard()
+	for _, h := range holds {
+		switch {
+		case err != nil:
+		case h.Head == 0: // LockHold has created it
+			_, err = store.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+		case h.Head == d.Number:
+			h.Failures = 0
+			_, err = w.advance(ctx, tx, &h, 1, 0)
+		}
+	}
+	return err
+}
+
+// possibleHolds returns the holds that d may be in. A key has two, because only the consumer's
+// subscriber knows whether keys are ordered by topic.
+func possibleHolds[Tx any](d *DeadMessage) []Hold {
+	w := &Store[Tx]{consumer: d.Consumer}
+	holds := []Hold{w.holdOf(&d.Message)}
+	if d.Key != "" {
+		w.holds.byTopic.Store(true)
+		holds = append(holds, w.holdOf(&d.Message))
+	}
+	return holds
+}
+
+// holdsPerCheck is how many holds DeleteEmptyHolds locks in one transaction.
+const holdsPerCheck = 50
+
+// DeleteEmptyHolds implements inbox.Inbox.DeleteEmptyHolds.
+func (w *Store[Tx]) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) error {
+	var holds []Hold
+	for n := range left {
+		holds = append(holds, possibleHolds[Tx](&left[n])...)
+	}
+	// Concurrent commands must lock holds in the same order. As in DiscardHeld, a key's hold for
+	// all topics comes first, since its Key starts with a newline.
+	slices.SortFunc(holds, func(a, b Hold) int {
+		return cmp.Or(cmp.Compare(a.Consumer, b.Consumer), cmp.Compare(a.Key, b.Key),
+			bytes.Compare(a.ID[:], b.ID[:]))
+	})
+	for some := range slices.Chunk(slices.Compact(holds), holdsPerCheck) {
+		err := w.deleteIfEmpty(ctx, some)
+		if handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
+			return nil // the store has no holds, or they are left to the consumer
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// deleteIfEmpty leaves holds that still have messages unchanged, so that no key resumes early.
+func (w *Store[Tx]) deleteIfEmpty(ctx context.Context, holds []Hold) error {
+	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
+	defer cancel()
+	_, err := w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
+		for _, h := range holds {
+			h, err := w.db.LockHold(ctx, tx, h)
+			var rest ReadHeldResult
+			if err == nil && h.Head != 0 { // otherwise LockHold has created the hold
+				topic, key, _ := strings.Cut(h.Key, "\n")
+				rest, err = w.db.ReadHeld(ctx, tx,
+					ReadHeldParams{Hold: h, Topic: topic, Key: key, Limit: 1})
+			}
+			if err == nil && len(rest.Messages) == 0 {
+				h.Head = 0
+				_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+			}
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	}})
+	return err
+}

@@ -1,0 +1,231 @@
+package waiting
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Three rules keep the order of a key whose messages wait in the database:
+//
+//  1. A message is stored together with its key's hold, before its successor is delivered.
+//  2. The claim of a delivery fails while the hold exists.
+//  3. Messages are added, and an empty hold is deleted, only under the hold's lock.
+//
+// Order does not depend on the lease with which a process takes a hold. Any process starts a
+// message only after it has seen the previous one applied or parked, and claims exclude each other.
+
+// holds is a process's state for the holds of one consumer.
+type holds struct {
+	support atomic.Int32
+	streak  atomic.Int64 // holds created since an event was last applied
+	byTopic atomic.Bool  // see RetryConfig.ByTopic
+	retrier atomic.Pointer[Retrier]
+
+	checksRows        atomic.Bool // Store.ReadStates has succeeded
+	readsReservations atomic.Bool // the role could read the last reservation that it looked for
+}
+
+// The values of holds.support.
+const (
+	supportUnknown = iota
+	supported
+	unsupported // the store was generated without holds, or the role may not read them
+)
+
+// ProbeHolds reports whether the store supports holds. Support is never withdrawn, since keys may
+// be held by then.
+func (w *Store[Tx]) ProbeHolds(ctx context.Context) (isSupported bool, err error) {
+	if w.holds.support.Load() != supported {
+		_, err = w.listHolds(ctx, 1)
+	}
+	return w.holds.support.Load() == supported, err
+}
+
+// PrepareClaim finds out whether the claim of m must check for a hold, unless that is known.
+func (w *Store[Tx]) PrepareClaim(ctx context.Context, m *outbox.Message) {
+	if m.Key != "" && w.holds.support.Load() == supportUnknown {
+		_, _ = w.ProbeHolds(ctx) // the claim reports a failure
+	}
+}
+
+// NoteApplied records that an event was applied, which shows that not every key fails.
+func (w *Store[Tx]) NoteApplied() { w.holds.streak.Store(0) }
+
+// listHolds returns nothing if holds are not supported.
+func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
+	r, err := dbcall.Do(ctx, w.db.ListHolds,
+		ListHoldsParams{Consumer: w.consumer, Limit: limit})
+	if handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
+		w.holds.support.CompareAndSwap(supportUnknown, unsupported)
+		return nil, nil
+	}
+	if err == nil {
+		w.holds.support.Store(supported)
+	}
+	return r.Holds, err
+}
+
+// holdOf returns the hold behind which m would wait. Its ID and Key are stored formats.
+func (w *Store[Tx]) holdOf(m *outbox.Message) Hold {
+	if m.Key == "" {
+		return Hold{Consumer: w.consumer, ID: m.ID}
+	}
+	key := "\n" + received.StoredKey(m.Key)
+	if w.holds.byTopic.Load() {
+		key = storage.Text(m.Topic) + key
+	}
+	sum := sha256.Sum256([]byte(key))
+	return Hold{Consumer: w.consumer, ID: outbox.ID(sum[:len(outbox.ID{})]), Key: key}
+}
+
+// ClaimOf returns the claim for m. Unless m has a Pass, the claim fails while its key is held.
+func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) ClaimParams {
+	p := ClaimParams{Consumer: w.consumer, Event: m.RecordID()}
+	if m.Key != "" && w.holds.support.Load() != unsupported && w.PassOf(ctx, m) == (Pass{}) {
+		p.Hold = w.holdOf(m).ID
+	}
+	return p
+}
+
+// noteFailure records a failed attempt at a waiting message.
+func (w *Store[Tx]) noteFailure(ctx context.Context, d *DeadMessage, err error) {
+	costsAttempt, cause := w.inbox.Blame(ctx, err)
+	if costsAttempt {
+		d.Attempts++
+	}
+	d.Error = StoredError(ctx, &d.Message, cause)
+}
+
+// errNoChange rolls back the lock of a hold.
+var errNoChange = errors.New("inbox: the hold is missing or not due")
+
+// withHold calls f in a transaction that has locked a hold.
+func (w *Store[Tx]) withHold(ctx context.Context, h Hold, f func(Tx, Hold) error) error {
+	_, err := w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
+		locked, err := w.db.LockHold(ctx, tx, h)
+		if err != nil {
+			return err
+		}
+		return f(tx, locked)
+	}})
+	return err
+}
+
+// addWaiting appends messages to their key, and returns how many of the first it has stored. If the
+// key has no hold, it returns refusal or, if that is nil, creates one that is due after delay.
+// With isRecorded, the first message has just been written to the dead inbox as a blocked one.
+func (w *Store[Tx]) addWaiting(
+	ctx context.Context, all []DeadMessage, isRecorded bool, delay time.Duration, refusal error,
+) (int, error) {
+	checked := all
+	if isRecorded { // a wrapper of the inbox may have changed the payload in that row
+		checked = all[1:]
+	}
+	storable, replaced, err := w.findCorrected(ctx, checked)
+	all = all[:len(all)-len(checked)+storable]
+	if err != nil || len(all) == 0 {
+		return 0, err
+	}
+	first, change := all[0].Message, ChangeHeldParams{Add: all}
+	if since := all[0].DiedAt; !since.IsZero() {
+		change.Waited = time.Since(since)
+	}
+	for n, d := range all {
+		d.Consumer, d.Blocking, d.Replaying = w.consumer, true, true
+		if d, err = w.withOwnRow(ctx, d); err != nil {
+			return 0, err
+		}
+		all[n] = asStored(d)
+	}
+	first.ID = all[0].ID
+	err = w.withHold(ctx, w.holdOf(&first), func(tx Tx, h Hold) error {
+		if h.Head == 0 && refusal != nil {
+			return refusal
+		}
+		err := w.removeParked(ctx, tx, replaced...)
+		if err == nil {
+			_, err = w.db.ChangeHeld(ctx, tx, change)
+		}
+		for n := 0; err != nil && n < len(all); n++ {
+			err = Clean(ctx, &all[n].Message, err)
+		}
+		if err != nil || h.Head != 0 {
+			return err
+		}
+		w.holds.streak.Add(1)
+		h.Failures = delivery.From(ctx).History().Attempts
+		_, err = w.advance(ctx, tx, &h, 1, delay)
+		return err
+	})
+	if slices.ContainsFunc(all, func(d DeadMessage) bool { return relayed.IsTimed(&d.Message) }) {
+		w.dead.note(all...) // one may be a correction
+	}
+	if err == nil {
+		err = w.checkWritten(ctx, checked[:storable]...)
+	}
+	return len(all), err
+}
+
+// advance returns the first messages of a locked hold and makes it due after delay. It deletes the
+// hold if there are none, unless a command has reserved the key.
+func (w *Store[Tx]) advance(
+	ctx context.Context, tx Tx, h *Hold, limit int, delay time.Duration,
+) ([]DeadMessage, error) {
+	topic, key, _ := strings.Cut(h.Key, "\n")
+	p := ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
+	r, err := w.db.ReadHeld(ctx, tx, p)
+	isReserved := false
+	if err == nil && len(r.Messages) == 0 && h.Head != 0 && key != "" {
+		// While the sequence is behind after a move, new messages get numbers below the head.
+		p.Hold.Head = 0
+		if r, err = w.db.ReadHeld(ctx, tx, p); err == nil && len(r.Messages) == 0 {
+			isReserved, err = w.isReservedIn(ctx, tx, key)
+		}
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case len(r.Messages) > 0:
+		h.Head = r.Messages[0].Number
+	case isReserved: // the handler of a message that the command has parked may still commit
+		delay = UpkeepInterval
+	default:
+		h.Head = 0
+	}
+	_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: *h, Delay: delay})
+	return r.Messages, err
+}
+
+// ResumeHolds makes keys due whose first message has left, whichever release or tool removed it.
+func (w *Store[Tx]) ResumeHolds(ctx context.Context) error {
+	if some, err := w.listHolds(ctx, 1); len(some) == 0 {
+		return err
+	}
+	heads, err := dbcall.Do(ctx, w.db.ListResolvedHeads,
+		HoldsParams{Consumer: w.consumer})
+	if len(heads.Numbers) > 0 {
+		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
+			WaitingMessagesParams(heads))
+	}
+	if r := w.holds.retrier.Load(); r != nil {
+		r.wake()
+		return err
+	}
+	if paused, failure := w.inbox.CheckPause(ctx); paused || failure != nil {
+		return errors.Join(err, failure)
+	}
+	return errors.Join(err, w.upkeepRetrier().RunOnce(ctx))
+}

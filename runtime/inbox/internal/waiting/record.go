@@ -1,0 +1,91 @@
+package waiting
+
+import (
+	"context"
+	"errors"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
+// stops there while the count is below limit. It reports whether the message is dead. For a
+// message that came from a row, it does nothing once an operator has changed that row.
+func (w *Store[Tx]) Record(
+	ctx context.Context, limit int, d DeadMessage, row *DeadMessage,
+) (dead bool, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
+	defer cancel()
+	storable, replaced := 1, []*DeadMessage(nil)
+	if row == nil {
+		storable, replaced, err = w.findCorrected(ctx, []DeadMessage{d})
+	}
+	if err == nil && storable == 0 {
+		return false, ErrRowTaken
+	}
+	if err == nil {
+		d, err = w.withOwnRow(ctx, d)
+	}
+	if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+		return false, err
+	}
+	mustCheck := row == nil && err == nil
+	_, err = w.db.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
+		if limit > 0 {
+			r, err := w.db.CountFailure(ctx, tx, CountFailureParams{
+				Consumer: w.consumer, Event: d.RecordID(), Version: d.Version,
+			})
+			d.Attempts = r.Attempts
+			if err != nil {
+				return err
+			} else if int(d.Attempts) < limit {
+				return w.CheckRows(ctx, tx, row)
+			}
+		}
+		if err := w.lockRow(ctx, tx, row); err != nil {
+			return err
+		}
+		// A store without waiting messages cannot replace a row, and keeps the first payload.
+		err := w.removeParked(ctx, tx, replaced...)
+		if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+			return err
+		}
+		dead, mustCheck = true, mustCheck && err == nil
+		_, err = w.db.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: asStored(d)})
+		return err
+	}})
+	if dead {
+		w.dead.note(d)
+	}
+	if dead && mustCheck && err == nil {
+		err = w.checkWritten(ctx, d)
+	}
+	return dead, Clean(ctx, &d.Message, err)
+}
+
+// Resolve deletes dead messages whose events have been applied.
+func (w *Store[Tx]) Resolve(ctx context.Context, numbers ...int64) error {
+	_, err := dbcall.Do(ctx, w.db.DiscardDeadMessages, DiscardDeadMessagesParams{
+		Consumer: w.consumer, Numbers: numbers,
+	})
+	return err
+}
+
+// SourceOf describes the personal data in m.
+func SourceOf(m *outbox.Message) scrub.Source { return scrub.Event(m.TypeName(), m.Payload) }
+
+// Clean returns err without the personal data of m, and of the events and jobs that its handler
+// enqueued.
+func Clean(ctx context.Context, m *outbox.Message, err error) error {
+	if err == nil || errors.Is(err, ErrInFlight) && scrub.IsSafe(err) {
+		return err
+	}
+	return scrub.Error(ctx, err, SourceOf(m))
+}
+
+// StoredError returns the text to store for a failure of m.
+func StoredError(ctx context.Context, m *outbox.Message, err error) string {
+	return scrub.Stored(ctx, err, SourceOf(m))
+}

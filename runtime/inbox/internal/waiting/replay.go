@@ -1,0 +1,159 @@
+package waiting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// A replay starts only if no earlier dead message of its key has Replays above 0. That covers
+// replays that are pending, running, interrupted or failed, in any release. Replays do not use
+// holds, because a parked message must not delay its key's new events. Older generated code has a
+// weaker rule; see mayPass.
+
+const (
+	// upkeepTimeout limits the handlers that Upkeep runs itself. It is a subscriber's default.
+	upkeepTimeout = 5 * time.Minute
+	// A search reads the payloads of all pending replays. It is therefore skipped once for each
+	// queuedPerSkip messages that were behind others of their key, up to maxSkips times.
+	queuedPerSkip, maxSkips = 1000, 12
+)
+
+// replaySearch is the state between searches for requested replays.
+type replaySearch struct{ skips int }
+
+// RunReplays has the subscriber's Retrier run the requested replays. Without a subscriber, it runs
+// them itself, one key at a time, unless the consumer is paused. After an error it continues with
+// other keys, since the message may be the cause, and returns the first error.
+func (w *Store[Tx]) RunReplays(ctx context.Context) (first error) {
+	if r := w.holds.retrier.Load(); r != nil && r.config.Replay != nil &&
+		incoming.HasSubscriber(ctx) {
+		return nil
+	}
+	mayRun := func() bool {
+		paused, err := w.inbox.CheckPause(ctx)
+		first = cmp.Or(first, err)
+		return err == nil && !paused
+	}
+	err := w.findReplays(ctx, &w.replays.search, func(d DeadMessage) {
+		if mayRun() {
+			err := w.replayKey(ctx, d, w.upkeepRetrier(), nil, mayRun)
+			first = cmp.Or(first, err)
+		}
+	})
+	return cmp.Or(first, err)
+}
+
+// findReplays calls start with the first requested replay of each key. It also deletes the blocked
+// messages whose events have been applied.
+func (w *Store[Tx]) findReplays(
+	ctx context.Context, s *replaySearch, start func(DeadMessage),
+) (first error) {
+	if s.skips > 0 {
+		s.skips--
+		return nil
+	}
+	seen, queued := map[string]bool{}, 0
+	for p := (ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
+		r, err := dbcall.Do(ctx, w.db.ReadWaiting, p)
+		if err != nil || len(r.Messages) == 0 {
+			s.skips = min(queued/queuedPerSkip, maxSkips)
+			return cmp.Or(first, err)
+		}
+		bytes := 0
+		for _, d := range r.Messages {
+			p.After, bytes = d.Number, bytes+len(d.Payload)
+			switch {
+			case !d.Replaying:
+				first = cmp.Or(first, w.resolveIfHandled(ctx, d))
+			case d.Key != "" && seen[d.Key]:
+				queued++
+			default:
+				seen[d.Key] = true
+				start(d)
+			}
+		}
+		p.Limit = w.nextPageSize(len(r.Messages), bytes)
+	}
+}
+
+func (w *Store[Tx]) resolveIfHandled(ctx context.Context, d DeadMessage) error {
+	r, err := dbcall.Do(ctx, w.db.Handled,
+		HandledParams{Consumer: w.consumer, Event: d.RecordID()})
+	if err != nil || !r.Handled {
+		return err
+	}
+	return w.Resolve(ctx, d.Number)
+}
+
+// ofKey selects the dead messages of a key that follow a number.
+func (w *Store[Tx]) ofKey(key string, after int64) ListDeadMessagesParams {
+	return ListDeadMessagesParams{
+		Filter: Filter{Filter: storage.Filter{Key: received.StoredKey(key)}, Consumer: w.consumer},
+		After:  after,
+	}
+}
+
+// isHeldBack reports whether the replay of an earlier event of d's key has not succeeded. It looks
+// at the messages whose numbers are above checked.
+func (w *Store[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int64) (bool, error) {
+	if d.Key == "" || checked >= d.Number-1 {
+		return false, nil
+	}
+	p := w.ofKey(d.Key, checked)
+	for p.Limit = 1; ; p.Limit = min(10*p.Limit, sweepChunk) { // d itself is usually first
+		r, err := dbcall.Do(ctx, w.db.ListDeadMessages, p)
+		if err != nil || len(r.Messages) == 0 {
+			return false, err
+		}
+		for _, earlier := range r.Messages {
+			p.After = earlier.Number
+			if earlier.Number >= d.Number {
+				return false, nil
+			}
+			if !w.holdsBack(earlier) || earlier.RecordID() == d.RecordID() {
+				continue
+			}
+			if known, err := w.knownVersion(ctx, &earlier); known == nil {
+				return true, err
+			}
+		}
+	}
+}
+
+// holdsBack reports whether the later replays of d's key must wait for d.
+func (w *Store[Tx]) holdsBack(d DeadMessage) bool { return isReplay(d) && !w.mayPass(d) }
+
+// markReplay begins the replay of a dead message, or leaves it to another process. It reports false
+// if another one has been faster.
+func (w *Store[Tx]) markReplay(
+	ctx context.Context, d DeadMessage, replaying bool, text string,
+) (changed bool, err error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
+	defer cancel()
+	r, err := w.db.MarkReplay(ctx, MarkReplayParams{
+		Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: replaying,
+		Error: errorAfterReplay(d, text),
+	})
+	if errors.Is(err, storage.ErrUnsupported) { // generated before there was one
+		return true, nil
+	}
+	return r.Changed, err
+}
+
+// mayPass reports whether later replays of a key may start before d, whose replay was requested.
+// With older code they pass a replay that has failed, or that began more than upkeepTimeout ago.
+func (w *Store[Tx]) mayPass(d DeadMessage) bool {
+	if !w.inbox.IsOlder() || d.Blocking || d.Replaying {
+		return false
+	}
+	return !replaymark.Parse(d.Error).Begun ||
+		w.replayAges.Unchanged(d.ID, d.Replays) > upkeepTimeout
+}

@@ -1,0 +1,293 @@
+package waiting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/external"
+	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
+	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// keyReplay runs the requested replays of one key, a page at a time. It marks only the first
+// message of each page as begun, because that one holds back other processes from the rest.
+type keyReplay[Tx any] struct {
+	*Store[Tx]
+	keyRun
+	first   DeadMessage
+	checked int64 // the number up to which no message holds back a replay
+	limit   int   // of the next page
+	hasRead bool  // first.Number then no longer belongs to a message of the key
+	// isCareful is set after a crash. Each message is then marked, so that the cause is found.
+	isCareful bool
+	unknown   []*DeadMessage // the page's versions in whose place another is replayed
+}
+
+// replayKey runs the replays of a key from first on, until one does not succeed. Between turns it
+// calls yield, which lets other keys run and reports whether to continue.
+func (w *Store[Tx]) replayKey(
+	ctx context.Context, first DeadMessage, r *Retrier, p *permit, yield func() bool,
+) error {
+	if common := env.From(ctx).Shared; common != nil {
+		common.InboxBusy.Add(1)
+		defer common.InboxBusy.Add(-1)
+	}
+	k := &keyReplay[Tx]{Store: w, first: first, limit: minPage}
+	k.slots, k.permit = r.places, p
+	k.try = func(ctx context.Context, m *outbox.Message, _ int) (Outcome, time.Duration, error) {
+		outcome, err := r.config.Replay(ctx, w.inbox.Handler(), m)
+		return outcome, 0, err
+	}
+	for began := time.Now(); ; {
+		if more, err := k.replayPage(ctx); err != nil || !more {
+			return err
+		}
+		if time.Since(began) > turnLength {
+			if !yield() {
+				return nil
+			}
+			began = time.Now()
+		}
+	}
+}
+
+// replayPage reports whether the key may have more messages to replay now.
+func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
+	read, isLast, err := k.read(ctx)
+	if err != nil || len(read) == 0 {
+		return false, err
+	}
+	rows, isCut, err := k.runnable(ctx, read)
+	if err != nil || len(rows) == 0 {
+		k.first.Number = read[len(read)-1].Number + 1
+		return !isCut && !isLast, err
+	}
+	head := *rows[0]
+	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
+		return false, err
+	}
+	// If a claim cannot check its row, only the mark shows that a replay has not been withdrawn.
+	k.isCareful = k.isCareful || replaymark.Parse(head.Error).Starts > 0
+	if (k.isCareful || !k.holds.checksRows.Load()) && len(rows) > 1 {
+		rows, isLast = rows[:1], false
+	}
+	page, err := k.entries(ctx, rows)
+	if len(page) == 0 {
+		if !errors.Is(err, incoming.ErrUnavailable) {
+			_, err = k.markReplay(ctx, head, false, StoredError(ctx, &head.Message, err))
+		}
+		return false, err
+	}
+	if taken, err := k.begin(ctx, head, nextMark(head)); err != nil || !taken {
+		return false, err // another process has it
+	}
+	k.replays.running.Store(head.Number, nil)
+	defer k.replays.running.Delete(head.Number)
+	tried := k.tryPage(ctx, &k.keyRun, page)
+	if len(tried) == 0 {
+		return false, k.undoStart(ctx, head)
+	}
+	more, err = k.settle(ctx, tried)
+	// A command may only have repeated the request, and the next search can be a minute away.
+	if slices.ContainsFunc(tried, func(e *entry) bool { return errors.Is(e.Err, ErrRowChanged) }) {
+		k.checked = 0 // it may also have requested earlier messages
+		return true, err
+	}
+	k.first.Number, k.limit = tried[len(tried)-1].Row.Number+1, k.pageSizeAfter(tried)
+	k.checked = k.first.Number - 1
+	return more && !(isLast && len(tried) == len(rows)), err
+}
+
+// nextMark returns the mark for the next start of d's replay.
+func nextMark(d DeadMessage) string {
+	return replaymark.Format(replaymark.Parse(d.Error).Starts%replaymark.MaxStarts + 1)
+}
+
+// begin marks a replay as begun, and reports false if another process has been faster.
+func (k *keyReplay[Tx]) begin(ctx context.Context, d DeadMessage, mark string) (bool, error) {
+	// As in markReplay, a shutdown must not leave it unknown whether the mark was written.
+	if k.lone.beginReplay(context.WithoutCancel(ctx), d.Number, errorAfterReplay(d, mark)) {
+		return true, nil
+	}
+	if !k.permit.acquire(ctx) {
+		return false, nil
+	}
+	return k.markReplay(ctx, d, false, mark)
+}
+
+// read returns a page of the key's dead messages that starts with a requested replay, and whether
+// the key has no others. It passes over messages that were not requested without their payloads.
+func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
+	if !k.hasRead {
+		k.hasRead = true
+		if d, ok := k.lone.readReplay(ctx, k.first.Number); ok {
+			k.checked = d.Number - 1
+			return []DeadMessage{d}, true, nil
+		}
+	}
+	if !k.permit.acquire(ctx) {
+		return nil, true, nil
+	}
+	p := k.ofKey(k.first.Key, k.first.Number-1)
+	if k.first.Key == "" { // only its other versions are ordered with it
+		p.Filter.IDs = []outbox.ID{k.first.ID}
+	} else {
+		p.After = k.checked // there is usually no earlier message, which saves isHeldBack a query
+	}
+	for p.Limit, p.Payloads = k.limit, true; ; {
+		r, err := dbcall.Do(ctx, k.db.ListDeadMessages, p)
+		at := slices.IndexFunc(r.Messages, func(d DeadMessage) bool { return d.Replaying })
+		isLast = len(r.Messages) < p.Limit
+		switch {
+		case len(r.Messages) > 0 && r.Messages[0].Number < k.first.Number:
+			p.After = k.first.Number - 1
+		case at == 0 && p.After == k.checked && p.Payloads:
+			k.checked = r.Messages[0].Number - 1
+			return r.Messages, isLast, err
+		case err != nil, at < 0 && isLast:
+			return nil, true, err
+		case at < 0:
+			p.After, p.Limit, p.Payloads = r.Messages[len(r.Messages)-1].Number, sweepChunk, false
+		case !p.Payloads:
+			p.After, p.Limit, p.Payloads = r.Messages[at].Number-1, k.limit, true
+		default:
+			return r.Messages[at:], isLast, nil
+		}
+	}
+}
+
+// runnable returns the requested replays among rows. It stops at a message that holds back the
+// rest, and reports whether it did.
+func (k *keyReplay[Tx]) runnable(
+	ctx context.Context, rows []DeadMessage,
+) (requested []*DeadMessage, isCut bool, _ error) {
+	k.unknown = nil
+	for _, d := range rows {
+		d = asDelivered(d)
+		if !d.Replaying && !k.holdsBack(d) {
+			continue
+		}
+		switch known, err := k.knownVersion(ctx, &d); {
+		case err != nil:
+			return nil, true, err
+		case known != nil && d.Replaying && !known.Replaying && known.Replays < d.Replays:
+			_, err := dbcall.Do(ctx, k.db.ReplayDeadMessages,
+				ReplayDeadMessagesParams{Numbers: []int64{known.Number}})
+			return requested, true, err // the next search finds it
+		case known != nil:
+			k.unknown = append(k.unknown, &d)
+		case !d.Replaying, !k.inbox.Handles(d.Type) && d.Type != external.Untyped:
+			return requested, true, nil // it has failed, or waits for another release
+		default:
+			requested = append(requested, &d)
+		}
+	}
+	return requested, false, nil
+}
+
+// entries reads the events in rows. It stops at the first that it cannot accept, with the reason.
+func (k *keyReplay[Tx]) entries(ctx context.Context, rows []*DeadMessage) (page []*entry, _ error) {
+	for _, d := range rows {
+		m, err := k.reread(ctx, *d)
+		if err == nil {
+			err = k.inbox.CheckSource(m)
+		}
+		if err != nil {
+			return page, err
+		}
+		e := k.newEntry(d, m)
+		e.IsReplay, e.IsAlone = true, k.isCareful
+		page = append(page, e)
+	}
+	return page, nil
+}
+
+// settle saves the results of a page, and reports whether later replays of the key may start.
+func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, all error) {
+	saving, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
+	defer cancel()
+	var applied []int64
+	more = true
+	for n, e := range tried {
+		switch {
+		case e.isApplied():
+			applied = append(applied, e.Row.Number)
+			for _, version := range k.versionsOf(e) {
+				applied = append(applied, version.Number)
+			}
+		case e.Outcome == OutcomeIgnored:
+			all = errors.Join(all, k.withdraw(saving, e.Row))
+		case e.Err != nil:
+			mayPass, err := k.settleFailure(ctx, e, n == 0)
+			more, all = more && mayPass, errors.Join(all, err)
+		}
+	}
+	if len(tried) == 1 && len(applied) == 1 {
+		k.permit.releaseAfterSuccess()
+		if k.lone.resolve(saving, applied[0]) {
+			return more, all
+		}
+	}
+	if len(applied) > 0 {
+		all = errors.Join(all, k.Resolve(saving, applied...))
+	}
+	return more, all
+}
+
+// withdraw ends the replay of a version that the consumer ignores, so that later replays of its key
+// can start. The message stays parked, since another release may handle it.
+func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
+	if _, err := k.markReplay(ctx, *d, true, d.Error); err != nil { // restores its error
+		return err
+	}
+	_, err := k.db.ParkWaitingMessages(ctx, WaitingMessagesParams{Numbers: []int64{d.Number}})
+	return err
+}
+
+// settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later
+// search or another process. It reports whether later replays of the key may start.
+func (k *keyReplay[Tx]) settleFailure(
+	ctx context.Context, e *entry, isMarked bool,
+) (mayPass bool, err error) {
+	d := *e.Row
+	costsAttempt, cause := k.inbox.Blame(ctx, e.Err)
+	if !costsAttempt {
+		if isMarked {
+			err = k.undoStart(ctx, d)
+		}
+		if errors.Is(e.Err, ErrInFlight) || errors.Is(e.Err, ErrUnknownVersion) {
+			return false, err
+		}
+		return false, errors.Join(e.Err, err)
+	}
+	for _, version := range k.versionsOf(e) {
+		_, failure := k.markReplay(ctx, *version, false, ErrVersionParked.Error())
+		err = cmp.Or(err, failure)
+	}
+	d.Attempts++
+	d.Error = errorAfterReplay(d, StoredError(ctx, e.message, cause))
+	_, failure := k.Record(ctx, 0, d, e.Row)
+	if failure == nil {
+		failure = k.endReplay(ctx, d)
+	}
+	if !errors.Is(failure, ErrRowChanged) {
+		err = cmp.Or(err, failure)
+	}
+	return k.inbox.IsOlder() && !d.Blocking, err // see Store.mayPass
+}
+
+// versionsOf returns the unknown versions of e's event in the page.
+func (k *keyReplay[Tx]) versionsOf(e *entry) (all []*DeadMessage) {
+	for _, d := range k.unknown {
+		if d.RecordID() == e.Row.RecordID() {
+			all = append(all, d)
+		}
+	}
+	return all
+}

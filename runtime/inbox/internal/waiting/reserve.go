@@ -1,0 +1,147 @@
+package waiting
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+var errReserved = fmt.Errorf("a command is changing the messages of the key: %w", ErrInFlight)
+
+// ReserveKeys implements inbox.Inbox.ReserveKeys.
+func (w *Store[Tx]) ReserveKeys(ctx context.Context, messages []DeadMessage, reserved bool) error {
+	notices := make([]ReadAttemptsParams, len(messages))
+	for n := range messages {
+		notices[n] = presence.Reservation(&messages[n])
+	}
+	// Concurrent commands must lock the rows in the same order.
+	slices.SortFunc(notices, func(a, b ReadAttemptsParams) int {
+		return cmp.Or(cmp.Compare(a.Consumer, b.Consumer), bytes.Compare(a.Event[:], b.Event[:]))
+	})
+	for some := range slices.Chunk(notices, holdsPerCheck) {
+		_, err := dbcall.Do(ctx, w.db.InTx, InTxParams[Tx]{
+			Options: dbcall.Brief,
+			Run:     func(tx Tx) error { return w.reserve(ctx, tx, some, reserved) },
+		})
+		if presence.IsUnavailable(err) {
+			return nil // the command relies on changing each key's first message last
+		} else if err != nil {
+			return fmt.Errorf("inbox: reserve keys: %w", err)
+		}
+	}
+	return nil
+}
+
+func (w *Store[Tx]) reserve(
+	ctx context.Context, tx Tx, notices []ReadAttemptsParams, reserved bool,
+) (err error) {
+	for _, notice := range notices {
+		if reserved {
+			_, err = w.db.CountFailure(ctx, tx, CountFailureParams(notice))
+		} else {
+			_, err = w.db.SetAttempts(ctx, tx,
+				SetAttemptsParams{Consumer: notice.Consumer, Event: notice.Event})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsReserved reports whether a command has reserved d's key, or the database cannot say.
+func (w *Store[Tx]) IsReserved(ctx context.Context, d *DeadMessage) bool {
+	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
+	defer cancel()
+	if w.holds.readsReservations.Load() {
+		if r, ok := w.lone.readReservation(ctx, d); ok {
+			return presence.IsReserved(r)
+		}
+	}
+	r, err := w.db.ReadAttempts(ctx, presence.Reservation(d))
+	w.holds.readsReservations.Store(!presence.IsUnavailable(err))
+	return !presence.IsUnavailable(err) && (err != nil || presence.IsReserved(r))
+}
+
+// isReservedIn is IsReserved within a transaction, which a missing right would abort. It therefore
+// reports false unless the last call of IsReserved had that right.
+func (w *Store[Tx]) isReservedIn(ctx context.Context, tx Tx, key string) (bool, error) {
+	if !w.holds.readsReservations.Load() {
+		return false, nil
+	}
+	d := DeadMessage{Consumer: w.consumer, Message: outbox.Message{Key: key}}
+	r, err := w.db.ReadAttemptsIn(ctx, tx, presence.Reservation(&d))
+	if errors.Is(err, storage.ErrUnsupported) {
+		return false, nil
+	} else if handlertx.IsDenied(err) {
+		w.holds.readsReservations.Store(false)
+	}
+	return presence.IsReserved(r), err
+}
+
+// AwaitHandler implements inbox.Inbox.AwaitHandler.
+func (w *Store[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bool, _ error) {
+	p := ClaimParams{Consumer: d.Consumer, Event: d.RecordID()}
+	for try := 1; ; try++ {
+		claim, err := dbcall.Do(ctx, w.probeClaim, p)
+		if presence.IsUnavailable(err) {
+			r, err := w.db.Handled(ctx, HandledParams{Consumer: p.Consumer, Event: p.Event})
+			return r.Handled, err
+		}
+		// A claim waits for a set that has the event.
+		isRunning := claim == ClaimInFlight || errors.Is(err, context.DeadlineExceeded)
+		if !isRunning || ctx.Err() != nil {
+			return claim == ClaimDuplicate, cmp.Or(err, ctx.Err())
+		}
+		pause(ctx, backoff.Delay(try, 10*time.Millisecond, 500*time.Millisecond), nil)
+		if err := w.ReserveKeys(ctx, []DeadMessage{d}, true); err != nil {
+			return false, err
+		}
+	}
+}
+
+// probeClaim claims an event, and rolls the claim back. It returns storage.ErrUnsupported for older
+// generated code, whose retries are not cancelled and could keep a command waiting for minutes.
+func (w *Store[Tx]) probeClaim(ctx context.Context, p ClaimParams) (Claim, error) {
+	claim, err := w.Probe(ctx, func(tx Tx) (Claim, error) {
+		if !w.holds.checksRows.Load() {
+			_, err := w.db.ReadStates(ctx, tx, WaitingMessagesParams{Numbers: []int64{0}})
+			if err != nil {
+				return 0, err
+			}
+			w.holds.checksRows.Store(true)
+		}
+		r, err := w.db.Claim(ctx, tx, p)
+		return r.Claim, err
+	})
+	if err != nil {
+		return 0, dbcall.MarkTimeout(ctx, err)
+	}
+	return claim, nil
+}
+
+// errOnlyAsked rolls a transaction back.
+var errOnlyAsked = errors.New("inbox: the claim was only a probe")
+
+// Probe returns the result of a claim, and rolls the claim back.
+func (w *Store[Tx]) Probe(ctx context.Context, try func(Tx) (Claim, error)) (c Claim, err error) {
+	_, err = w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) (err error) {
+		c, err = try(tx)
+		return cmp.Or(err, errOnlyAsked)
+	}})
+	if errors.Is(err, errOnlyAsked) {
+		err = nil
+	}
+	return c, err
+}

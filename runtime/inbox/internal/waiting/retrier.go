@@ -1,0 +1,126 @@
+package waiting
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// RetryConfig has the fields of inbox.RetryConfig, which describes them.
+type RetryConfig struct {
+	Attempt               attemptFunc
+	Replay                func(context.Context, Handler, *outbox.Message) (Outcome, error)
+	Concurrency           int
+	Slots                 chan struct{}
+	MaxMessages, MaxBytes int64
+	ByTopic               bool
+	Logger                *slog.Logger
+}
+
+// Retrier stores the failing messages of one consumer, and runs its retries and replays.
+type Retrier struct {
+	store     holder
+	scheduler *schedule.Scheduler
+	config    RetryConfig
+	places    []chan struct{} // the semaphores that a handler needs, some of which may be nil
+	slots     chan struct{}   // a semaphore for RetryConfig.Concurrency
+	woken     chan struct{}
+	room      room
+	slow      slowKeys
+}
+
+// holder is a *Store of any type.
+type holder interface {
+	holdState() *holds
+	holdOf(*outbox.Message) Hold
+	noteFailure(context.Context, *DeadMessage, error)
+	survey(context.Context) (survey, error)
+	addWaiting(context.Context, []DeadMessage, bool, time.Duration, error) (int, error)
+	listHolds(context.Context, int) ([]Hold, error)
+	retryHold(context.Context, Hold, *Retrier, *permit) (*entry, error)
+	findReplays(context.Context, *replaySearch, func(DeadMessage)) error
+	replayKey(context.Context, DeadMessage, *Retrier, *permit, func() bool) error
+}
+
+func (w *Store[Tx]) holdState() *holds { return &w.holds }
+
+// NewRetrier returns a Retrier, which takes the retries over from the inbox's upkeep. In a service
+// with several stores, ofAllStores is a semaphore that their retriers share. It is otherwise nil.
+func (w *Store[Tx]) NewRetrier(config RetryConfig, ofAllStores chan struct{}) *Retrier {
+	config.MaxMessages = cmp.Or(config.MaxMessages, 200_000)
+	config.MaxBytes = cmp.Or(config.MaxBytes, 256<<20)
+	config.Logger = cmp.Or(config.Logger, slog.Default())
+	r := &Retrier{
+		store: w, scheduler: w.scheduler, config: config, woken: make(chan struct{}, 1),
+		places: []chan struct{}{ofAllStores, config.Slots},
+		slots:  make(chan struct{}, max(1, config.Concurrency)),
+	}
+	r.room.lock = make(chan struct{}, 1)
+	w.holds.retrier.Store(r)
+	w.holds.byTopic.CompareAndSwap(false, config.ByTopic)
+	return r
+}
+
+// Store implements inbox.Retrier.Store for messages that the inbox allows to wait.
+func (r *Retrier) Store(
+	ctx context.Context, m *outbox.Message, cause error, delay time.Duration,
+	next ...*outbox.Message,
+) (int, error) {
+	all := []DeadMessage{{Message: *m, DiedAt: delivery.From(ctx).History().Since}}
+	for _, later := range next {
+		if m.Key == "" || r.store.holdOf(later) != r.store.holdOf(m) {
+			break
+		}
+		all = append(all, DeadMessage{Message: *later})
+	}
+	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
+	defer cancel()
+	g, err := r.reserve(ctx, all)
+	if err != nil {
+		return 0, err
+	}
+	if errors.Is(cause, ErrHeld) {
+		g.refusal = errNoChange // the key has resumed
+	} else {
+		r.store.noteFailure(ctx, &all[0], cause)
+	}
+	n, err := r.store.addWaiting(ctx, all[:g.messages], errors.Is(cause, ErrBlocked), delay,
+		g.refusal)
+	switch r.release(g, err == nil && n > 0); {
+	case errors.Is(err, errNoChange), errors.Is(err, ErrRowChanged):
+		return 0, nil
+	case err != nil:
+		return 0, err
+	}
+	if !errors.Is(cause, ErrHeld) {
+		r.noteHead(r.store.holdOf(m).ID, head{event: m.ID})
+	}
+	r.wake()
+	return n, nil
+}
+
+func (r *Retrier) wake() {
+	select {
+	case r.woken <- struct{}{}:
+	default:
+	}
+}
+
+// RunOnce retries up to 100 due keys, one at a time.
+func (r *Retrier) RunOnce(ctx context.Context) error {
+	all, err := r.store.listHolds(ctx, duePage)
+	for _, h := range all {
+		if h.Due && ctx.Err() == nil {
+			_, failure := r.store.retryHold(ctx, h, r, nil)
+			err = cmp.Or(err, failure)
+		}
+	}
+	return err
+}

@@ -1,0 +1,151 @@
+package waiting
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+const (
+	duePage   = 100              // holds read at a time
+	holdLease = 30 * time.Second // after which another process may try a hold too
+)
+
+// attemptFunc is the type of RetryConfig.Attempt.
+type attemptFunc = func(context.Context, *outbox.Message, int) (Outcome, time.Duration, error)
+
+// retryHold takes a due hold and retries its messages until one fails, which it returns.
+func (w *Store[Tx]) retryHold(
+	ctx context.Context, h Hold, r *Retrier, p *permit,
+) (*entry, error) {
+	if !w.holds.readsReservations.Load() {
+		w.IsReserved(ctx, &DeadMessage{Consumer: w.consumer}) // for isReservedIn
+	}
+	var rows []DeadMessage
+	var err error
+	w.scheduler.RetryWaits(func() bool { // slow handlers may have all connections
+		rows, err = w.takeHold(ctx, &h, p)
+		return !errors.Is(err, context.DeadlineExceeded)
+	})
+	t := &keyRun{try: r.config.Attempt, permit: p, slots: r.places, suspects: 1}
+	// A leased hold keeps a failure count above zero. If its first message has not failed, a crash
+	// may have ended a turn, and any message of a set that was rolled back can be the cause.
+	if len(rows) > 0 && h.Failures > 0 && rows[0].Error == "" && w.config.MaxAttempts > 0 {
+		t.suspects = max(1, w.config.Set)
+	}
+	var stuck *entry
+	for began := time.Now(); err == nil && len(rows) > 0; {
+		tried := w.tryPage(ctx, t, w.waitingPage(h, rows))
+		if len(rows) == 1 && len(tried) == 1 && tried[0].Err == nil {
+			p.releaseAfterSuccess()
+			if w.lone.finish(context.WithoutCancel(ctx), h.ID, rows[0].Number) {
+				return nil, nil
+			}
+		}
+		stuck = firstFailure(tried)
+		if ctx.Err() != nil { // the next process may try at once
+			stuck = nil
+		}
+		limit := 0
+		if stuck == nil && ctx.Err() == nil && (time.Since(began) < turnLength || t.suspects > 1) {
+			limit = w.pageSizeAfter(tried)
+		}
+		rows, err = w.settleHold(ctx, h, tried, stuck, limit)
+	}
+	if errors.Is(err, errNoChange) {
+		err = nil
+	}
+	if stuck != nil && stuck.Err == errReserved {
+		stuck = nil
+	}
+	return stuck, err
+}
+
+func (w *Store[Tx]) takeHold(
+	ctx context.Context, h *Hold, p *permit,
+) (rows []DeadMessage, err error) {
+	if taken, ok := w.lone.take(ctx, h.ID); ok {
+		*h = taken.Hold
+		return []DeadMessage{taken.row}, nil
+	}
+	if !p.acquire(ctx) {
+		return nil, errNoChange
+	}
+	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
+	defer cancel()
+	err = w.withHold(ctx, *h, func(tx Tx, locked Hold) (err error) {
+		*h = locked
+		if h.Head == 0 || !h.Due {
+			return errNoChange
+		}
+		locked.Failures = max(1, locked.Failures)
+		rows, err = w.advance(ctx, tx, &locked, minPage, holdLease)
+		return err
+	})
+	return rows, err
+}
+
+func (w *Store[Tx]) waitingPage(h Hold, rows []DeadMessage) []*entry {
+	page := make([]*entry, len(rows))
+	for n := range rows {
+		page[n] = w.newEntry(&rows[n], eventOf(asDelivered(rows[n])))
+		if rows[0].Number == h.Head && rows[n].ID == rows[0].ID {
+			page[n].number += h.Failures
+		}
+	}
+	return page
+}
+
+// settleHold saves the results of a page. If limit is positive, it keeps the hold and returns up to
+// that many further messages. Otherwise the hold becomes due when stuck is, or at once.
+func (w *Store[Tx]) settleHold(
+	ctx context.Context, h Hold, tried []*entry, stuck *entry, limit int,
+) (rows []DeadMessage, err error) {
+	var change ChangeHeldParams
+	var head int64 // the first message that remains
+	for _, e := range tried {
+		if e.Err == nil {
+			change.Delete = append(change.Delete, e.Row.Number)
+			continue
+		}
+		if head == 0 {
+			head = e.Row.Number
+		}
+		if ctx.Err() == nil && !errors.Is(e.Err, ErrInFlight) {
+			w.noteFailure(ctx, e.Row, e.Err)
+			change.Failed = append(change.Failed, *e.Row)
+		}
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
+	defer cancel()
+	err = w.withHold(ctx, h, func(tx Tx, h Hold) error {
+		if h.Head == 0 {
+			return errNoChange
+		}
+		_, err := w.db.ChangeHeld(ctx, tx, change)
+		h.Failures = 0
+		switch {
+		case err != nil:
+		case limit > 0:
+			h.Failures = 1
+			rows, err = w.advance(ctx, tx, &h, limit, holdLease)
+		case stuck == nil:
+			_, err = w.advance(ctx, tx, &h, 1, 0)
+		default:
+			h.Failures = stuck.number
+			if w.inbox.LackedRoom(stuck.Err) { // it must not lengthen the backoff of a failure
+				h.Failures = max(1, stuck.number-1)
+			}
+			_, err = w.advance(ctx, tx, &h, 1, stuck.delay)
+			if err == nil && h.Head != head { // an operator has removed the message
+				h.Failures = 0
+				_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+			}
+		}
+		return err
+	})
+	return rows, err
+}

@@ -1,0 +1,85 @@
+// Package waiting keeps the messages that a consumer has stored in its database: those that wait
+// behind a hold on their key, and those that are dead. It retries the former and replays the
+// latter, by passing them to the inbox like deliveries. Package inbox has the design notes.
+package waiting
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
+	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// UpkeepInterval is how often the inbox's upkeep runs.
+const UpkeepInterval = 5 * time.Second
+
+// Store manages the stored messages of one consumer. It is safe for concurrent use, except that
+// RunReplays, Sweep and ResumeReplays must be called one at a time.
+type Store[Tx any] struct {
+	consumer  string
+	db        inboxstore.Store[Tx]
+	config    *inboxstore.Config
+	scheduler *schedule.Scheduler
+	inbox     Inbox
+
+	holds      holds
+	lone       *lone[Tx] // nil for older generated code
+	dead       deadSearch
+	replays    replays
+	replayAges presence.Stopwatch[outbox.ID] // see mayPass
+	swept      int64                         // the last dead message that Sweep checked
+}
+
+// New returns a consumer's Store. The configuration may change until messages are handled.
+func New[Tx any](
+	consumer string, db inboxstore.Store[Tx], config *inboxstore.Config,
+	scheduler *schedule.Scheduler, inbox Inbox,
+) *Store[Tx] {
+	w := &Store[Tx]{consumer: consumer, db: db, config: config, scheduler: scheduler, inbox: inbox}
+	w.lone = newLone(w)
+	return w
+}
+
+// Inbox is the path from a message to its handler.
+type Inbox interface {
+	// Handler returns the inbox without a program's wrappers.
+	Handler() Handler
+	// HandleRun is inbox.HandleRun.
+	HandleRun(context.Context, iter.Seq[Attempt]) []Result
+
+	// Handles reports whether the consumer handles any version of an event.
+	Handles(event string) bool
+	// HandlesVersion reports whether the consumer handles a message's version of its event.
+	HandlesVersion(*outbox.Message) bool
+	// CheckSource returns an error unless the consumer accepts a message's source.
+	CheckSource(*outbox.Message) error
+	// IsOlder reports whether the rules for older generated code apply.
+	IsOlder() bool
+
+	// CheckPause reports whether the consumer is paused.
+	CheckPause(context.Context) (bool, error)
+	// HoldsIgnored reports whether a replica that ignores holds has run recently.
+	HoldsIgnored(context.Context) (bool, error)
+	// IsInFlight reports whether another delivery of the event is being handled.
+	IsInFlight(context.Context, *outbox.Message) (bool, error)
+
+	// HandlerFailed returns the inbox's error for a failure of the handler.
+	HandlerFailed(m *outbox.Message, cause error) error
+	// Blame reports whether an error of the inbox costs an attempt, and returns the error to store.
+	Blame(context.Context, error) (costsAttempt bool, cause error)
+	// LackedRoom reports whether a message failed only because of other work.
+	LackedRoom(error) bool
+}
+
+// Attempt passes one message to the inbox.
+type Attempt = func(context.Context) (Outcome, error)
+
+// Result holds the values that an Attempt returned.
+type Result struct {
+	Outcome Outcome
+	Err     error
+}

@@ -1,0 +1,80 @@
+package waiting
+
+import (
+	"context"
+	"errors"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// The versions of an event share an id, and are one unit. A version that this release does not know
+// takes the fate of the others: it is a duplicate once one of them is applied, it is parked if one
+// of them is parked, and a request to replay it goes to the one that the release knows.
+
+// ErrVersionParked is the error of a version that was parked with another.
+var ErrVersionParked = errors.New("another version of the event is parked")
+
+// MaxVersions bounds the versions of one event that are read from the dead inbox.
+const MaxVersions = 100
+
+// IsUnknownVersion reports whether this release handles only other versions of m's event.
+func (w *Store[Tx]) IsUnknownVersion(m *outbox.Message) bool {
+	return w.inbox.Handles(m.Type) && !w.inbox.HandlesVersion(m)
+}
+
+// IgnoresStored reports whether PolicyIgnore applies to a stored message in an unknown version. It
+// does not if a handler has failed on the message, since another release then knows the version.
+// Older generated code cannot withdraw a replay.
+func (w *Store[Tx]) IgnoresStored(p Pass) bool {
+	return w.config.Unknown == PolicyIgnore && p.Row != nil && p.Row.Attempts == 0 &&
+		!(p.IsReplay && (w.inbox.IsOlder() || p.Row.Blocking))
+}
+
+// otherVersion returns another stored version of m's event that matches, or nil.
+func (w *Store[Tx]) otherVersion(
+	ctx context.Context, m *outbox.Message, matches func(*DeadMessage) bool,
+) (*DeadMessage, error) {
+	filter := storage.Filter{IDs: []outbox.ID{m.ID, m.RecordID()}}
+	r, err := dbcall.Do(ctx, w.db.ListDeadMessages, ListDeadMessagesParams{
+		Filter: Filter{Filter: filter, Consumer: w.consumer, State: StateAny}, Limit: MaxVersions,
+	})
+	for _, d := range r.Messages {
+		if d.RecordID() == m.RecordID() && d.Version != m.Version && matches(&d) {
+			return &d, nil
+		}
+	}
+	return nil, err
+}
+
+// FollowsParkedVersion reports whether m is an unknown version of an event that is parked. If the
+// lookup fails, m's next attempt repeats it.
+func (w *Store[Tx]) FollowsParkedVersion(ctx context.Context, m *outbox.Message) bool {
+	if !w.IsUnknownVersion(m) {
+		return false
+	}
+	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool { return !d.Blocking })
+	return parked != nil
+}
+
+// WasGivenUp reports whether m's event was parked in another version, for a reason that holds for m
+// too. Versions can reach the database at different times, so a command may have found only one.
+func (w *Store[Tx]) WasGivenUp(ctx context.Context, m *outbox.Message) bool {
+	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool {
+		if w.IsUnknownVersion(&d.Message) {
+			return !d.Blocking && w.config.Unknown != PolicyPark
+		}
+		return !d.Blocking && d.Attempts > 0
+	})
+	return parked != nil
+}
+
+// knownVersion returns the stored version that this release replays in d's place, or nil.
+func (w *Store[Tx]) knownVersion(ctx context.Context, d *DeadMessage) (*DeadMessage, error) {
+	if !w.IsUnknownVersion(&d.Message) {
+		return nil, nil
+	}
+	return w.otherVersion(ctx, &d.Message,
+		func(other *DeadMessage) bool { return w.inbox.HandlesVersion(&other.Message) })
+}

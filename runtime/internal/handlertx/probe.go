@@ -1,0 +1,23 @@
+package handlertx
+
+import "sync/atomic"
+
+// Probe finds the Slots behind a store. It travels in Options, so that it works through generated
+// stores and their wrappers. The zero value is ready to use.
+type Probe struct{ slots atomic.Pointer[Slots] }
+
+// Attach returns options with which a transaction reveals the store's Slots to p.
+func (p *Probe) Attach(o Options) Options {
+	o.probe = p
+	return o
+}
+
+// Slots returns nil before the first transaction, and for a store that has no Slots.
+func (p *Probe) Slots() *Slots { return p.slots.Load() }
+
+// Reveal answers the Probe of o, if o has one.
+func (s *Slots) Reveal(o Options) {
+	if o.probe != nil && o.probe.Slots() != s {
+		o.probe.slots.Store(s)
+	}
+}
