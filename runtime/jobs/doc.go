@@ -40,7 +40,7 @@
 // row or have one attempt left. So that a long job cannot hold up the rest, its queue restarts the
 // next job after a lease at the latest, and other queues after a tenth of a lease. These times
 // double with each attempt after the third, except the last, to isolate a job that crashes late.
-// The type lastChance describes how a restarted job's last attempt is protected.
+// The type finalAttempt describes how a restarted job's last attempt is protected.
 //
 // A transactional job's timeout starts once it has a connection. For other jobs, a timeout uses no
 // attempt if more than half of it was spent waiting for connections. A job that cannot start a

@@ -122,7 +122,7 @@ func (q *queue) expire(ctx context.Context) (int, error) {
 // restart makes a job ready after its lease has expired. Most crashes are no job's fault, so
 // jobs restart together, unless they were interrupted before or have no attempt to spare.
 func (q *queue) restart(ctx context.Context, ref jobstore.Ref, j jobstore.Job) ([]int64, error) {
-	excused, err := q.isExcused(ctx, j)
+	excused, err := q.isRefundable(ctx, j)
 	if err != nil {
 		return nil, err
 	}

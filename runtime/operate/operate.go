@@ -221,7 +221,7 @@ func usage(w io.Writer) {
 // execute parses the command line, and runs the command on the stores that it reaches.
 func (c *call) execute(ctx context.Context) error {
 	run := c.command.run
-	if c.Service.Stores != nil && c.command.reach.stores != noStore {
+	if c.Service.Stores != nil && c.command.scope.stores != noStore {
 		storeFlags(c)
 		run = runOnStores
 	}

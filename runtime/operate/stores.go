@@ -41,15 +41,15 @@ func runOnStores(ctx context.Context, c *call) error {
 	if err := t.choose(ctx); err != nil {
 		return fmt.Errorf("%s: %w", c.command.name, err)
 	}
-	if c.command.reach.speed == quick && len(t.chosen) > 1 && !c.args.all && c.args.limit != 0 {
-		t.timeout = cmp.Or(t.timeout, quickTimeout)
+	if len(t.chosen) > 1 && !c.args.all && c.args.limit != 0 {
+		t.timeout = cmp.Or(t.timeout, c.command.scope.defaultTimeout)
 	}
 	c.allStores = &survey.Service{
 		Processes: sync.OnceValue(
 			func() []survey.Process { return t.stores.Processes(ctx, t.listed) }),
 		Pauses: sync.OnceValue(func() survey.Pauses { return t.pauses(ctx) }),
 	}
-	return c.command.reach.run(ctx, t)
+	return c.command.scope.run(ctx, t)
 }
 
 // runOnEach is the reach.run of a command whose stores have nothing to combine but their errors.
@@ -80,7 +80,7 @@ func (t *multiStoreCommand) areAll(names []string) bool {
 
 // choose reads the list of stores, and selects from it.
 func (t *multiStoreCommand) choose(ctx context.Context) (err error) {
-	f, rule := &t.args.stores, t.command.reach.stores
+	f, rule := &t.args.stores, t.command.scope.stores
 	slices.Sort(f.names)
 	f.names = slices.Compact(f.names)
 	switch {
@@ -250,7 +250,7 @@ func (t *multiStoreCommand) conclude(errs []error) (result error) {
 // fail a deploy's migrate and verify, but a change such as an erasure has to be repeated.
 func (t *multiStoreCommand) skipsSuspended() bool {
 	return t.command.name == "status" ||
-		t.command.reach.stores == everyStore && len(t.args.stores.names) == 0 && !t.args.write
+		t.command.scope.stores == everyStore && len(t.args.stores.names) == 0 && !t.args.write
 }
 
 // groups collects the stores that have something in common, in order of appearance.

@@ -1,4 +1,4 @@
-package adapter
+package sqlite
 
 import (
 	"context"
@@ -23,7 +23,7 @@ type commitWatcher struct {
 
 // Listen implements storage.Store.Listen by polling data_version on a dedicated connection, which
 // concurrent calls share.
-func (s *SQLite) Listen(ctx context.Context, p storage.ListenParams) error {
+func (s *DB) Listen(ctx context.Context, p storage.ListenParams) error {
 	w := &s.watcher
 	w.mu.Lock()
 	w.isReady[&p] = false
@@ -42,7 +42,7 @@ func (s *SQLite) Listen(ctx context.Context, p storage.ListenParams) error {
 	}
 }
 
-func (s *SQLite) pollCommits(ctx context.Context) error {
+func (s *DB) pollCommits(ctx context.Context) error {
 	if !s.pin() {
 		return storage.ErrUnsupported
 	}

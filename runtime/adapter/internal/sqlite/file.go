@@ -1,4 +1,4 @@
-package adapter
+package sqlite
 
 import (
 	"context"
@@ -19,7 +19,7 @@ type openedFile struct {
 
 // CheckFile returns an error that wraps storage.ErrUnusable if the database file was replaced since
 // the first call. Open connections would keep writing to the old file, and lose those writes.
-func (s *SQLite) CheckFile(ctx context.Context, db interface {
+func (s *DB) CheckFile(ctx context.Context, db interface {
 	QueryRowContext(context.Context, string, ...any) *sql.Row
 }) error {
 	opened := s.opened.Load()
@@ -29,7 +29,7 @@ func (s *SQLite) CheckFile(ctx context.Context, db interface {
 		var path sql.NullString
 		err := db.QueryRowContext(ctx, "PRAGMA database_list").Scan(&number, &name, &path)
 		if err != nil {
-			return ExplainSQLite(err, s.schema)
+			return Explain(err, s.schema)
 		}
 		opened = &openedFile{path: path.String}
 		opened.info, _ = os.Stat(opened.path)
@@ -52,7 +52,7 @@ func (s *SQLite) CheckFile(ctx context.Context, db interface {
 }
 
 // Warnings describes connection settings that work badly, and how to fix them.
-func (s *SQLite) Warnings(ctx context.Context) (warnings []string, err error) {
+func (s *DB) Warnings(ctx context.Context) (warnings []string, err error) {
 	var journal string
 	if err := s.pool.QueryRowContext(ctx, "PRAGMA journal_mode").Scan(&journal); err != nil {
 		return nil, err
@@ -72,7 +72,7 @@ func (s *SQLite) Warnings(ctx context.Context) (warnings []string, err error) {
 // beginsDeferred reports whether a transaction of the pool leaves the write lock to others until it
 // writes. One that wants the lock at once may find it taken, and one that holds it cannot move the
 // write-ahead log into the database.
-func (s *SQLite) beginsDeferred(ctx context.Context) (deferred bool, err error) {
+func (s *DB) beginsDeferred(ctx context.Context) (deferred bool, err error) {
 	conn, err := s.pool.Conn(ctx)
 	if err != nil {
 		return false, err
@@ -94,7 +94,7 @@ func (s *SQLite) beginsDeferred(ctx context.Context) (deferred bool, err error) 
 }
 
 // MissingIndexes describes each of the named indexes that does not exist.
-func (s *SQLite) MissingIndexes(ctx context.Context, names []string) ([]string, error) {
+func (s *DB) MissingIndexes(ctx context.Context, names []string) ([]string, error) {
 	const query = "SELECT count(*) FROM sqlite_master WHERE type = 'index' AND name = ?"
 	var problems []string
 	for _, name := range names {
@@ -110,7 +110,7 @@ func (s *SQLite) MissingIndexes(ctx context.Context, names []string) ([]string, 
 }
 
 // Checkpoint moves the write-ahead log into the database and empties it, unless it is in use.
-func (s *SQLite) Checkpoint(ctx context.Context) error {
+func (s *DB) Checkpoint(ctx context.Context) error {
 	conn, err := s.pool.Conn(ctx)
 	if err != nil {
 		return err
@@ -126,7 +126,7 @@ func (s *SQLite) Checkpoint(ctx context.Context) error {
 }
 
 // pin counts a connection that the caller will keep, unless that leaves the pool fewer than two.
-func (s *SQLite) pin() bool {
+func (s *DB) pin() bool {
 	pinned, limit := s.pinned.Add(1), int64(s.pool.Stats().MaxOpenConnections)
 	if limit > 0 && limit-pinned < 2 {
 		s.pinned.Add(-1)

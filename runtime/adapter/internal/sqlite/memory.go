@@ -1,4 +1,4 @@
-package adapter
+package sqlite
 
 import (
 	"context"
@@ -24,7 +24,7 @@ type memoryProbe struct {
 
 // checkShared returns an error if the pool's connections do not share their in-memory database.
 // SQLite does not say whether they do, but a connection with a database of its own has no tables.
-func (s *SQLite) checkShared(ctx context.Context, db rowQuerier) error {
+func (s *DB) checkShared(ctx context.Context, db rowQuerier) error {
 	empty := hasNoTables(ctx, db)
 	if !empty {
 		s.memory.once.Do(func() {
@@ -47,7 +47,7 @@ func (s *SQLite) checkShared(ctx context.Context, db rowQuerier) error {
 
 // hasEmptyConnection reports whether either of two of the pool's connections has no tables. It
 // removes such a connection from the pool.
-func (s *SQLite) hasEmptyConnection(ctx context.Context) (empty bool) {
+func (s *DB) hasEmptyConnection(ctx context.Context) (empty bool) {
 	for i := 0; i < 2 && !empty; i++ {
 		conn, err := s.pool.Conn(ctx)
 		if err != nil {

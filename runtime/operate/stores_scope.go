@@ -7,19 +7,20 @@ import (
 	"time"
 )
 
-// reach describes how a command runs in a service with several stores.
-type reach struct {
+// storeScope describes how a command runs in a service with several stores.
+type storeScope struct {
 	stores storeRule
-	speed  speed
+	// defaultTimeout is the default of --store-timeout, for a command that ends within seconds.
+	defaultTimeout time.Duration
 	// run runs the command on the chosen stores, and combines their results.
 	run func(context.Context, *multiStoreCommand) error
 }
 
-// The reaches that many commands share.
+// The scopes that many commands share.
 var (
-	withoutStore = reach{stores: noStore}
-	onChosen     = reach{chosenStores, slow, runOnEach}
-	quickOnAll   = reach{everyStore, quick, runOnEach}
+	withoutStore = storeScope{stores: noStore}
+	onChosen     = storeScope{chosenStores, 0, runOnEach}
+	quickOnAll   = storeScope{everyStore, quickTimeout, runOnEach}
 )
 
 // storeRule says which stores a command covers, and when the operator must choose them.
@@ -40,11 +41,6 @@ const (
 	// alwaysEveryStore refuses --store, because any one store can pause a consumer.
 	alwaysEveryStore
 )
-
-// speed says whether a command normally ends within seconds.
-type speed bool
-
-const quick, slow speed = true, false
 
 // quickTimeout is the default of --store-timeout for quick commands on several stores.
 const quickTimeout = 30 * time.Second

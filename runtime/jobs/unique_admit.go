@@ -74,11 +74,11 @@ func (q *queue) endStrays(ctx context.Context, e jobstore.Editor) error {
 }
 
 func (q *queue) admitValue(ctx context.Context, value outbox.ID) error {
-	var a admission
+	var a standbyReview
 	try := func(busy bool) error {
 		return withQueueLock(ctx, q.r.db, q.Name, q.r.config.Lease/3,
 			func(s jobstore.Statements) error {
-				a = admission{s: s, rule: newRule(s.Editor()), value: value, busy: busy}
+				a = standbyReview{s: s, rule: newRule(s.Editor()), value: value, busy: busy}
 				a.tracks = !q.r.tracker.off.Load()
 				if err := a.run(ctx, q.Name); err != nil {
 					return err
@@ -107,7 +107,7 @@ func (a *Attempt) absorb(ctx context.Context, s jobstore.Statements, m jobstore.
 	if !a.absorbs(m) {
 		return nil
 	}
-	d := admission{s: s, rule: newRule(s.Editor()), value: a.value, mergeOnly: true}
+	d := standbyReview{s: s, rule: newRule(s.Editor()), value: a.value, mergeOnly: true}
 	return d.run(ctx, a.q.Name)
 }
 
@@ -130,8 +130,8 @@ func (a *Attempt) absorbs(m jobstore.Move) bool {
 	return a.value != uuid.Nil && cmp.Or(m.Outcome, m.To) == StateDone && a.k.r.db.Editor() != nil
 }
 
-// admission decides on the standbys of one unique value. It skips locked jobs.
-type admission struct {
+// standbyReview decides on the standbys of one unique value. It skips locked jobs.
+type standbyReview struct {
 	rule
 	s         jobstore.Statements
 	value     outbox.ID
@@ -146,7 +146,7 @@ type admission struct {
 	released []int64 // the ordinary jobs that the admission leaves without the value
 }
 
-func (a *admission) run(ctx context.Context, queue string) error {
+func (a *standbyReview) run(ctx context.Context, queue string) error {
 	waiting, err := standbys(ctx, a.e, queue, a.value, batchSize)
 	if len(waiting) == 0 {
 		return err
@@ -175,7 +175,7 @@ func (a *admission) run(ctx context.Context, queue string) error {
 	return nil
 }
 
-func (a *admission) decide(ctx context.Context, j *record) error {
+func (a *standbyReview) decide(ctx context.Context, j *record) error {
 	covered, err := a.covers(ctx, a.holder, j)
 	if err == nil && j.shadow() && (!covered || a.holder.ID != j.meta.Into) {
 		var twin *jobstore.Record
@@ -222,7 +222,7 @@ func (a *admission) decide(ctx context.Context, j *record) error {
 
 // cancelReleased cancels the earlier jobs that j replaces, and that have released the value. The
 // caller of ReplaceTx could not see them. It returns false if one of them is locked.
-func (a *admission) cancelReleased(ctx context.Context, j *record) (done bool, _ error) {
+func (a *standbyReview) cancelReleased(ctx context.Context, j *record) (done bool, _ error) {
 	twins, err := tracked(ctx, a.e, a.value)
 	for _, r := range twins {
 		if r.Unique != uuid.Nil || r.Seq > j.Seq || r.ID == j.meta.Parent {
@@ -240,7 +240,7 @@ func (a *admission) cancelReleased(ctx context.Context, j *record) (done bool, _
 }
 
 // merge ends j. During its retention, its id refers to the holder.
-func (a *admission) merge(ctx context.Context, j *record) error {
+func (a *standbyReview) merge(ctx context.Context, j *record) error {
 	a.drop(j)
 	if err := a.holder.bringForward(ctx, a.e, j.AvailableAt); err != nil {
 		return err
@@ -255,21 +255,21 @@ func (a *admission) merge(ctx context.Context, j *record) error {
 	return a.holder.retain(ctx, a.e, j.Retention)
 }
 
-func (a *admission) drop(j *record) {
+func (a *standbyReview) drop(j *record) {
 	m := ending(j.Ref, StateReady, StateDone)
 	m.Priority, m.DropArgs = priorityNormal, j.meta.DropArgs
 	a.merged[m] = append(a.merged[m], j.Ref)
 	a.noteEnd(j)
 }
 
-func (a *admission) noteEnd(j *record) {
+func (a *standbyReview) noteEnd(j *record) {
 	if j.Key != "" {
 		a.ended = append(a.ended, j.ID)
 	}
 }
 
 // take makes j an ordinary job and the value's holder, unless it could overlap a running holder.
-func (a *admission) take(ctx context.Context, j *record, replaces bool) error {
+func (a *standbyReview) take(ctx context.Context, j *record, replaces bool) error {
 	_, err := guardValue(ctx, a.e, a.value) // enqueuers then need not wait for this commit
 	if err == nil {
 		err = a.e.NoWait(ctx, a.value)

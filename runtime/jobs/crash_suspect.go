@@ -8,7 +8,7 @@ import (
 
 // suspects spaces out the restarts of jobs that may have crashed their process, so that the next
 // crash does not use up the attempts of the others. Each suspect runs alone for a limited time,
-// because a long job would otherwise keep all the others waiting. See lastChance for the
+// because a long job would otherwise keep all the others waiting. See finalAttempt for the
 // exception.
 type suspects struct {
 	mu       sync.Mutex
@@ -24,7 +24,7 @@ func (s *suspects) beginClaim(q *queue) bool {
 		return false
 	}
 	for a, started := range s.started {
-		alone := a.lastChance.isolated.Load() || time.Since(started) < a.headStart(q)
+		alone := a.finalAttempt.isolated.Load() || time.Since(started) < a.headStart(q)
 		if alone && context.Cause(a.ctx) != ErrLeaseLost {
 			return false
 		}
