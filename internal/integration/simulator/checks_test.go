@@ -5,8 +5,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -24,7 +26,7 @@ const (
 func (w *world) invoke(
 	ctx context.Context, r *replica, tx dbTx, e *event, m *outbox.Message,
 ) int {
-	i := &invocation{event: e, record: m.RecordID()}
+	i := &invocation{event: e, record: m.RecordID(), cause: m.ID, job: uuid.New()}
 	t := cmp.Or(w.open[tx], &transaction{time.Now(), map[outbox.ID]bool{}})
 	t.claims[i.record], e.published = true, m.ID
 	e.calledIn = versions(m.Version)
@@ -274,6 +276,7 @@ func (w *world) checkAttempts(e *event) {
 	if e.applied() { // a set whose handler commits is parked as a whole
 		return
 	}
+	w.checkGivenUp(e)
 	if w.crashed || e.corrected || e.repeats {
 		return
 	}
@@ -284,6 +287,25 @@ func (w *world) checkAttempts(e *event) {
 				e, row.Attempts, e.failures, row)
 		case parked && (e.failures == 0 || w.OnFailure == "block"):
 			w.fail("attempts", "%v was parked without a cause: %v", e, row)
+		}
+	}
+}
+
+// checkGivenUp checks that the consumer has parked or blocked e only if e has no attempts left.
+func (w *world) checkGivenUp(e *event) {
+	if e.refused || e.mayBeParked || e.missed != 0 || e.corrected {
+		return
+	}
+	// An attempt that was counted in advance stays counted if its refund is lost.
+	mayLoseAttempts := w.crashed || !w.databaseCalm.IsZero() || !w.simulated
+	failures := e.failures - e.cancellations
+	if w.MaxAttempts > 0 && (failures >= w.MaxAttempts || mayLoseAttempts) {
+		return
+	}
+	for _, row := range e.rows {
+		if !row.Waiting() || strings.Contains(row.Error, inbox.ErrBlocked.Error()) {
+			w.fail("attempts", "%v was given up after %d failures, with max_attempts %d: %v",
+				e, failures, w.MaxAttempts, row)
 		}
 	}
 }

@@ -304,9 +304,9 @@ func (e *event) expect(command string) {
 	is := func(name string) bool { return strings.HasPrefix(command, name) }
 	switch {
 	case is("inbox discard"):
-		e.doomed, e.requested = true, 0
+		e.doomed, e.requested, e.mayBeParked = true, 0, true
 	case is("inbox park"): // it withdraws replays too
-		e.requested = 0
+		e.requested, e.mayBeParked = 0, true
 	case is("inbox replay") && !e.discarded:
 		e.ban, e.replayed = nil, true
 	case is("events park"):

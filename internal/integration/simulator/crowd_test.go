@@ -27,7 +27,7 @@ func (c chooser) addCrowd(p plan) plan {
 		if p.OnFailure == "park" {
 			crowd.With = pick(c, "", "replays")
 		}
-		if c.has["pool"] && p.Local {
+		if c.has["pool"] && (p.Local || crowd.N == 16 && crowd.With == "") {
 			crowd.With = "pool"
 		}
 		if c.has["share"] && c.has["cancel"] && p.OnFailure == "park" {
@@ -74,7 +74,7 @@ const (
 	// trialInterval is how often a relay starts a further key while its calls hang.
 	trialInterval = 2 * time.Second
 	// replayShare is how many keys a replica with default settings can always replay at a time.
-	replayShare = 4
+	replayShare = 12
 	// storeConnections is a consumer's part of the pool of 10 that each of several stores gets. No
 	// adapter lets handlers take a whole pool, which would make the store seem to be down.
 	storeConnections = 8
@@ -83,8 +83,8 @@ const (
 // crowd restarts the replicas with s.N handlers, and fills those with the deliveries or replays of
 // hanging keys. With cancel_slow_after, a healthy key must then move well before the hanging
 // handlers time out. Without it, the key must move once they have. With "pool", the consumer has
-// only a quarter as many connections as handlers, and at least two. With "share" or "failures", its
-// retries and replays have only one.
+// only a quarter as many connections as handlers, and at least two. With "share" or "failures", it
+// has three.
 func (w *world) crowd(s step) {
 	if !w.simulated {
 		return
@@ -288,21 +288,15 @@ func (w *world) awaitApplied(e *event, allowed time.Duration) {
 	w.log.Debug("applied behind a crowd", "event", e.n, "after", time.Since(began))
 }
 
-// awaitsSlowReplays reports whether the replay of e may wait for the replays that are running. With
-// cancel_slow_after, it may if its own handler was slow, and the consumer has cancelled it.
-// Otherwise it may once they fill their share of a replica's handlers. The caller holds w.mu.
+// awaitsSlowReplays reports whether the replay of e may wait for the handlers that are running. It
+// may if its own last call was slow. Without cancel_slow_after, it also may once those handlers
+// have all the places that retries and replays can use. The caller holds w.mu.
 func (w *world) awaitsSlowReplays(e *event) bool {
-	running, replays := 0, 0
+	running := 0
 	for _, other := range w.events {
 		running += other.running
-		if other.replayed {
-			replays += other.running
-		}
 	}
-	if w.CancelSlowAfter > 0 {
-		return e.wasCancelled && running > 0
-	}
-	return replays >= replayShare
+	return e.wasSlow && running > 0 || w.CancelSlowAfter == 0 && running >= replayShare
 }
 
 // mustPass runs a fixed plan.
@@ -337,7 +331,7 @@ func TestReplayPassesHangingReplays(t *testing.T) {
 	}
 }
 
-func TestStoredMessagesPassThoseThatHangOnTheirOnlyConnection(t *testing.T) {
+func TestStoredMessagesPassThoseThatHangOnASmallPool(t *testing.T) {
 	for _, handlers := range []int{4, 16} {
 		t.Run(fmt.Sprint(handlers), func(t *testing.T) {
 			mustPass(t, settings{Release: v1, CancelSlowAfter: tick},

@@ -6,7 +6,11 @@
 //
 // # Plans with events
 //
-//   - once: no event has two effects, and a rolled-back event has none.
+//   - once: no event has two effects, and a rolled-back event has none. A call of a handler or of
+//     Atomically that fails leaves no write, however it failed.
+//   - emitted: a handler's events and jobs exist if, and only if, its call committed. The events
+//     are published, and name their cause.
+//   - repair: a duplicate makes the pending events of the first delivery due.
 //   - order: an event passes an earlier one of its key only if one of the two was parked,
 //     discarded or ignored.
 //   - kept: a parked correction is not replaced by the event that it corrects, even a delayed one,
@@ -15,7 +19,8 @@
 //     If hanging keys take all of a replica's handlers, others start after their timeout or, with
 //     cancel_slow_after, long before it. That holds too for replays, and if the handlers ignore
 //     their context. A relay does not take such keys for an outage, even if they fill the pool.
-//   - attempts: a message is charged only for its own failures, and is not parked without a cause.
+//   - attempts: a message is charged only for its own failures, and is parked or blocked only
+//     when it has no attempts left.
 //   - deadline: no handler gets more than the configured timeout, and no delay ends early.
 //   - command: no handler starts or commits for a message that was parked or discarded, none starts
 //     during a pause, and park and discard count no message that was applied. A command that is

@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
@@ -15,48 +15,102 @@ import (
 
 var errBroken = errors.New("the handler is broken")
 
-// handle is the consumer's handler, for one event or a set. It writes the effects first, so that a
-// failure has something to roll back.
+// handlerCall is one call of the consumer's handler, for one event or a set.
+type handlerCall struct {
+	tx        handlerTx
+	delivered []inbox.Delivered[sqlite.ThingHappenedV1]
+	numbers   []int    // of its invocations
+	faulty    []*event // those of its events that have a fault
+	fault     string   // of the first of those
+	repaired  <-chan struct{}
+	isolated  bool // see sqliteStore.BeginAttempt
+	hasEnded  bool
+}
+
+// handle is the consumer's handler.
 func (w *world) handle(
-	ctx context.Context, r *replica, tx dbTx, all []inbox.Delivered[sqlite.ThingHappenedV1],
-) error {
-	var fault, rows string
-	var repaired <-chan struct{}
-	var events []*event
-	end := sync.OnceFunc(func() {
-		w.locked(func() {
-			for _, e := range events {
-				e.running, e.ranAt = e.running-1, time.Now()
-				e.wasCancelled = fault != "" && ctx.Err() == context.Canceled
-			}
-		})
-	})
-	defer end()
-	w.mu.Lock()
-	for _, d := range all {
+	ctx context.Context, r *replica, tx handlerTx, all []inbox.Delivered[sqlite.ThingHappenedV1],
+) (err error) {
+	c := &handlerCall{tx: tx, delivered: all}
+	w.locked(func() { w.beginCall(ctx, r, c) })
+	err = errBroken // unless the handler returns
+	defer func() { w.endCall(ctx, c, err) }()
+	err = w.work(ctx, r, c)
+	// Some handlers hide their timeout, which must fail the call all the same. A middleware's
+	// timeout would not.
+	if c.fault == "hang" && ctx.Err() != nil && c.numbers[0]%2 == 1 && !w.Wrapped {
+		w.endCall(ctx, c, ctx.Err())
+		return nil
+	}
+	return err
+}
+
+// beginCall checks the start of a call, and chooses its fault. The caller holds w.mu.
+func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
+	for _, d := range c.delivered {
 		e := w.events[d.Event.N]
-		rows += fmt.Sprintf(",(%d)", w.invoke(ctx, r, tx, e, d.Message))
+		c.numbers = append(c.numbers, w.invoke(ctx, r, c.tx.dbTx, e, d.Message))
 		e.running++
-		events = append(events, e)
-		if own := cmp.Or(w.broken[e.key], e.fault); own != "" && !e.isStray {
-			w.checkRetry(e)
-			e.failures++
-			e.refused = e.refused || own == "permanent"
-			if own == "poison" {
-				e.crashes++
-			}
-			if fault == "" {
-				fault, repaired = own, w.repairOf(e.key)
+		own := cmp.Or(w.broken[e.key], e.fault)
+		if own == "" || e.isStray {
+			continue
+		}
+		w.checkRetry(e)
+		e.failures++
+		e.refused = e.refused || own == "permanent"
+		e.mayBeParked = e.mayBeParked || own == "commit" && !w.simulated
+		if own == "poison" {
+			e.crashes++
+		}
+		c.faulty = append(c.faulty, e)
+		if c.fault == "" {
+			c.fault, c.repaired = own, w.repairOf(e.key)
+		}
+	}
+	c.isolated = w.isolated[c.delivered[0].Message.RecordID()]
+}
+
+// endCall records the first result of a call. A call that failed must leave no write.
+func (w *world) endCall(ctx context.Context, c *handlerCall, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if c.hasEnded {
+		return
+	}
+	c.hasEnded = true
+	wasCancelled := c.fault != "" && ctx.Err() == context.Canceled
+	for _, n := range c.numbers {
+		i := w.invocations[n]
+		i.running, i.ranAt = i.running-1, time.Now()
+		i.wasSlow = c.fault != "" && ctx.Err() != nil
+		if wasCancelled && slices.Contains(c.faulty, i.event) {
+			i.cancellations++
+		}
+		if err != nil && c.fault != "commit" || c.fault == "rollback" {
+			i.check = "once"
+			i.reason = fmt.Sprintf("a call for %v failed (%v), but its write remains", i.event, err)
+			if i.committed {
+				w.fail(i.check, "%s", i.reason)
 			}
 		}
 	}
-	isolated := w.isolated[all[0].Message.RecordID()]
-	w.mu.Unlock()
-	if err := tx.exec(ctx, "INSERT INTO effect (invocation) VALUES "+rows[1:]); err != nil {
+}
+
+func insertEffects(invocations ...int) string {
+	var rows string
+	for _, n := range invocations {
+		rows += fmt.Sprintf(",(%d)", n)
+	}
+	return "INSERT INTO effect (invocation) VALUES " + rows[1:]
+}
+
+// work carries out a call. It writes first, so that a failure has something to roll back.
+func (w *world) work(ctx context.Context, r *replica, c *handlerCall) error {
+	if err := w.write(ctx, c); err != nil {
 		return err
 	}
 	work, result := w.Latency, error(nil)
-	switch fault {
+	switch c.fault {
 	case "fail":
 		return errBroken
 	case "permanent":
@@ -67,44 +121,44 @@ func (w *world) handle(
 		w.crash(r)
 		return errLost
 	case "commit":
-		return tx.Commit(ctx)
+		return c.tx.Commit(ctx)
 	case "rollback":
-		return tx.Rollback(ctx)
+		return c.tx.Rollback(ctx)
 	case "late":
 		work, result = 8*time.Second, errBroken
 	case "slow":
 		work = w.scaled(promptly + 4*tick)
 	case "hang":
-		if isolated {
+		if c.isolated {
 			return errBroken
 		}
 		work = 24 * time.Hour
 	}
-	if work == 0 || isolated {
+	if work == 0 || c.isolated {
 		return result
 	}
 	if w.simulated {
-		if err := tx.exec(ctx, suspend); err != nil {
+		if err := c.tx.exec(ctx, suspend); err != nil {
 			return err
 		}
 	}
 	select {
 	case <-time.After(work):
-	case <-repaired:
+	case <-c.repaired:
 	case <-ctx.Done():
 	case <-r.alive.Done():
 		return errLost
 	}
-	if w.Deaf && fault == "hang" && ctx.Err() != nil {
-		end() // the checks expect the same as from a handler that has returned
+	if w.Deaf && c.fault == "hang" && ctx.Err() != nil {
+		w.endCall(ctx, c, ctx.Err()) // the checks treat the handler as if it had returned
 		if w.slowSQL != "" {
-			_ = tx.exec(context.WithoutCancel(ctx), w.slowSQL)
+			_ = c.tx.exec(context.WithoutCancel(ctx), w.slowSQL)
 		}
 		select {
-		case <-repaired:
+		case <-c.repaired:
 		case <-r.alive.Done():
 		}
-		_ = tx.exec(context.WithoutCancel(ctx), "INSERT INTO effect (invocation) VALUES "+rows[1:])
+		_ = c.tx.exec(context.WithoutCancel(ctx), insertEffects(c.numbers...))
 	}
 	return cmp.Or(ctx.Err(), result)
 }

@@ -60,33 +60,35 @@ type event struct {
 	aborted  bool
 	isStray  bool // it is of strayType, which every release handles
 
-	fault    string
-	refusal  string   // how the transport refuses it
-	refusals int      // how often it has
-	failures int      // the calls of its handler that met a fault
-	refused  bool     // one of those faults was a permanent error
-	crashes  int      // the calls that crashed a replica
-	missed   versions // the versions that some release did not handle
-	repeats  bool     // the transport may deliver it again after it was parked
-	running  int
-	ranAt    time.Time
-	// wasCancelled is set if the last call of its handler met a fault, and was cancelled.
-	wasCancelled bool
+	fault         string
+	refusal       string   // how the transport refuses it
+	refusals      int      // how often it has
+	failures      int      // the calls of its handler that met a fault
+	refused       bool     // one of those faults was a permanent error
+	cancellations int      // those of the failures in which the handler was cancelled
+	crashes       int      // the calls that crashed a replica
+	missed        versions // the versions that some release did not handle
+	repeats       bool     // the transport may deliver it again after it was parked
+	running       int
+	ranAt         time.Time
+	// wasSlow is set if the last call of its handler met a fault, and was cancelled or timed out.
+	wasSlow bool
 
-	waited    bool                // it has been a waiting or blocked message
-	storedIn  versions            // those that the inbox has listed
-	calledIn  versions            // that of its last invocation
-	left      bool                // it left its key's order, by being parked or a dead letter
-	rows      []inbox.DeadMessage // in the inbox's list
-	state     storage.State       // in the outbox, if inOutbox
-	inOutbox  bool
-	freed     bool      // events park may have made it a dead letter that blocks no key
-	charged   int       // the most attempts that a relay has counted for it
-	letter    outbox.ID // of its last dead letter, which may be a consumer's copy
-	replayed  bool      // a command may have requested its replay
-	requested int       // the number of the command whose request for its replay stands
-	replayDue time.Time // since when nothing has held back its replay
-	ban       *ban
+	waited      bool                // it has been a waiting or blocked message
+	storedIn    versions            // those that the inbox has listed
+	calledIn    versions            // that of its last invocation
+	left        bool                // it left its key's order, by being parked or a dead letter
+	rows        []inbox.DeadMessage // in the inbox's list
+	state       storage.State       // in the outbox, if inOutbox
+	inOutbox    bool
+	freed       bool      // events park may have made it a dead letter that blocks no key
+	charged     int       // the most attempts that a relay has counted for it
+	letter      outbox.ID // of its last dead letter, which may be a consumer's copy
+	mayBeParked bool      // by a command, or because its handler committed
+	replayed    bool      // a command may have requested its replay
+	requested   int       // the number of the command whose request for its replay stands
+	replayDue   time.Time // since when nothing has held back its replay
+	ban         *ban
 }
 
 func (e *event) String() string {
@@ -122,6 +124,9 @@ type invocation struct {
 	*event
 	record    outbox.ID
 	committed bool
+	cause     outbox.ID // of its echo
+	job       outbox.ID // the id of the job that it may have enqueued
+	echoed    bool      // a relay has published its echo
 	// If the invocation commits, it breaks this check for this reason.
 	check, reason string
 }
@@ -223,6 +228,9 @@ func (w *world) readOutbox(d *database, state storage.State) {
 		storage.FindEventsParams{State: state, Limit: 10_000, Payloads: true})
 	w.read(err)
 	for _, row := range r.Events {
+		if row.Topic == echoTopic {
+			continue
+		}
 		if strings.Contains(row.Topic, bystander) { // an independent consumer's copy
 			if state == storage.StateDead {
 				d.strayLetters = append(d.strayLetters, row.ID.String())

@@ -34,6 +34,7 @@ type settings struct {
 	CancelSlowAfter    time.Duration
 	Deaf               bool          // hanging handlers ignore their context
 	Wrapped            bool          // middleware ends a handler's context early
+	Emits              bool          // handlers write through Atomically, and emit events and jobs
 	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
 	MaxWaiting         int
 	Latency            time.Duration // of each call of a handler

@@ -13,6 +13,7 @@ import (
 var errRefused = errors.New("the broker refuses this event")
 
 // refusingTransport is Kafka with a broker that refuses single events until their key is repaired.
+// It passes echoes to the checks.
 type refusingTransport struct {
 	*outboxkafka.Transport
 	w *world
@@ -34,6 +35,9 @@ type refusingPublisher struct {
 }
 
 func (p refusingPublisher) Publish(ctx context.Context, m *outbox.Message) error {
+	if m.Topic == echoTopic {
+		return p.w.receiveEcho(m)
+	}
 	if err := p.w.refusalOf(m); err != nil {
 		return err
 	}
@@ -45,6 +49,10 @@ func (p refusingPublisher) PublishBatch(ctx context.Context, batch []*outbox.Mes
 	var accepted []*outbox.Message
 	var places []int
 	for n, m := range batch {
+		if m.Topic == echoTopic {
+			errs[n] = p.w.receiveEcho(m)
+			continue
+		}
 		errs[n] = p.w.refusalOf(m)
 		if errs[n] == nil {
 			accepted, places = append(accepted, m), append(places, n)

@@ -120,12 +120,15 @@ func (w *world) config(r *replica) service.Config {
 		c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{
 			Publisher: outboxlocal.PublisherConfig{Independent: w.Independent, Logger: w.log},
 		})
+		if w.Emits {
+			c.Transport = echoingTransport{c.Transport.(*outboxlocal.Transport), w}
+		}
 	} else {
 		login := kgo.SASL(brokerLogin.AsMechanism())
 		c.Transport = outboxkafka.NewTransport(
 			[]kgo.Opt{kgo.SeedBrokers(w.brokers...), kgo.Dialer(w.dialer(r)), login},
 			outboxkafka.TransportConfig{Partitions: 2})
-		if w.Refusals {
+		if w.Refusals || w.Emits {
 			c.Transport = refusingTransport{c.Transport.(*outboxkafka.Transport), w}
 		}
 	}
@@ -227,9 +230,9 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 	type payload = sqlite.ThingHappenedV1
 	type events = []inbox.Delivered[payload]
 	route := func(ctx context.Context, raw Tx, m *outbox.Message, e payload) error {
-		tx := wrap(raw)
+		tx := handlerTx{wrap(raw), s.(store), atomicallyOf(s)}
 		if w.Set == 0 {
-			return w.handle(ctx, r, tx, events{{Event: e, Message: m}})
+			return w.handle(ctx, r, tx, events{{Event: e, Message: m, Context: ctx}})
 		}
 		return inbox.JoinSet(ctx, m, e,
 			func(ctx context.Context, all events) error { return w.handle(ctx, r, tx, all) })
@@ -251,6 +254,9 @@ func bind[Tx any](w *world, s inbox.Store[Tx], r *replica) binding.Set {
 		routes[strayType.String()] = inbox.RouteTo(route)
 		set.Types = append(slices.Clone(types), strayType)
 		config.Catalogue.Types, config.Topics = set.Types, append(config.Topics, strayType.Topic)
+	}
+	if w.Emits {
+		set.Types = append(slices.Clone(set.Types), echoType)
 	}
 	witness := inbox.New(consumer, s, routes).Configure(config)
 	if w.Wrapped {

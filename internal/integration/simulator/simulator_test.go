@@ -52,7 +52,7 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 	for _, word := range strings.FieldsFunc(*forced, func(r rune) bool { return r == ',' }) {
 		name, lacks := strings.CutPrefix(word, "-")
 		if features[name]+jobFeatures[name]+erasureFeatures[name]+hostedFeatures[name]+
-			crowdFeatures[name]+interruptionFeatures[name] == 0 {
+			crowdFeatures[name]+emitFeatures[name]+interruptionFeatures[name] == 0 {
 			t.Fatalf("unknown feature %q; plans with %s have %v and %v", name, f.name,
 				slices.Sorted(maps.Keys(f.features)), slices.Sorted(maps.Keys(hostedFeatures)))
 		}
@@ -63,6 +63,7 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 		p = newChooser(^seed, hostedFeatures, has).addHosted(p)
 	}
 	if f.name == eventPlans.name || f.name == storePlans.name {
+		p = newChooser(^seed<<16, emitFeatures, has).addEmits(p)
 		p = newChooser(seed<<32, crowdFeatures, has).addCrowd(p)
 	}
 	if f.name == eventPlans.name {

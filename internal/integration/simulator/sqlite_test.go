@@ -16,7 +16,8 @@ import (
 
 // suspend is a statement that makes the current transaction give up SQLite's only write lock, so
 // that a slow handler stops no other key. The transaction is rolled back, and its next statement
-// first repeats the earlier ones. If their results differ, the connection counts as lost.
+// first repeats the earlier ones. If their results differ, the connection counts as lost. Only
+// the sequence number of a job may differ.
 const suspend = "SUSPEND"
 
 // file is a SQLite database. All of its connections share two real ones, which keep their prepared
@@ -171,7 +172,8 @@ func (c *fileConn) resume(ctx context.Context) error {
 	c.locked = true
 	_, err := c.writer.run(statement{text: "BEGIN IMMEDIATE"})
 	for i, st := range c.statements {
-		if r, failure := c.writer.run(st); failure != nil || !reflect.DeepEqual(r, c.results[i]) {
+		if r, failure := c.writer.run(st); failure != nil ||
+			!reflect.DeepEqual(r, c.results[i]) && !strings.Contains(st.text, "INTO app_job ") {
 			err = errLost
 		}
 	}

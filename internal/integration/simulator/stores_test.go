@@ -26,6 +26,7 @@ import (
 // thing is the simulator's only event. It has two versions, and its key is optional.
 type thing struct {
 	isStray bool // it is of strayType
+	isEcho  bool // a handler has emitted it, and N is the number of the invocation
 	markers
 	version int
 	strict  bool
@@ -63,6 +64,9 @@ func (t thing) EventType() outbox.EventType {
 	if t.isStray {
 		e.Name, e.Topic = "stray.happened", "strays"
 	}
+	if t.isEcho {
+		e.Name, e.Topic = "echo.happened", echoTopic
+	}
 	if t.Entity == "" {
 		e.Ordering = outbox.OrderingNone
 	} else if t.strict {
@@ -96,6 +100,7 @@ var strayType = outbox.PayloadTypeOf[stray]("entity", "n")
 // dbTx is a transaction of database/sql or pgx. Values that wrap the same transaction are equal.
 type dbTx interface {
 	exec(ctx context.Context, statement string) error
+	unwrap() any
 	Commit(context.Context) error
 	Rollback(context.Context) error
 }
@@ -109,6 +114,7 @@ func wrap(tx any) dbTx {
 
 type sqlTx struct{ *sql.Tx }
 
+func (t sqlTx) unwrap() any                    { return t.Tx }
 func (t sqlTx) Commit(context.Context) error   { return t.Tx.Commit() }
 func (t sqlTx) Rollback(context.Context) error { return t.Tx.Rollback() }
 
@@ -118,6 +124,8 @@ func (t sqlTx) exec(ctx context.Context, statement string) error {
 }
 
 type pgxTx struct{ pgx.Tx }
+
+func (t pgxTx) unwrap() any { return t.Tx }
 
 func (t pgxTx) exec(ctx context.Context, statement string) error {
 	_, err := t.Exec(ctx, statement)
@@ -195,7 +203,7 @@ var onSQLite = engine{
 		// A generated store runs one transaction at a time, so each needs a store of its own.
 		inner := func() inbox.Store[*sql.Tx] { return sqlite.NewStore(p.db) }
 		return sqliteStore{sqlite.NewStore(p.db), p,
-			&hooks[*sql.Tx]{w, inner, newConnections(int(w.connections.Load()))}}
+			&hooks[*sql.Tx]{w, inner, newServerPool(w.t, int(w.connections.Load()))}}
 	}),
 }
 
@@ -253,7 +261,7 @@ type transaction struct {
 type hooks[Tx any] struct {
 	w     *world
 	inner func() inbox.Store[Tx]
-	limit connections
+	limit serverPool
 }
 
 func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
@@ -266,11 +274,6 @@ func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InT
 	}
 	var r inbox.InTxResult
 	err := h.limit.with(ctx, p.Options, func() (err error) {
-		if o := p.Options; h.limit.all != nil { // SQLite's adapter would decline a loan
-			p.Options = inbox.TxOptions{
-				Owner: o.Owner, Isolation: o.Isolation, Repeatable: o.Repeatable, Set: o.Set,
-			}
-		}
 		r, err = h.inner().InTx(ctx, p)
 		return err
 	})

@@ -55,26 +55,27 @@ type world struct {
 	connections     atomic.Int32 // of the consumer in stores that are opened from now on, or 0
 
 	// mu guards the fields below, and all events and lanes. Time must not pass while it is held.
-	mu           sync.Mutex
-	failure      *failure
-	replicas     []*replica
-	running      []*replica // includes those that are shutting down
-	events       []*event
-	lanes        map[string]*lane
-	invocations  []*invocation
-	open         map[dbTx]*transaction
-	isolated     map[outbox.ID]bool // see sqliteStore.BeginAttempt
-	broken       map[string]string  // the faults of whole keys
-	repairs      map[string]chan struct{}
-	alerts       []alert
-	calm         time.Time // when the service will have recovered from all upsets
-	databaseCalm time.Time // the same for upsets of the database
-	paused       time.Time // when the current pause began
-	crashed      bool
-	parked       bool // a command may have parked messages
-	operating    step // the command that is running, if any
-	commands     int  // the number of commands so far
-	concurrency  int  // of the replicas that start from now on, or 0 for the default
+	mu            sync.Mutex
+	failure       *failure
+	replicas      []*replica
+	running       []*replica // includes those that are shutting down
+	events        []*event
+	lanes         map[string]*lane
+	invocations   []*invocation
+	open          map[dbTx]*transaction
+	isolated      map[outbox.ID]bool // see sqliteStore.BeginAttempt
+	broken        map[string]string  // the faults of whole keys
+	repairs       map[string]chan struct{}
+	alerts        []alert
+	calm          time.Time // when the service will have recovered from all upsets
+	databaseCalm  time.Time // the same for upsets of the database
+	paused        time.Time // when the current pause began
+	crashed       bool
+	refusesEchoes bool
+	parked        bool // a command may have parked messages
+	operating     step // the command that is running, if any
+	commands      int  // the number of commands so far
+	concurrency   int  // of the replicas that start from now on, or 0 for the default
 }
 
 func must(t *testing.T, err error) {
@@ -141,6 +142,9 @@ func run(t *testing.T, e engine, p plan) *failure {
 	}
 	w.workload.checkQuiet()
 	w.workload.settle()
+	if w.Emits {
+		w.checkEmitted()
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.failure
@@ -240,6 +244,8 @@ func (w *world) do(s step) {
 		w.pause(s.For)
 	case "status":
 		w.checkQuiet()
+	case "duplicate":
+		w.duplicate(s)
 	case "crowd":
 		w.crowd(s)
 	case "watch":
