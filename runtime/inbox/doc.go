@@ -5,7 +5,8 @@
 // handler and makes any pending events from the first delivery due immediately.
 //
 // Design notes and edge cases. docs/consumers.md is the guide, and docs/architecture.md defines the
-// terms.
+// terms. Package internal/schedule decides which messages run, and internal/waiting keeps the
+// messages that are stored in the database.
 //
 // # Attempts
 //
@@ -54,11 +55,10 @@
 // Keys that have only one stored message are taken and settled together, for retries and for
 // replays. While such keys succeed quickly, up to 128 are taken before a handler is free for them.
 //
-// A key waits only within its topic, unless one queue or NATS durable carries several. Retries and
-// replays that are handled singly leave at least an eighth of the connections, and some for each
-// other consumer. The first message of a hold joins no set or batch, since it has usually failed.
-// If a rollback leaves waiting messages that no release handles, they are parked. Each further
-// replica can exceed the limits on waiting messages by about 5%.
+// A key waits only within its topic, unless one queue or NATS durable carries several. The first
+// message of a hold joins no set or batch, since it has usually failed. If a rollback leaves
+// waiting messages that no release handles, they are parked. Each further replica can exceed the
+// limits on waiting messages by about 5%.
 //
 // A command that parks messages reserves their keys until no handler has a claim on the messages.
 // A reserved key starts no page and keeps its hold even if that is empty, so no later message can

@@ -46,8 +46,9 @@ type Config struct {
 	// If the handler fails, the set is halved until the failing event is alone. Set overrides
 	// Batch. Defaults to 1.
 	Set int
-	// CancelSlowAfter is how long a handler runs before it may be cancelled to make room for other
-	// keys, at no cost in attempts. By default, only a slow batch or set is cancelled, after 5 s.
+	// CancelSlowAfter is the least time that a handler runs before it may be cancelled to make room
+	// for other keys, at no cost in attempts. By default, only a slow batch or set is cancelled,
+	// after 5 s.
 	CancelSlowAfter time.Duration
 	// Isolation is read_committed, repeatable_read or serializable. Defaults to the database's
 	// level, except that MySQL's REPEATABLE READ becomes READ COMMITTED.

@@ -2,7 +2,7 @@ package schedule
 
 import (
 	"cmp"
-	"context"
+	"slices"
 	"time"
 )
 
@@ -89,7 +89,10 @@ func (s *Scheduler) acceptsSlow(key AttemptKey, used int) bool {
 	if !isNext {
 		used++
 	}
-	untriedGoFirst := len(s.turns.waiting) > 0 && !s.isOverdue(classSlow)
+	// Without a broker, one overdue message at a time may join the untried ones.
+	isRetry := func(turn *Call) bool { return turn.class == classSlow }
+	untriedGoFirst := len(s.turns.waiting) > 0 &&
+		(!s.isOverdue(classSlow) || slices.ContainsFunc(s.turns.waiting, isRetry))
 	if used < s.slowPlaces() && !untriedGoFirst {
 		if key == h.next {
 			h.nextOfferedAt = time.Time{}
@@ -103,11 +106,16 @@ func (s *Scheduler) acceptsSlow(key AttemptKey, used int) bool {
 	return false
 }
 
+// hasTimedOut goes by the clock, because a handler can see its deadline before c.ctx has ended.
+func (c *Call) hasTimedOut() bool {
+	deadline, ok := c.ctx.Deadline()
+	return ok && !time.Now().Before(deadline)
+}
+
 // recordResult updates the history with a call that had a connection.
 func (s *Scheduler) recordResult(c *Call, succeeded bool) {
 	h := &s.slow
-	if !succeeded && c.Key != (AttemptKey{}) &&
-		(s.isSlow(c) || c.ctx.Err() == context.DeadlineExceeded) {
+	if !succeeded && c.Key != (AttemptKey{}) && (s.isSlow(c) || c.hasTimedOut()) {
 		if h.failedAt == nil || len(h.failedAt) >= maxSlowMessages {
 			h.failedAt = map[AttemptKey]time.Time{}
 		}

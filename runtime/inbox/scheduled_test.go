@@ -14,6 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -26,6 +27,7 @@ type pooledStore struct {
 func (s pooledStore) InTx(
 	ctx context.Context, p inbox.InTxParams[*memTx],
 ) (inbox.InTxResult, error) {
+	s.slots.Reveal(p.Options)
 	owner := handlertx.SlotOwner(p.Options)
 	if err := s.slots.Take(ctx, owner); err != nil {
 		return inbox.InTxResult{}, err
@@ -85,7 +87,18 @@ func taking(d time.Duration) *outbox.Message {
 	return &outbox.Message{ID: uuid.New(), Type: "x", Version: 1, Key: d.String()}
 }
 
+// deliver offers m again after each turn, as a relay does.
 func (s *sender) deliver(m *outbox.Message) error {
+	err := s.offer(m)
+	for turn := new(relayed.Turn); errors.As(err, &turn) && s.Context().Err() == nil; {
+		release := turn.Await(s.Context())
+		err = s.offer(m)
+		release()
+	}
+	return err
+}
+
+func (s *sender) offer(m *outbox.Message) error {
 	ctx, cancel := context.WithTimeout(delivery.WithShared(s.Context()), shortTimeout)
 	defer cancel()
 	_, err := s.inbox.Handle(ctx, m)
@@ -158,8 +171,7 @@ func TestLongQueueDoesNotMakeHealthyHandlersTimeOut(t *testing.T) {
 			const keys = 64
 			s.repeat(keys, work)
 			time.Sleep(keys * work * 3 / 4)
-			// The first handlers start before the consumer knows how long they take.
-			if applied, lost := s.applied.Load(), s.timedOut.Load(); applied != keys || lost > 4 {
+			if applied, lost := s.applied.Load(), s.timedOut.Load(); applied != keys || lost > 0 {
 				s.Errorf("%v: %d of %d were applied, and %d timed out", work, applied, keys, lost)
 			}
 		})
@@ -198,7 +210,7 @@ func TestDeliveriesDoNotGiveWayToClaimsThatHang(t *testing.T) {
 	})
 }
 
-func TestEventThatTimedOutIsRetriedInAPoolWithoutRoomForRetries(t *testing.T) {
+func TestEventThatTimedOutIsRetriedOnTheLastConnection(t *testing.T) {
 	withSender(t, inbox.Config{}, func(s *sender) {
 		s.slots.TryTake("another consumer")
 		m := taking(time.Hour)
@@ -206,9 +218,6 @@ func TestEventThatTimedOutIsRetriedInAPoolWithoutRoomForRetries(t *testing.T) {
 			s.Fatalf("got %v, want a timeout", err)
 		}
 		s.isRepaired.Store(true)
-		for range 3 {
-			_ = s.deliver(m) // it finds no room
-		}
 		if err := s.deliver(m); err != nil {
 			s.Error(err)
 		}
