@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/optional"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/verify"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -137,7 +138,7 @@ func (v *verification) checkWiredPublisher(ctx context.Context) (found []transpo
 	defer cancel()
 	publisher, err := v.Publisher(ctx)
 	if err != nil {
-		return findingsOf(transport.Problem, err.Error())
+		return verify.FindingsOf(transport.Problem, err.Error())
 	}
 	var topics []string
 	for _, t := range v.Types {
@@ -155,19 +156,19 @@ func (v *verification) checkWiredPublisher(ctx context.Context) (found []transpo
 			}
 		}
 	}
-	if !hasProblem(found) {
+	if !verify.HasProblem(found) {
 		problems, err := outbox.OversizedTypes(ctx, publisher, v.Types)
 		if err != nil {
 			problems = append(problems, err.Error())
 		}
-		found = append(found, findingsOf(transport.Problem, problems...)...)
+		found = append(found, verify.FindingsOf(transport.Problem, problems...)...)
 	}
 	if checker, ok := publisher.(optional.OrderChecker); ok {
 		warnings, err := checker.OrderWarnings(ctx, topics, v.consumerNames())
 		if err != nil {
 			warnings = []string{"key order was not checked: " + err.Error()}
 		}
-		found = append(found, findingsOf(transport.Warning, warnings...)...)
+		found = append(found, verify.FindingsOf(transport.Warning, warnings...)...)
 	}
 	return found
 }
@@ -215,3 +216,6 @@ func severity(err error, usual transport.Severity) transport.Severity {
 	}
 	return usual
 }
+
+// CheckCodecs returns nil: a program that is wired by hand gives its publisher the codec.
+func (*funcTransport) CheckCodecs(transport.Topology) error { return nil }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/verify"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -29,7 +30,7 @@ func runRegister(ctx context.Context, c *call) error {
 	if !ok {
 		return errors.New("the service has no codec that can register schemas")
 	}
-	ctx, cancel := context.WithTimeout(ctx, transportTimeout)
+	ctx, cancel := context.WithTimeout(ctx, verify.TransportTimeout)
 	defer cancel()
 	all, failure := codec.Register(ctx, c.args.write)
 	if failure == nil && len(all) == 0 {

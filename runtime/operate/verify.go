@@ -15,15 +15,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// maxClockOffset is how far the clocks of this machine and the database may differ: relays and
-// producers do not mind, but people who compare their logs do.
-const maxClockOffset = 5 * time.Second
-
-// How long verify waits for a notification of the database, and for the broker.
-const (
-	notifyTimeout = 10 * time.Second
-	brokerTimeout = 10 * time.Second
-)
+// brokerTimeout is how long verify waits for the broker.
+const brokerTimeout = 10 * time.Second
 
 // verification collects what command verify has found.
 type verification struct {
@@ -119,8 +112,9 @@ func runVerify(ctx context.Context, c *call) error {
 	if err := first(ctx); err != nil {
 		return err
 	}
-	if err := v.sequences(ctx); err != nil {
-		return err
+	checker := v.checker()
+	if areBehind, err := checker.Sequences(ctx); areBehind {
+		return cmp.Or(err, errProblems)
 	}
 	state, err := c.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
 	switch {
@@ -134,15 +128,15 @@ func runVerify(ctx context.Context, c *call) error {
 	}
 	for _, check := range slices.Concat([]func(context.Context) error{
 		func(context.Context) error { return v.report("tables", state.Problems...) },
-		func(context.Context) error { return v.clock(state.Now) },
-		v.notifications,
+		func(context.Context) error { return checker.Clock(state.Now) },
+		func(ctx context.Context) error { return checker.Notifications(ctx, args.direct) },
 		v.rights,
-		v.access,
-		v.order,
+		checker.Access,
+		checker.Order,
 		v.functions,
 		v.reconciliations,
 		v.debezium,
-		v.publishing,
+		checker.Publishing,
 	}, service, []func(context.Context) error{
 		func(ctx context.Context) error { return v.storedJobs(ctx, args.sample) },
 		func(ctx context.Context) error { return v.payloads(ctx, args.sample) },
@@ -155,31 +149,6 @@ func runVerify(ctx context.Context, c *call) error {
 		return errProblems
 	}
 	return nil
-}
-
-func (v *verification) clock(now time.Time) error {
-	if offset := time.Since(now).Abs(); offset > maxClockOffset {
-		return v.report("clock", fmt.Sprintf("the local and database clocks differ by "+
-			"%s; synchronise them with NTP", offset.Round(time.Second)))
-	}
-	return v.report("clock")
-}
-
-// notifications checks that a relay here would be woken by other processes. Polling loses nothing,
-// and is the only choice behind a pooler, so a failure is a warning.
-func (v *verification) notifications(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
-	defer cancel()
-	arrived := false
-	_, err := v.Store.Listen(ctx, storage.ListenParams{
-		Ready: func() { arrived = true; cancel() }, Ring: func() {},
-		Direct: v.args.verify.direct,
-	})
-	if arrived || errors.Is(err, storage.ErrUnsupported) {
-		return v.report("notifications")
-	}
-	return v.warn("notifications", []string{fmt.Sprintf("%v; events from other processes arrive "+
-		"up to one PollInterval late", err)})
 }
 
 // payloads reads what is in the database with the code of this release: what waits, what is dead,

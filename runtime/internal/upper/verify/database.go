@@ -1,0 +1,141 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// Sequences reports the sequences that are behind their rows. The verification must then end,
+// because the store's own checks would refuse the database or repeat the finding.
+func (c Checker) Sequences(ctx context.Context) (areBehind bool, _ error) {
+	behind, _ := pgcatalog.Behind(ctx, c.Store) // the check of the tables explains a failure
+	if len(behind) == 0 {
+		return false, nil
+	}
+	var problems []string
+	for _, s := range behind {
+		problems = append(problems, s.Problem()+"; run sequences --write --reason TEXT")
+	}
+	return true, c.Report("sequences", problems...)
+}
+
+const (
+	notifyTimeout = 10 * time.Second
+	orderTimeout  = 5 * time.Second
+	// concurrentWrites is a difference between rows' times that concurrent writers usually explain.
+	concurrentWrites = time.Second
+)
+
+// Order reports the rows that were overtaken after a move, although no sequence is behind any more.
+func (c Checker) Order(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, orderTimeout)
+	defer cancel()
+	sequences, _ := pgcatalog.Sequences(ctx, c.Store) // the check of access reports a failure
+	for _, s := range sequences {
+		if !s.Readable {
+			continue
+		}
+		order, err := s.Examine(ctx, c.Store.(pgcatalog.Store), time.Time{}, concurrentWrites)
+		switch {
+		case err != nil:
+			return c.Warn("sequences", []string{err.Error()})
+		case order.Overtaken > 0:
+			err = c.Report("sequences", "new rows of "+s.Table+" precede copied rows of their "+
+				"keys; run sequences --write --reason TEXT")
+		case order.Doubtful > 0 && order.MovedAt.IsZero():
+			err = c.Warn("sequences", []string{"rows of " + s.Table + " follow newer rows of " +
+				"their keys; if the data has moved, run the sequences command"})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Access warns of tables that a public API serves, and of sequences that could not be checked.
+func (c Checker) Access(ctx context.Context) error {
+	exposures, err := pgcatalog.Exposures(ctx, c.Store)
+	if err != nil {
+		return c.Warn("access", []string{err.Error()})
+	}
+	var warnings []string
+	for _, e := range exposures {
+		warnings = append(warnings, fmt.Sprintf("the role %s, which a public API may use, can "+
+			"read or write the tables; set database.schema, or run %s", e.Role, e.Remedy()))
+	}
+	sequences, err := pgcatalog.Sequences(ctx, c.Store)
+	for _, s := range sequences {
+		if !s.Readable {
+			warnings = append(warnings, fmt.Sprintf("the sequence %s was not checked; grant this "+
+				"role SELECT on the sequence and on %s", s.Name, s.Table))
+		}
+	}
+	if len(warnings) == 0 {
+		return err
+	}
+	return c.Warn("access", warnings)
+}
+
+// maxClockOffset is how far the clocks of this machine and the database may differ: relays and
+// producers do not mind, but people who compare their logs do.
+const maxClockOffset = 5 * time.Second
+
+// Clock compares the local time with the database's.
+func (c Checker) Clock(now time.Time) error {
+	if offset := time.Since(now).Abs(); offset > maxClockOffset {
+		return c.Report("clock", fmt.Sprintf("the local and database clocks differ by "+
+			"%s; synchronise them with NTP", offset.Round(time.Second)))
+	}
+	return c.Report("clock")
+}
+
+// Notifications checks that a relay here would be woken by other processes. Polling loses nothing,
+// and is the only choice behind a pooler, so a failure is a warning.
+func (c Checker) Notifications(ctx context.Context, direct bool) error {
+	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
+	defer cancel()
+	arrived := false
+	_, err := c.Store.Listen(ctx, storage.ListenParams{
+		Ready: func() { arrived = true; cancel() }, Ring: func() {},
+		Direct: direct,
+	})
+	if arrived || errors.Is(err, storage.ErrUnsupported) {
+		return c.Report("notifications")
+	}
+	return c.Warn("notifications", []string{fmt.Sprintf("%v; events from other processes arrive "+
+		"up to one PollInterval late", err)})
+}
+
+// Publishing reports what the relays have found by writing to their topics, since a read-only
+// mirror passes the checks of a topic's settings. The findings are warnings, because the release
+// that is being verified may be their remedy.
+func (c Checker) Publishing(ctx context.Context) error {
+	s := &survey.Survey{Limit: survey.Limit}
+	if err := survey.NewReader(c.Store, nil).ReadOutbox(ctx, s, storage.StatePending); err != nil {
+		return c.Warn("publishing", []string{err.Error()})
+	}
+	var warnings []string
+	for _, t := range s.Topics {
+		i := slices.IndexFunc(s.Unreachable,
+			func(u storage.UnreachableTopic) bool { return u.Topic == t.Name })
+		if i >= 0 {
+			warnings = append(warnings,
+				fmt.Sprintf("topic %s accepts no events: %s", t.Name, s.Unreachable[i].Error))
+		} else if t.Refused > 0 {
+			warnings = append(warnings,
+				fmt.Sprintf("topic %s has refused events; events list gives the reason", t.Name))
+		}
+	}
+	if len(warnings) == 0 {
+		return nil
+	}
+	return c.Warn("publishing", warnings)
+}

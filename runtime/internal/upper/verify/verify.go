@@ -1,0 +1,50 @@
+// Package verify has the checks that the verify command makes of a database and a broker. Package
+// operate adds the checks of a program's own wiring, and prints the results.
+package verify
+
+import (
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/runtime/transport"
+)
+
+// Checker runs checks. Its methods pass their findings to Report and Warn, and return an error only
+// if the verification cannot continue.
+type Checker struct {
+	Store service.Store
+	// Report receives the result of a check, which has passed if there are no problems.
+	Report func(check string, problems ...string) error
+	// Warn receives findings that do not change the exit code.
+	Warn func(check string, warnings []string) error
+}
+
+// FindingsOf returns a finding for each message.
+func FindingsOf(severity transport.Severity, messages ...string) (found []transport.Finding) {
+	for _, message := range messages {
+		found = append(found, transport.Finding{Severity: severity, Message: message})
+	}
+	return found
+}
+
+// HasProblem reports whether any finding is more than a warning.
+func HasProblem(found []transport.Finding) bool {
+	return slices.ContainsFunc(found,
+		func(f transport.Finding) bool { return f.Severity != transport.Warning })
+}
+
+// ReportFindings passes findings to Report and Warn.
+func (c Checker) ReportFindings(check string, found []transport.Finding) error {
+	var problems, warnings []string
+	for _, f := range found {
+		if f.Severity == transport.Warning {
+			warnings = append(warnings, f.String())
+		} else {
+			problems = append(problems, f.String())
+		}
+	}
+	if err := c.Report(check, problems...); err != nil || len(warnings) == 0 {
+		return err
+	}
+	return c.Warn(check, warnings)
+}
