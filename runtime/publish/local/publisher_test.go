@@ -289,8 +289,8 @@ func TestParkedEventIsLogged(t *testing.T) {
 	var log bytes.Buffer
 	config := outboxlocal.PublisherConfig{Logger: slog.New(slog.NewTextHandler(&log, nil))}
 	err := outboxlocal.NewPublisher(config, parking{}).Publish(t.Context(), &outbox.Message{})
-	if err != nil || !strings.Contains(log.String(), "dead inbox") {
-		t.Errorf("got %v and the log %q, want a line on the dead inbox", err, &log)
+	if err != nil || !strings.Contains(log.String(), delivery.ParkedText) {
+		t.Errorf("got %v and the log %q, want a line on the parked message", err, &log)
 	}
 }
 
