@@ -24,7 +24,7 @@ func erasureAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, er
 		if err != nil {
 			return err
 		}
-		released, err := d.buildRelease(ctx)
+		released, err := d.buildRelease(ctx, release03)
 		if err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func erasureAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, er
 		}
 		r.Claims = []report.Claim{{
 			What: fmt.Sprintf("erase one person among %s published events: time, against %s",
-				report.Number(float64(n)), release),
+				report.Number(float64(n)), release03),
 			Values: times[1].Over(times[0]), Unit: "×", Bound: report.AtMost(1.5),
 			Detail: fmt.Sprintf("%.1f s against %.1f s", times[1].Median(), times[0].Median()),
 		}}

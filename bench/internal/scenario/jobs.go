@@ -57,7 +57,7 @@ func jobsAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err e
 		if err != nil {
 			return err
 		}
-		released, err := d.buildRelease(ctx)
+		released, err := d.buildRelease(ctx, release03)
 		if err != nil {
 			return err
 		}
@@ -77,7 +77,7 @@ func jobsAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err e
 				return err
 			}
 			r.Claims = append(r.Claims,
-				jobClaim(c.Chores, c.name+" jobs, against "+release, rates[0], rates[1], 0.97))
+				jobClaim(c.Chores, c.name+" jobs, against "+release03, rates[0], rates[1], 0.97))
 		}
 		return nil
 	})

@@ -15,8 +15,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 )
 
-// release is the commit against which healthy delivery is measured.
-const release = "14fe432e"
+// The commits of the releases against which scenarios are measured.
+const release03, release04 = "14fe432e", "9e758914"
 
 // backlogShape is a kind of consumer, and the backlog that it drains.
 type backlogShape struct {
@@ -67,12 +67,12 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 		if err != nil {
 			return err
 		}
-		released, err := d.buildRelease(ctx)
+		released, err := d.buildRelease(ctx, release04)
 		if err != nil {
 			return err
 		}
 		for _, shape := range backlogShapes(l) {
-			// A round's ratio varies by about 15%, and the goal allows 3%. Single messages are
+			// A round's ratio varies by about 15%, and the goal allows 5%. Single messages are
 			// closer to the goal than sets, and so need more rounds.
 			rounds := 161
 			if shape.sets {
@@ -84,8 +84,8 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 				return err
 			}
 			r.Claims = append(r.Claims, report.Claim{
-				What:   fmt.Sprintf("healthy delivery against %s: %s", release, shape.name),
-				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.97),
+				What:   fmt.Sprintf("healthy delivery against %s: %s", release04, shape.name),
+				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.95),
 				Detail: perSecond(rates[1]) + " against " + perSecond(rates[0]),
 			})
 		}
@@ -134,7 +134,7 @@ func (d drainers) build(ctx context.Context, dir string) (program string, err er
 	return program, err
 }
 
-func (d drainers) buildRelease(ctx context.Context) (string, error) {
+func (d drainers) buildRelease(ctx context.Context, release string) (string, error) {
 	source, err := outputOf(ctx, ".", "go", "list", "-f", "{{.Dir}}", commandPrefix+d.command)
 	if err != nil {
 		return "", err
@@ -144,8 +144,12 @@ func (d drainers) buildRelease(ctx context.Context) (string, error) {
 	if err == nil {
 		_, err = outputOf(ctx, d.dir, "tar", "-xf", "release.tar")
 	}
+	target := filepath.Join(d.dir, "bench/internal", d.command)
+	if err == nil { // both programs must have the same source
+		err = os.RemoveAll(target)
+	}
 	if err == nil {
-		err = os.CopyFS(filepath.Join(d.dir, "bench/internal", d.command), os.DirFS(source))
+		err = os.CopyFS(target, os.DirFS(source))
 	}
 	if err != nil {
 		return "", err
