@@ -25,6 +25,7 @@ var renamed = strings.NewReplacer(
 	"site.", "connbudget.",
 	"internal/roster", "internal/presence", "package roster", "package presence",
 	"roster.", "presence.",
+	"internal/survey", "internal/upper/survey",
 )
 
 func TestFrozenFilesAreUnchanged(t *testing.T) { skew.Unchanged(t, ".") }
