@@ -50,6 +50,7 @@ func (s *Scheduler) review() {
 	for _, c := range all {
 		if c.isWaiting() {
 			s.noteWaiting(c.class)
+			s.refuseIfLate(c)
 		}
 		if c.Others != nil && c.Others.AreWaiting() {
 			s.noteWaiting(classNew)

@@ -78,6 +78,7 @@ type Call struct {
 	class    class
 	admitted chan struct{} // closed when a call that had to wait becomes active
 	expiry   *time.Timer
+	isLate   bool      // expiry has fired
 	began    time.Time // zero until the call has a connection
 	end      queueEnd  // from which the call got its turn, if it had one
 }
@@ -164,17 +165,22 @@ func (s *Scheduler) Leave(c *Call, succeeded bool) {
 	s.admit()
 }
 
-// expire applies rule 2. If no handler is running, the call keeps waiting, because a timeout must
-// reveal that the database is the cause.
 func (s *Scheduler) expire(c *Call) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.isWaiting() && s.Handlers.Load() > 0 && !s.hasBatch() {
-		c.cancel(delivery.ErrNotStarted)
-	}
+	c.isLate = true
+	s.refuseIfLate(c)
 }
 
 // The methods below require mu.
+
+// refuseIfLate applies rule 2. While no handler is running, the call keeps waiting, because a
+// timeout must reveal that the database is the cause.
+func (s *Scheduler) refuseIfLate(c *Call) {
+	if c.isLate && c.isWaiting() && s.Handlers.Load() > 0 && !s.hasBatch() {
+		c.cancel(delivery.ErrNotStarted)
+	}
+}
 
 // hasBatch reports whether several keys share one of the active calls. Such calls never leave the
 // pool's queue, so a message that kept going to the back of it might never start.

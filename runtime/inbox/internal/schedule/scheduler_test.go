@@ -213,3 +213,13 @@ func TestOldAndNewEventsTakeTurnsWithoutABroker(t *testing.T) {
 		}
 	})
 }
+
+func TestMessageIsOfferedAgainIfHandlersStartDuringItsWait(t *testing.T) {
+	withConsumer(t, 1, setting, func(c *consumer) {
+		c.slots.TryTake("")
+		all := c.send(2, 7*time.Second, local)
+		time.Sleep(800 * time.Millisecond)
+		c.slots.Release("")
+		c.wantAfter(time.Minute, all, counts{calls: 2, applied: 2})
+	})
+}
