@@ -23,5 +23,5 @@ func (p publication) send(ctx context.Context) error {
 // WasTried implements relayed.Event.
 func (p publication) WasTried() bool { return p.item.Attempts > 0 }
 
-// Offers is for relayed.OffersOf.
+// Offers is for the local transport.
 func (p publication) Offers() *relayed.Offers { return p.offers }
