@@ -61,6 +61,7 @@ var imports = []struct {
 		root + "/runtime/internal/scrub", root + "/runtime/internal/env",
 		root + "/runtime/internal/optional", root + "/runtime/internal/handlertx",
 		root + "/runtime/internal/enclosing", root + "/runtime/internal/census",
+		root + "/runtime/internal/generation",
 		root + "/runtime/internal/wake", root + "/runtime/health", root + "/runtime/tracing"}},
 	{"runtime/inbox/pgsession", []string{root + "/runtime/internal/handlertx",
 		root + "/runtime/outbox/storage"}},

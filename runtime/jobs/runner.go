@@ -14,6 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/workshare"
@@ -91,6 +92,7 @@ func NewRunner(store Store, c Config, queues ...Queue) (*Runner, error) {
 // and releases the rest without charging an attempt, and returns nil. It logs and retries database
 // errors, except those that wrap outbox.ErrUnusable, which it returns.
 func (r *Runner) Run(ctx context.Context) error {
+	generation.LogOnce(r.config.Logger, r.store)
 	started := false
 	defer func() {
 		if started {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -111,6 +112,11 @@ func runVerify(ctx context.Context, c *call) error {
 	}
 	if err := first(ctx); err != nil {
 		return err
+	}
+	if warning := generation.Warning(c.Store); warning != "" {
+		if err := v.warn("generated code", []string{warning}); err != nil {
+			return err
+		}
 	}
 	checker := v.checker()
 	if areBehind, err := checker.Sequences(ctx); areBehind {

@@ -24,6 +24,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
+	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -128,6 +129,7 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	defer s.closeTransport()
 	s.warnOfVariables()
+	generation.Log(s.config.Logger, s.config.Store)
 	ctx, flush, err := s.startTelemetry(ctx)
 	if err != nil {
 		return err
