@@ -109,14 +109,24 @@ func (g *generator) ofEvent(e *catalogue.Event, name string) *jen.Statement {
 // path returns where a file goes, seen from the catalogue's directory.
 func (g *generator) path(name string) string { return path.Join(g.catalogue.Go.Dir, name) }
 
-// newFile is the one place where a Go file begins, so that no import ever gets an alias.
+// nameImport sets the name of an imported package. The import states the name if the path does not
+// end with it, because goimports would otherwise add the name.
+func nameImport(f *jen.File, importPath, name string) {
+	if name == path.Base(importPath) {
+		f.ImportName(importPath, name)
+	} else {
+		f.ImportAlias(importPath, name)
+	}
+}
+
+// newFile is the one place where a Go file begins, so that no import gets a needless alias.
 func (g *generator) newFile(s source) *jen.File {
 	importPath, name := g.importPath, g.catalogue.Go.Package
 	if s.isTest { // of the package, from outside
 		importPath, name = importPath+"_test", name+"_test"
 	}
 	f := jen.NewFilePathName(importPath, name)
-	f.ImportName(g.importPath, g.catalogue.Go.Package)
+	nameImport(f, g.importPath, g.catalogue.Go.Package)
 	f.ImportNames(standard)
 	f.ImportNames(others)
 	if g.hasStore() {
@@ -133,12 +143,7 @@ func (g *generator) newFile(s source) *jen.File {
 	f.ImportName(g.databasePath(), sql.Package)
 	f.ImportName(path.Join(g.importPath, adapterDir), path.Base(adapterDir))
 	for _, t := range g.catalogue.Go.Types {
-		name := packageName(t.Path)
-		if name == path.Base(t.Path) {
-			f.ImportName(t.Path, name)
-		} else {
-			f.ImportAlias(t.Path, name)
-		}
+		nameImport(f, t.Path, packageName(t.Path))
 	}
 	for _, i := range g.catalogue.Imports {
 		f.ImportName(g.importedPath(i), i.Name)

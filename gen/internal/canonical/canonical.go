@@ -43,12 +43,16 @@ func letters(text []byte) (counts [128]int) {
 	return counts
 }
 
+// exponentPlus matches a JSON string, which it captures, or a plus sign outside strings.
+var exponentPlus = regexp.MustCompile(`("(?:[^"\\]|\\.)*")|\+`)
+
+// jsonForm leaves out white space, and the plus sign of exponents, which Prettier removes.
 func jsonForm(text []byte) []byte {
 	var out bytes.Buffer
 	if json.Compact(&out, text) != nil {
 		return nil
 	}
-	return out.Bytes()
+	return exponentPlus.ReplaceAll(out.Bytes(), []byte("$1"))
 }
 
 // YAML returns a file in the layout of an import's copy: the comment lines from the marker on, and
