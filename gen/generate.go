@@ -39,6 +39,10 @@ type Input struct {
 	Fetch func(ctx context.Context, from catalogue.Location) (*catalogue.Text, error)
 	// Update lists the imports to fetch even if they have a copy.
 	Update []string
+	// AlsoUpdates reports whether the same run updates all imports of another catalogue, given its
+	// path relative to Dir. That catalogue's shared types are then fetched from their origin, so
+	// that the order of the updates does not matter. It may be nil.
+	AlsoUpdates func(file string) bool
 	// ImportPath returns the import path of the package in a directory relative to Dir.
 	ImportPath func(dir string) (string, error)
 	// Package returns the directory of a Go package, for checking custom types, or nil if the

@@ -166,15 +166,19 @@ func (in Input) fetchWithTypes(
 	if err != nil || l.Module+l.Ref != "" { // A published catalogue has its copies.
 		return text, err
 	}
+	importers = append(importers, l)
+	updated := in.AlsoUpdates != nil && in.AlsoUpdates(l.File)
 	for _, i := range text.Imports {
-		if !isIncomplete(i, i.Types) {
-			continue
-		}
 		from := i.From
 		if from.Module+from.Ref == "" {
 			from.File = path.Join(path.Dir(l.File), from.File)
 		}
-		origin, err := in.fetchWithTypes(ctx, from, append(importers, l))
+		// Where catalogues use each other's types, the existing copy ends the recursion.
+		refresh := updated && len(i.Types) > 0 && !slices.Contains(importers, from)
+		if !refresh && !isIncomplete(i, i.Types) {
+			continue
+		}
+		origin, err := in.fetchWithTypes(ctx, from, importers)
 		var data []byte
 		if err == nil {
 			data, err = cut(origin, i)

@@ -38,6 +38,8 @@ type compile struct {
 	collected *diag.List
 	// within is the catalogue's directory, relative to the DIR of an argument DIR/...
 	within string
+	// updated has the absolute paths of the catalogues that "update all DIR/..." selects.
+	updated []string
 	// mergeBase is set by --merge-base.
 	mergeBase bool
 	// services has the catalogues that --services lists, or is nil without the flag.

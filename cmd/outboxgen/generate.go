@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/internal/layout"
 )
 
 const generateHelp = `
@@ -41,10 +43,10 @@ func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 }
 
 const updateHelp = `
-Fetches the events of IMPORT again, then generates. IMPORT is a name under imports in the catalogue
-FILE (default outbox.yaml), or all for every import. "outboxgen generate" fetches only missing
-events, so that its output depends only on committed files. With DIR/..., it updates every catalogue
-in and below DIR that has the import.
+Fetches the events and types of IMPORT again, then generates. IMPORT is a name under imports in the
+catalogue FILE (default outbox.yaml), or all for every import. "outboxgen generate" fetches only
+missing events and types, so that its output depends only on committed files. With DIR/..., it
+updates every catalogue in and below DIR that has the import.
 `
 
 func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
@@ -57,7 +59,14 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 	if len(args) == 0 {
 		return exitFailed, errors.New("update: specify an import, or all")
 	}
+	if isPattern(args) {
+		return exitFailed, fmt.Errorf("update: specify an import, or all, before %s", args[0])
+	}
 	name, files := args[0], args[1:]
+	if name == "all" && isPattern(files) {
+		// If the search fails, c.each reports the error.
+		c.updated, _ = layout.Catalogues(absolute(env, filepath.Dir(files[0])))
+	}
 	var known []string // the imports of all the catalogues
 	code, err := c.each(ctx, files, true, func(s *session) (int, error) {
 		text, err := s.read()
@@ -98,6 +107,9 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 		return exitFailed, err
 	}
 	in.Update = update
+	in.AlsoUpdates = func(file string) bool {
+		return slices.Contains(s.updated, below(filepath.Dir(s.path), file))
+	}
 	result, err := gen.Generate(ctx, in)
 	if err := errors.Join(s.report(result.Diagnostics, result.Sources), err); err != nil {
 		return exitFailed, err

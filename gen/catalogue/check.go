@@ -263,7 +263,9 @@ func (k *checker) unknownType(x *typeExpr) {
 	}
 	d := diag.New(diag.TypeUnknown, x.pos, "unknown type %q", x.name)
 	near, other := k.nearest(x.name, k.typeNames), scalarCalled(x.name)
-	switch {
+	switch qualified := k.qualifiedName(x.name); {
+	case qualified != "":
+		d = d.WithHelp("did you mean %q?", qualified)
 	case other != "" && !strings.EqualFold(near, x.name):
 		d = d.WithHelp("did you mean %q?", other)
 	case near != "":

@@ -1,6 +1,7 @@
 package catalogue
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,7 +56,7 @@ func (k *checker) goTypes() {
 			k.unknownImportedType(word{name, g.Pos})
 		case t == nil && row.scalar == "":
 			d := diag.New(diag.TypeUnknown, g.Pos, "unknown type %q", name)
-			if near := k.nearest(name, k.typeNames); near != "" {
+			if near := cmp.Or(k.qualifiedName(name), k.nearest(name, k.typeNames)); near != "" {
 				d = d.WithHelp("did you mean %q?", near)
 			}
 			k.add(d)

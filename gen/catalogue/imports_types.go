@@ -189,6 +189,17 @@ func (k *checker) dropUnusedImportedTypes() {
 		func(t *typeDraft) bool { return !used[t.Type] })
 }
 
+// qualifiedName returns common.Money for Money if the import common is known to have that type. It
+// returns "" if no import is.
+func (k *checker) qualifiedName(name string) string {
+	for _, i := range k.Imports {
+		if slices.Contains(i.Offers, name) || slices.Contains(i.Copy.Declared(), name) {
+			return i.Name + "." + name
+		}
+	}
+	return ""
+}
+
 // unknownImportedType reports a name such as common.Money that no copy has.
 func (k *checker) unknownImportedType(w word) {
 	from, name, _ := strings.Cut(w.text, ".")
