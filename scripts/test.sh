@@ -3,6 +3,8 @@
 # their own tier; see docs/testing.md.
 #
 #   TAGS=servers RACE=-race GOTEST=-count=1 EXCEPT=REGEXP scripts/test.sh PATTERN...
+#
+# If TESTLOGS names a directory, the output of go test -json stays there, with the time of each test.
 set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
@@ -44,7 +46,8 @@ gotest() {
 	local packages
 	packages=$(cat)
 	[ -z "$packages" ] ||
-		CI=true go test -json -vet=off -tags "$tags" "$@" ${GOTEST:-} $packages || touch "$temp/failed"
+		CI=true go test -json -vet=off -tags "$tags" "$@" ${GOTEST:-} $packages |
+		tee "$(mktemp "${TESTLOGS:-$temp}/events.XXXXXX")" || touch "$temp/failed"
 }
 
 temp=$(mktemp -d)
