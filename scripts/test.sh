@@ -11,7 +11,7 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 # These packages run without the race detector. They are single-threaded, or spend their time in
 # SQLite or in other processes.
 unraced='/((gen|cmd|bench|examples|skew|testenv|brokerenv)/.*|archtest|importer|ledger|otlp|payload|progress'
-unraced+='|integration(/(console|databasesql|debezium|demo|faults|goldens|install|interop|migrations|operate'
+unraced+='|integration(/(console|databasesql|debezium|demo|faults|goldens|incidents|install|interop|migrations|operate'
 unraced+='|reconcile|running|schemas|simulate|simulator|sqlite|upgrade|webhook))?)$'
 
 # SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.

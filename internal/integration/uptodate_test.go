@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package integration_test checks that the repository's generated code is up to date.
 package integration_test
 
