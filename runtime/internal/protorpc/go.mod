@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/internal/protorpc
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270101204224-65d025999f7d
+	github.com/outboxgen/outboxgen v0.0.0-20270102060819-709c08a03da3
 	google.golang.org/protobuf v1.36.12
 )
 
