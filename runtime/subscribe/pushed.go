@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/pausing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -115,7 +116,8 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		return pausing.RetryDelay, err
 	}
 	defer leave()
-	outcome, err := p.s.attemptApart(delivery.WithShared(admitted), d)
+	outcome, err := p.s.attemptApart(delivery.WithShared(admitted), d,
+		func() bool { return p.mustAnswer(d) })
 	switch {
 	case err == nil:
 		p.s.recordOutcome(ctx, d, outcome)
@@ -128,6 +130,13 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 	f := p.s.failureOf(d, err)
 	f.record(ctx, p.s.withOrigin(p.s.logOf(d.Message), d.Message), d, err)
 	return f.delay, err
+}
+
+// mustAnswer reports whether a message that has only waited goes back to its sender. A relay soon
+// repeats the message. A third party may never do so, so its message waits for one HandleTimeout.
+func (p *Pushed) mustAnswer(d *Delivery) bool {
+	isThirdParty := d.Message.Attributes[external.TopicIs] == external.Verified
+	return !isThirdParty || time.Since(d.began) >= p.s.config.HandleTimeout
 }
 
 // enter registers a running delivery, unless the subscriber is stopping.

@@ -43,7 +43,7 @@ func (s *Subscriber) route(
 		info := delivery.From(ctx)
 		info.StoreErr = err
 		ctx = delivery.With(ctx, info)
-		outcome, err := s.attempt(ctx, d)
+		outcome, err := s.attempt(ctx, d, l.isStopped)
 		return s.answer(ctx, l, d, inbox.Result{Outcome: outcome, Err: err}, stop)
 	}
 	s.failing.in(ctx).Remove(failureKey(d))

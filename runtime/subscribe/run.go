@@ -15,7 +15,7 @@ func (s *Subscriber) handleRun(
 ) (delay time.Duration) {
 	run := []*Delivery{d}
 	results := inbox.HandleRun(ctx, func(yield func(attemptFunc) bool) {
-		more := yield(func(ctx context.Context) (inbox.Outcome, error) { return s.attempt(ctx, d) })
+		more := yield(func(ctx context.Context) (inbox.Outcome, error) { return s.offer(ctx, d) })
 		for more {
 			next := l.successor(run)
 			if next == nil {
@@ -28,7 +28,7 @@ func (s *Subscriber) handleRun(
 			run = append(run, next)
 			more = yield(func(ctx context.Context) (inbox.Outcome, error) {
 				defer l.freeSlot(taken)
-				return s.attempt(ctx, next)
+				return s.offer(ctx, next)
 			})
 		}
 	})

@@ -164,11 +164,11 @@ func (s *Subscriber) replay(
 // attemptStored is attempt for a message from the database. Like a delivery's handler, its handler
 // may finish within DrainTimeout after ctx has ended.
 func (s *Subscriber) attemptStored(ctx context.Context, d *Delivery) (inbox.Outcome, error) {
-	ctx = &lasting{s.retries.work, context.WithoutCancel(ctx)}
+	work := &lasting{s.retries.work, context.WithoutCancel(ctx)}
 	if delivery.From(ctx).IsApart() {
-		return s.attempt(ctx, d)
+		return s.offer(work, d)
 	}
-	return s.attemptApart(ctx, d)
+	return s.attemptApart(work, d, func() bool { return ctx.Err() != nil })
 }
 
 // lasting has the values of one context, and lasts as long as another.
