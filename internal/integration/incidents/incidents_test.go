@@ -18,8 +18,10 @@ func healthy(k kind) flow {
 	return flow{kind: k, n: 90, every: 2 * sec, call: quick, healthy: true}
 }
 
+// hanging is a burst of hanging keys. It follows a healthy event by a moment, because an event with
+// the same simulated time would get a random place within the burst.
 func hanging(n int) flow {
-	return flow{n: n, from: 10 * sec, call: takes(forEver).until(3*minute, quick)}
+	return flow{n: n, from: 10*sec + ms, call: takes(forEver).until(3*minute, quick)}
 }
 
 var incidents = []struct {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -120,12 +121,12 @@ func (w *world) emitAndUndo(ctx context.Context, outer handlerTx, n int) error {
 func (w *world) receiveEcho(m *outbox.Message) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.refusesEchoes {
-		return outbox.RetryAfter(errRefused, time.Hour)
-	}
 	var e echo
 	w.read(json.Unmarshal(m.Payload, &e))
 	i := w.invocations[e.N]
+	if w.refusesEchoes && strings.HasSuffix(i.key, "twice") { // see duplicate
+		return outbox.RetryAfter(errRefused, time.Hour)
+	}
 	w.readEffects(i.lane.database)
 	i.echoed = true
 	if !i.committed {
