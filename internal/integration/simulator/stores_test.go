@@ -240,14 +240,19 @@ func (s sqliteStore) Claim(
 
 // BeginAttempt notes an attempt that follows an interrupted one. The inbox runs those one at a time
 // in the whole test process, and the clock stops while another waits, so their handlers must
-// take no time.
+// take no time. In a crowd they would have to wait for capacity, so there such an attempt continues
+// the unfinished one instead.
 func (s sqliteStore) BeginAttempt(
 	ctx context.Context, p inbox.BeginAttemptParams,
 ) (inbox.BeginAttemptResult, error) {
 	if p.Below > 0 {
 		s.w.locked(func() { s.w.isolated[p.Event] = true })
 	}
-	return s.Store.BeginAttempt(ctx, p)
+	r, err := s.Store.BeginAttempt(ctx, p)
+	if err == nil && !r.Begun && p.Consumer == consumer && p.Below == 0 {
+		s.w.locked(func() { r.Begun = s.w.concurrency > 0 })
+	}
+	return r, err
 }
 
 // transaction is what the checks know of an open transaction of an inbox.
