@@ -54,7 +54,8 @@ func (p storedPath[Tx]) HandlerFailed(m *outbox.Message, cause error) error {
 }
 
 func (storedPath[Tx]) Blame(ctx context.Context, err error) (costsAttempt bool, cause error) {
-	if failed, ok := errors.AsType[*HandlerError](err); ok {
+	var failed *HandlerError
+	if errors.As(err, &failed) {
 		return failed.costsAttempt(ctx), failed.Err
 	}
 	return false, err
