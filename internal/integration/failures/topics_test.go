@@ -298,7 +298,10 @@ func TestASlowTopicBesideAFastOne(t *testing.T) {
 		commit(w.T, store, abouts(500, "slow", "fast")...)
 		time.Sleep(3 * time.Second)
 		w.equal("published of the fast one", b.got("fast"), 500)
-		for b.got("slow") < 500 {
+		for began := time.Now(); b.got("slow") < 500; {
+			if time.Since(began) > 24*time.Hour {
+				w.Fatalf("only %d events of the slow topic were published", b.got("slow"))
+			}
 			w.equal("Open", relay.Stats().Open, false)
 			time.Sleep(time.Second)
 		}
