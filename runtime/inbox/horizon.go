@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync/atomic"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
@@ -32,11 +31,7 @@ func ContextWithPublishTime(ctx context.Context, t time.Time) context.Context {
 	return delivery.With(ctx, info)
 }
 
-// horizon caches the result of Store.ReadHorizon.
-type horizon struct {
-	last atomic.Pointer[horizonReading]
-}
-
+// horizonReading is a cached result of Store.ReadHorizon.
 type horizonReading struct {
 	at, handledAt time.Time
 	readable      bool
@@ -51,20 +46,20 @@ func (i *Inbox[Tx]) isOld(ctx context.Context) (time.Time, bool) {
 
 // refreshHorizon has its own transaction, which a missing privilege would abort.
 func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
-	last := i.horizon.last.Load()
+	last := i.horizon.Load()
 	if _, old := i.isOld(ctx); !old || last != nil && time.Since(last.at) < UpkeepInterval {
 		return nil
 	}
 	now := horizonReading{at: time.Now()}
-	_, err := i.store.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
+	err := dbcall.InBriefTx(ctx, i.store, func(tx Tx) error {
 		r, err := i.store.ReadHorizon(ctx, tx, ReadHorizonParams{Consumer: i.consumer})
 		now.handledAt, now.readable = r.HandledAt, err == nil
 		return err
-	}})
+	})
 	if err != nil && !handlertx.IsDenied(err) && !errors.Is(err, storage.ErrUnsupported) {
 		return err
 	}
-	i.horizon.last.Store(&now)
+	i.horizon.Store(&now)
 	return nil
 }
 
@@ -72,7 +67,7 @@ func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
 // claim, because the horizon advances before each deletion.
 func (i *Inbox[Tx]) checkHorizon(ctx context.Context, tx Tx) error {
 	published, old := i.isOld(ctx)
-	last := i.horizon.last.Load()
+	last := i.horizon.Load()
 	if !old || last == nil || !last.readable {
 		return nil
 	}
@@ -98,8 +93,5 @@ func (i *Inbox[Tx]) checkHorizonAlone(ctx context.Context) error {
 	if err := i.refreshHorizon(ctx); err != nil {
 		return err
 	}
-	_, err := i.store.InTx(ctx, InTxParams[Tx]{
-		Options: dbcall.Brief, Run: func(tx Tx) error { return i.checkHorizon(ctx, tx) },
-	})
-	return err
+	return dbcall.InBriefTx(ctx, i.store, func(tx Tx) error { return i.checkHorizon(ctx, tx) })
 }

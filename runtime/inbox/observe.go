@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
 // Observe reports the outcome of each delivery to o and returns the inbox. Call it before the inbox
@@ -169,5 +170,31 @@ func (i *Inbox[Tx]) measurePruning(ctx context.Context, err error) {
 			m.Value = 1
 		}
 		o.Observe(m)
+	}
+}
+
+// startSpan starts the span of a delivery or replay, unless the consumer ignores the event.
+func (i *Inbox[Tx]) startSpan(
+	ctx context.Context, m *outbox.Message,
+) (context.Context, tracing.Span) {
+	tracer := tracing.Current()
+	if tracer == nil || !i.names[m.Type] {
+		return ctx, nil
+	}
+	return tracer.Start(ctx, tracing.Operation{
+		Kind: tracing.Process, Destination: m.Topic, Consumer: i.consumer,
+		Messages: []tracing.Message{{
+			ID: m.ID, Type: m.Type, Version: int(m.Version),
+			Context: tracing.FromHeaders(m.Headers),
+		}},
+	})
+}
+
+func endSpan(span tracing.Span, outcome Outcome, err error) {
+	if span != nil {
+		span.End(tracing.Result{
+			Outcome: outcomeLabel(outcome, err),
+			Failed:  outcome == OutcomeFailed || outcome == OutcomeParked,
+		})
 	}
 }

@@ -21,7 +21,7 @@ func init() {
 	}
 }
 
-// cleanSet is clean for an error that concerns all members.
+// cleanSet is waiting.Clean for an error that concerns all members.
 func cleanSet(members []*member, err error) error {
 	if err == nil {
 		return nil

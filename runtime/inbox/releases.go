@@ -38,6 +38,13 @@ func (i *Inbox[Tx]) reannounce(ctx context.Context) error {
 	return i.notices.Reannounce(ctx)
 }
 
+func (i *Inbox[Tx]) holdsIgnored(ctx context.Context) (bool, error) {
+	if !i.usesNotices() {
+		return false, nil
+	}
+	return i.notices.HoldsIgnored(ctx)
+}
+
 // unknownPolicy returns the policy for an event of which this release handles no version. It is
 // Config.Unknown, but a stored message is not ignored: only a release that wanted it can have
 // stored it.

@@ -8,6 +8,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -78,4 +79,12 @@ func (i *Inbox[Tx]) checkClaimed(
 		return err
 	}
 	return i.stored.CheckClaimedRow(ctx, tx, m, stored)
+}
+
+// asHandler describes the consumer to Store.Atomically.
+func (i *Inbox[Tx]) asHandler(cause outbox.ID) enclosing.Handler {
+	return enclosing.Handler{
+		Store: i.store.Doorbell(), Kind: "consumer", Name: i.consumer, Cause: cause,
+		Emits: i.config.Emits,
+	}
 }

@@ -191,3 +191,12 @@ const changeSize = operation.BatchSize
 func (c *call) counter(state storage.State, f storage.Filter) func(context.Context) (int, error) {
 	return func(ctx context.Context) (int, error) { return operation.Count(ctx, c.Store, state, f) }
 }
+
+// runDeadChange replays or discards the dead letters that the flags select.
+func runDeadChange(ctx context.Context, c *call) error {
+	f, err := c.selectedToChange(ctx)
+	if err != nil {
+		return err
+	}
+	return c.changeSelected(ctx, operation.Selection{Filter: f}, c.counter(storage.StateDead, f))
+}

@@ -1,8 +1,12 @@
 package subscribe
 
 import (
+	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 )
 
 // Stats counts deliveries by outcome. Each delivery is counted once, except that Duplicates is a
@@ -77,4 +81,13 @@ func (o *onceEach) first(name string) bool {
 	}
 	o.seen[name] = true
 	return true
+}
+
+// Lag returns the number of messages on the broker that the consumer, across all replicas, has not
+// acknowledged. It returns errors.ErrUnsupported unless the Source has the same method.
+func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
+	if source, ok := s.source.(optional.Lagging); ok {
+		return source.Lag(ctx)
+	}
+	return 0, errors.ErrUnsupported
 }

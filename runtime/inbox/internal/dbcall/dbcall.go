@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
@@ -17,6 +18,12 @@ const Timeout = 10 * time.Second
 
 // Brief describes the inbox's own transactions, whose rows a frozen process must not keep locked.
 var Brief = handlertx.Options{Idle: Timeout}
+
+// InBriefTx calls run in a transaction with the options Brief.
+func InBriefTx[Tx any](ctx context.Context, store inboxstore.Store[Tx], run func(Tx) error) error {
+	_, err := store.InTx(ctx, inboxstore.InTxParams[Tx]{Options: Brief, Run: run})
+	return err
+}
 
 // Do calls a method of a store, and cancels the call after Timeout.
 func Do[P, R any](ctx context.Context, call func(context.Context, P) (R, error), p P) (R, error) {

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A producer may correct an event by sending another payload under the same id. The dead inbox has
@@ -44,25 +44,18 @@ func (w *Store[Tx]) findCorrected(
 	if len(all) == 0 {
 		return 0, nil, nil
 	}
-	var filter storage.Filter
+	var ids []outbox.ID
 	for n := range all {
-		filter.IDs = append(filter.IDs, all[n].ID)
+		ids = append(ids, all[n].ID)
 	}
-	r, err := w.db.ListDeadMessages(ctx, ListDeadMessagesParams{
-		Filter: Filter{Filter: filter, Consumer: w.consumer, State: StateAny},
-		Limit:  MaxVersions * len(all), Payloads: true,
-	})
+	rows, err := w.FindStored(ctx, ids)
 	if err != nil {
 		return 0, nil, err
 	}
-	rows := map[outbox.ID][]*DeadMessage{}
-	for n, row := range r.Messages {
-		rows[row.ID] = append(rows[row.ID], &r.Messages[n])
-	}
 	for n := range all {
 		d := &all[n]
-		for _, row := range rows[d.ID] {
-			switch {
+		for at := range rows[d.ID] {
+			switch row := &rows[d.ID][at]; {
 			case d.ReplayID != uuid.Nil && row.Number != 0 && supersedes(row, d):
 				return n, replaced, nil // its delivery drops it, whereas a row of its own would run
 			case d.ReplayID != uuid.Nil, !corrects(d, row): // for replays, see withOwnRow
@@ -72,7 +65,7 @@ func (w *Store[Tx]) findCorrected(
 				replaced = append(replaced, row)
 			}
 		}
-		rows[d.ID] = append(rows[d.ID], d) // it has no number
+		rows[d.ID] = append(rows[d.ID], *d) // it has no number
 	}
 	return len(all), replaced, nil
 }
@@ -93,11 +86,11 @@ func (w *Store[Tx]) removeParked(ctx context.Context, tx Tx, rows ...*DeadMessag
 	if err := w.CheckRows(ctx, tx, rows...); err != nil || len(rows) == 0 {
 		return err
 	}
-	var change ChangeHeldParams
+	var change inboxstore.ChangeHeldParams
 	for _, row := range rows {
 		d := *row
 		d.Blocking = true
-		_, err := w.db.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: asStored(d)})
+		_, err := w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
 		if err != nil {
 			return err
 		}

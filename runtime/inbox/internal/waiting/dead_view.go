@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -156,8 +157,8 @@ func (w *Store[Tx]) readDeadView(ctx context.Context) error {
 
 // readPage adds the next messages to a view.
 func (w *Store[Tx]) readPage(ctx context.Context, view *DeadView) error {
-	r, err := w.db.ListDeadMessages(ctx, ListDeadMessagesParams{
-		Filter: Filter{Consumer: w.consumer, State: StateAny},
+	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
+		Filter: Filter{Consumer: w.consumer, State: inboxstore.StateAny},
 		After:  view.scanned, Limit: deadViewSize + 1,
 	})
 	for n := range r.Messages {
@@ -168,13 +169,19 @@ func (w *Store[Tx]) readPage(ctx context.Context, view *DeadView) error {
 	return err
 }
 
+// withIDs selects the consumer's dead and waiting messages that have one of the ids.
+func (w *Store[Tx]) withIDs(ids ...outbox.ID) Filter {
+	return Filter{
+		Filter: storage.Filter{IDs: ids}, Consumer: w.consumer, State: inboxstore.StateAny,
+	}
+}
+
 // FindStored returns the dead and waiting messages with the given ids. The result has every id.
 func (w *Store[Tx]) FindStored(
 	ctx context.Context, ids []outbox.ID,
 ) (map[outbox.ID][]DeadMessage, error) {
-	r, err := w.db.ListDeadMessages(ctx, ListDeadMessagesParams{
-		Filter: Filter{Filter: storage.Filter{IDs: ids}, Consumer: w.consumer, State: StateAny},
-		Limit:  MaxVersions * len(ids), Payloads: true,
+	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
+		Filter: w.withIDs(ids...), Limit: MaxVersions * len(ids), Payloads: true,
 	})
 	rows := make(map[outbox.ID][]DeadMessage, len(ids))
 	for _, id := range ids {

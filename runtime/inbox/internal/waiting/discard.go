@@ -34,7 +34,7 @@ func DiscardHeld[Tx any](
 		switch {
 		case err != nil:
 		case h.Head == 0: // LockHold has created it
-			_, err = store.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+			_, err = store.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
 		case h.Head == d.Number:
 			h.Failures = 0
 			_, err = w.advance(ctx, tx, &h, 1, 0)
@@ -85,24 +85,23 @@ func (w *Store[Tx]) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) er
 func (w *Store[Tx]) deleteIfEmpty(ctx context.Context, holds []Hold) error {
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
-	_, err := w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
+	return dbcall.InBriefTx(ctx, w.db, func(tx Tx) error {
 		for _, h := range holds {
 			h, err := w.db.LockHold(ctx, tx, h)
-			var rest ReadHeldResult
+			var rest inboxstore.ReadHeldResult
 			if err == nil && h.Head != 0 { // otherwise LockHold has created the hold
 				topic, key, _ := strings.Cut(h.Key, "\n")
 				rest, err = w.db.ReadHeld(ctx, tx,
-					ReadHeldParams{Hold: h, Topic: topic, Key: key, Limit: 1})
+					inboxstore.ReadHeldParams{Hold: h, Topic: topic, Key: key, Limit: 1})
 			}
 			if err == nil && len(rest.Messages) == 0 {
 				h.Head = 0
-				_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+				_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
 			}
 			if err != nil {
 				return err
 			}
 		}
 		return nil
-	}})
-	return err
+	})
 }

@@ -8,10 +8,11 @@ import (
 
 // Package inbox exports and describes these errors.
 var (
-	ErrInFlight             = errors.New("another delivery of the event is being handled")
-	ErrHeld           error = heldError{}
-	ErrUnknownVersion       = errors.New("the consumer does not handle this version of the event")
-	ErrBlocked              = errors.New(relayed.BlockedText)
+	ErrInFlight               = errors.New("another delivery of the event is being handled")
+	ErrHeld             error = heldError{}
+	ErrUnknownVersion         = errors.New("the consumer does not handle this version of the event")
+	ErrUnexpectedSource       = errors.New("the message is from an unexpected service")
+	ErrBlocked                = errors.New(relayed.BlockedText)
 )
 
 type heldError struct{}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -67,7 +68,7 @@ func (w *Store[Tx]) NoteApplied() { w.holds.streak.Store(0) }
 // listHolds returns nothing if holds are not supported.
 func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
 	r, err := dbcall.Do(ctx, w.db.ListHolds,
-		ListHoldsParams{Consumer: w.consumer, Limit: limit})
+		inboxstore.ListHoldsParams{Consumer: w.consumer, Limit: limit})
 	if handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
 		w.holds.support.CompareAndSwap(supportUnknown, unsupported)
 		return nil, nil
@@ -92,8 +93,8 @@ func (w *Store[Tx]) holdOf(m *outbox.Message) Hold {
 }
 
 // ClaimOf returns the claim for m. Unless m has a Pass, the claim fails while its key is held.
-func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) ClaimParams {
-	p := ClaimParams{Consumer: w.consumer, Event: m.RecordID()}
+func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) inboxstore.ClaimParams {
+	p := inboxstore.ClaimParams{Consumer: w.consumer, Event: m.RecordID()}
 	if m.Key != "" && w.holds.support.Load() != unsupported && w.PassOf(ctx, m) == (Pass{}) {
 		p.Hold = w.holdOf(m).ID
 	}
@@ -114,14 +115,13 @@ var errNoChange = errors.New("inbox: the hold is missing or not due")
 
 // withHold calls f in a transaction that has locked a hold.
 func (w *Store[Tx]) withHold(ctx context.Context, h Hold, f func(Tx, Hold) error) error {
-	_, err := w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) error {
+	return dbcall.InBriefTx(ctx, w.db, func(tx Tx) error {
 		locked, err := w.db.LockHold(ctx, tx, h)
 		if err != nil {
 			return err
 		}
 		return f(tx, locked)
-	}})
-	return err
+	})
 }
 
 // addWaiting appends messages to their key, and returns how many of the first it has stored. If the
@@ -139,7 +139,7 @@ func (w *Store[Tx]) addWaiting(
 	if err != nil || len(all) == 0 {
 		return 0, err
 	}
-	first, change := all[0].Message, ChangeHeldParams{Add: all}
+	first, change := all[0].Message, inboxstore.ChangeHeldParams{Add: all}
 	if since := all[0].DiedAt; !since.IsZero() {
 		change.Waited = time.Since(since)
 	}
@@ -185,7 +185,7 @@ func (w *Store[Tx]) advance(
 	ctx context.Context, tx Tx, h *Hold, limit int, delay time.Duration,
 ) ([]DeadMessage, error) {
 	topic, key, _ := strings.Cut(h.Key, "\n")
-	p := ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
+	p := inboxstore.ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
 	r, err := w.db.ReadHeld(ctx, tx, p)
 	isReserved := false
 	if err == nil && len(r.Messages) == 0 && h.Head != 0 && key != "" {
@@ -205,7 +205,7 @@ func (w *Store[Tx]) advance(
 	default:
 		h.Head = 0
 	}
-	_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: *h, Delay: delay})
+	_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: *h, Delay: delay})
 	return r.Messages, err
 }
 
@@ -215,10 +215,10 @@ func (w *Store[Tx]) ResumeHolds(ctx context.Context) error {
 		return err
 	}
 	heads, err := dbcall.Do(ctx, w.db.ListResolvedHeads,
-		HoldsParams{Consumer: w.consumer})
+		inboxstore.HoldsParams{Consumer: w.consumer})
 	if len(heads.Numbers) > 0 {
 		_, err = dbcall.Do(ctx, w.db.RetryWaitingMessages,
-			WaitingMessagesParams(heads))
+			inboxstore.WaitingMessagesParams(heads))
 	}
 	if r := w.holds.retrier.Load(); r != nil {
 		r.wake()

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
@@ -33,7 +34,7 @@ type loneStore[Tx any] interface {
 	// ListAttempts is ReadAttempts for version 0 of several events.
 	ListAttempts(
 		ctx context.Context, consumer string, events []outbox.ID,
-	) (map[outbox.ID]ReadAttemptsResult, error)
+	) (map[outbox.ID]inboxstore.ReadAttemptsResult, error)
 }
 
 // lone makes the joint calls of one consumer. Each of its methods reports false if the caller must
@@ -46,7 +47,7 @@ type lone[Tx any] struct {
 	reading           joint[int64, DeadMessage]
 	beginning         joint[int64, struct{}]
 	resolving         joint[int64, struct{}]
-	reservations      joint[ReadAttemptsParams, ReadAttemptsResult]
+	reservations      joint[inboxstore.ReadAttemptsParams, inboxstore.ReadAttemptsResult]
 }
 
 // heldKey identifies a hold and, once that has been read, its message.
@@ -71,11 +72,6 @@ func newLone[Tx any](w *Store[Tx]) *lone[Tx] {
 	return l
 }
 
-func (l *lone[Tx]) inTx(ctx context.Context, run func(Tx) error) error {
-	_, err := l.owner.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: run})
-	return err
-}
-
 // withHolds locks holds, and calls change with those that match and have a lone message.
 func (l *lone[Tx]) withHolds(
 	ctx context.Context, keys []heldKey, matches func(heldKey, Hold) bool,
@@ -85,7 +81,7 @@ func (l *lone[Tx]) withHolds(
 	for _, k := range keys {
 		byID[k.id] = k
 	}
-	return found, l.inTx(ctx, func(tx Tx) error {
+	return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) error {
 		locked, err := l.store.LockHolds(ctx, tx, l.owner.consumer, slices.Collect(maps.Keys(byID)))
 		byHead := map[int64]Hold{}
 		for _, h := range locked {
@@ -139,7 +135,8 @@ func (l *lone[Tx]) finish(ctx context.Context, id outbox.ID, number int64) bool 
 			return l.withHolds(ctx, keys,
 				func(k heldKey, h Hold) bool { return h.Head == k.number },
 				func(tx Tx, ids []outbox.ID, numbers []int64) error {
-					_, err := l.owner.db.ChangeHeld(ctx, tx, ChangeHeldParams{Delete: numbers})
+					_, err := l.owner.db.ChangeHeld(ctx, tx,
+						inboxstore.ChangeHeldParams{Delete: numbers})
 					if err != nil {
 						return err
 					}
@@ -157,7 +154,7 @@ func (l *lone[Tx]) readReplay(ctx context.Context, number int64) (DeadMessage, b
 	return l.reading.call(ctx, number,
 		func(ctx context.Context, numbers []int64) (map[int64]DeadMessage, error) {
 			found := map[int64]DeadMessage{}
-			return found, l.inTx(ctx, func(tx Tx) error {
+			return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) error {
 				rows, err := l.store.ReadLoneMessages(ctx, tx, numbers)
 				for _, d := range rows {
 					if d.Consumer == l.owner.consumer && d.Replaying && d.Replays > 0 {
@@ -177,7 +174,7 @@ func (l *lone[Tx]) beginReplay(ctx context.Context, number int64, text string) b
 	_, ok := l.beginning.call(ctx, number,
 		func(ctx context.Context, numbers []int64) (map[int64]struct{}, error) {
 			var taken []int64
-			err := l.inTx(ctx, func(tx Tx) (err error) {
+			err := dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) (err error) {
 				taken, err = l.store.BeginReplays(ctx, tx, numbers, text)
 				return err
 			})
@@ -199,13 +196,15 @@ func (l *lone[Tx]) resolve(ctx context.Context, number int64) bool {
 }
 
 // readReservation returns the row that reserves the key of d, which must be the consumer's.
-func (l *lone[Tx]) readReservation(ctx context.Context, d *DeadMessage) (ReadAttemptsResult, bool) {
+func (l *lone[Tx]) readReservation(
+	ctx context.Context, d *DeadMessage,
+) (inboxstore.ReadAttemptsResult, bool) {
 	if l == nil {
-		return ReadAttemptsResult{}, false
+		return inboxstore.ReadAttemptsResult{}, false
 	}
-	type results = map[ReadAttemptsParams]ReadAttemptsResult
+	type results = map[inboxstore.ReadAttemptsParams]inboxstore.ReadAttemptsResult
 	return l.reservations.call(ctx, presence.Reservation(d),
-		func(ctx context.Context, notices []ReadAttemptsParams) (results, error) {
+		func(ctx context.Context, notices []inboxstore.ReadAttemptsParams) (results, error) {
 			var events []outbox.ID
 			for _, notice := range notices {
 				events = append(events, notice.Event)

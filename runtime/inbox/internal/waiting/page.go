@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,7 +39,8 @@ func (w *Store[Tx]) newEntry(row *DeadMessage, m *outbox.Message) *entry {
 }
 
 func (e *entry) isApplied() bool {
-	return e.Err == nil && (e.Outcome == OutcomeApplied || e.Outcome == OutcomeDuplicate)
+	return e.Err == nil &&
+		(e.Outcome == inboxstore.OutcomeApplied || e.Outcome == inboxstore.OutcomeDuplicate)
 }
 
 // keyRun is a process's work on the stored messages of one key.
@@ -75,7 +77,7 @@ func (w *Store[Tx]) tryPage(ctx context.Context, t *keyRun, page []*entry) (trie
 				failed = append(failed, e)
 			} else if e.isApplied() {
 				for _, version := range failed {
-					version.Result = Result{Outcome: OutcomeDuplicate}
+					version.Result = Result{Outcome: inboxstore.OutcomeDuplicate}
 				}
 				failed = nil
 			}
@@ -108,7 +110,7 @@ func (w *Store[Tx]) tryRun(ctx context.Context, t *keyRun, page []*entry) []*ent
 	}
 	if w.config.Set <= 1 || first.IsAlone || len(page) == 1 {
 		first.Outcome, first.Err = t.attempt(ctx, first)
-		if first.Outcome == OutcomeApplied {
+		if first.Outcome == inboxstore.OutcomeApplied {
 			t.suspects--
 		}
 		return page[:1]
@@ -143,7 +145,7 @@ func firstFailure(tried []*entry) (first *entry) {
 	for _, e := range tried {
 		isUnknown := first != nil && errors.Is(first.Err, ErrUnknownVersion)
 		switch {
-		case errors.Is(e.Err, ErrRowChanged), isUnknown && e.Outcome == OutcomeParked:
+		case errors.Is(e.Err, ErrRowChanged), isUnknown && e.Outcome == inboxstore.OutcomeParked:
 			return nil
 		case e.Err != nil && (first == nil || isUnknown && !errors.Is(e.Err, ErrUnknownVersion)):
 			first = e

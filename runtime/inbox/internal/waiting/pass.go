@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
@@ -64,7 +65,7 @@ func (w *Store[Tx]) IsStored(ctx context.Context) bool { return w.ownPass(ctx).R
 // CheckRows returns ErrRowChanged if any of the rows has been parked, withdrawn or deleted since it
 // was read. It skips nil rows. It takes no lock, so that a slow handler cannot delay a command.
 func (w *Store[Tx]) CheckRows(ctx context.Context, tx Tx, rows ...*DeadMessage) error {
-	var p WaitingMessagesParams
+	var p inboxstore.WaitingMessagesParams
 	for _, row := range rows {
 		if row != nil {
 			p.Numbers = append(p.Numbers, row.Number)
@@ -98,7 +99,7 @@ func (w *Store[Tx]) lockRow(ctx context.Context, tx Tx, row *DeadMessage) error 
 	if row == nil {
 		return nil
 	}
-	_, err := w.db.ChangeHeld(ctx, tx, ChangeHeldParams{Lock: row.Number})
+	_, err := w.db.ChangeHeld(ctx, tx, inboxstore.ChangeHeldParams{Lock: row.Number})
 	if err != nil && !errors.Is(err, storage.ErrUnsupported) {
 		return err
 	}
@@ -137,7 +138,7 @@ func (w *Store[Tx]) WhileUnchanged(
 	ctx, cancel := context.WithCancelCause(ctx)
 	watch := time.AfterFunc(UpkeepInterval, func() {
 		for ; ctx.Err() == nil; pause(ctx, UpkeepInterval, nil) {
-			_, err := dbcall.Do(ctx, w.db.InTx, InTxParams[Tx]{
+			_, err := dbcall.Do(ctx, w.db.InTx, inboxstore.InTxParams[Tx]{
 				Options: dbcall.Brief,
 				Run:     func(tx Tx) error { return w.CheckRows(ctx, tx, rows...) },
 			})

@@ -3,7 +3,9 @@ package waiting
 import (
 	"context"
 	"errors"
+	"fmt"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -32,9 +34,9 @@ func (w *Store[Tx]) Record(
 		return false, err
 	}
 	mustCheck := row == nil && err == nil
-	_, err = w.db.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err = w.db.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 		if limit > 0 {
-			r, err := w.db.CountFailure(ctx, tx, CountFailureParams{
+			r, err := w.db.CountFailure(ctx, tx, inboxstore.CountFailureParams{
 				Consumer: w.consumer, Event: d.RecordID(), Version: d.Version,
 			})
 			d.Attempts = r.Attempts
@@ -53,7 +55,7 @@ func (w *Store[Tx]) Record(
 			return err
 		}
 		dead, mustCheck = true, mustCheck && err == nil
-		_, err = w.db.AddDeadMessage(ctx, tx, AddDeadMessageParams{Dead: asStored(d)})
+		_, err = w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
 		return err
 	}})
 	if dead {
@@ -67,7 +69,7 @@ func (w *Store[Tx]) Record(
 
 // Resolve deletes dead messages whose events have been applied.
 func (w *Store[Tx]) Resolve(ctx context.Context, numbers ...int64) error {
-	_, err := dbcall.Do(ctx, w.db.DiscardDeadMessages, DiscardDeadMessagesParams{
+	_, err := dbcall.Do(ctx, w.db.DiscardDeadMessages, inboxstore.DiscardDeadMessagesParams{
 		Consumer: w.consumer, Numbers: numbers,
 	})
 	return err
@@ -88,4 +90,32 @@ func Clean(ctx context.Context, m *outbox.Message, err error) error {
 // StoredError returns the text to store for a failure of m.
 func StoredError(ctx context.Context, m *outbox.Message, err error) string {
 	return scrub.Stored(ctx, err, SourceOf(m))
+}
+
+// sweepChunk is how many dead messages one call of Sweep checks.
+const sweepChunk = 1000
+
+// Sweep deletes dead messages whose events another delivery has applied. Each call continues where
+// the previous one stopped.
+func (w *Store[Tx]) Sweep(ctx context.Context) error {
+	r, err := dbcall.Do(ctx, w.db.CheckDeadMessages,
+		inboxstore.CheckDeadMessagesParams{Consumer: w.consumer, After: w.swept, Limit: sweepChunk})
+	if err != nil {
+		return fmt.Errorf("inbox: check dead messages: %w", err)
+	}
+	w.replays.anyDead = w.swept > 0 || len(r.Handled) > 0
+	var applied []int64
+	for number, handled := range r.Handled {
+		w.swept = max(w.swept, number)
+		if handled {
+			applied = append(applied, number)
+		}
+	}
+	if len(r.Handled) < sweepChunk {
+		w.swept = 0
+	}
+	if len(applied) == 0 {
+		return nil
+	}
+	return w.Resolve(ctx, applied...)
 }

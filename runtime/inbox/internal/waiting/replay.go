@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
@@ -61,7 +62,7 @@ func (w *Store[Tx]) findReplays(
 		return nil
 	}
 	seen, queued := map[string]bool{}, 0
-	for p := (ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
+	for p := (inboxstore.ReadWaitingParams{Consumer: w.consumer, Limit: minPage}); ; {
 		r, err := dbcall.Do(ctx, w.db.ReadWaiting, p)
 		if err != nil || len(r.Messages) == 0 {
 			s.skips = min(queued/queuedPerSkip, maxSkips)
@@ -86,7 +87,7 @@ func (w *Store[Tx]) findReplays(
 
 func (w *Store[Tx]) resolveIfHandled(ctx context.Context, d DeadMessage) error {
 	r, err := dbcall.Do(ctx, w.db.Handled,
-		HandledParams{Consumer: w.consumer, Event: d.RecordID()})
+		inboxstore.HandledParams{Consumer: w.consumer, Event: d.RecordID()})
 	if err != nil || !r.Handled {
 		return err
 	}
@@ -94,8 +95,8 @@ func (w *Store[Tx]) resolveIfHandled(ctx context.Context, d DeadMessage) error {
 }
 
 // ofKey selects the dead messages of a key that follow a number.
-func (w *Store[Tx]) ofKey(key string, after int64) ListDeadMessagesParams {
-	return ListDeadMessagesParams{
+func (w *Store[Tx]) ofKey(key string, after int64) inboxstore.ListDeadMessagesParams {
+	return inboxstore.ListDeadMessagesParams{
 		Filter: Filter{Filter: storage.Filter{Key: received.StoredKey(key)}, Consumer: w.consumer},
 		After:  after,
 	}
@@ -138,7 +139,7 @@ func (w *Store[Tx]) markReplay(
 ) (changed bool, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	r, err := w.db.MarkReplay(ctx, MarkReplayParams{
+	r, err := w.db.MarkReplay(ctx, inboxstore.MarkReplayParams{
 		Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: replaying,
 		Error: errorAfterReplay(d, text),
 	})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
@@ -41,7 +42,7 @@ func (w *Store[Tx]) replayKey(
 	k := &keyReplay[Tx]{Store: w, first: first, limit: minPage}
 	k.slots, k.permit = r.places, p
 	k.try = func(ctx context.Context, m *outbox.Message, _ int) (Outcome, time.Duration, error) {
-		outcome, err := r.config.Replay(ctx, w.inbox.Handler(), m)
+		outcome, err := r.config.Replay(ctx, w.inbox.Handler, m)
 		return outcome, 0, err
 	}
 	for began := time.Now(); ; {
@@ -178,7 +179,7 @@ func (k *keyReplay[Tx]) runnable(
 			return nil, true, err
 		case known != nil && d.Replaying && !known.Replaying && known.Replays < d.Replays:
 			_, err := dbcall.Do(ctx, k.db.ReplayDeadMessages,
-				ReplayDeadMessagesParams{Numbers: []int64{known.Number}})
+				inboxstore.ReplayDeadMessagesParams{Numbers: []int64{known.Number}})
 			return requested, true, err // the next search finds it
 		case known != nil:
 			k.unknown = append(k.unknown, &d)
@@ -195,8 +196,8 @@ func (k *keyReplay[Tx]) runnable(
 func (k *keyReplay[Tx]) entries(ctx context.Context, rows []*DeadMessage) (page []*entry, _ error) {
 	for _, d := range rows {
 		m, err := k.reread(ctx, *d)
-		if err == nil {
-			err = k.inbox.CheckSource(m)
+		if err == nil && !k.inbox.AcceptsSource(m) {
+			err = ErrUnexpectedSource
 		}
 		if err != nil {
 			return page, err
@@ -221,7 +222,7 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 			for _, version := range k.versionsOf(e) {
 				applied = append(applied, version.Number)
 			}
-		case e.Outcome == OutcomeIgnored:
+		case e.Outcome == inboxstore.OutcomeIgnored:
 			all = errors.Join(all, k.withdraw(saving, e.Row))
 		case e.Err != nil:
 			mayPass, err := k.settleFailure(ctx, e, n == 0)
@@ -246,7 +247,8 @@ func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
 	if _, err := k.markReplay(ctx, *d, true, d.Error); err != nil { // restores its error
 		return err
 	}
-	_, err := k.db.ParkWaitingMessages(ctx, WaitingMessagesParams{Numbers: []int64{d.Number}})
+	_, err := k.db.ParkWaitingMessages(ctx,
+		inboxstore.WaitingMessagesParams{Numbers: []int64{d.Number}})
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -38,7 +39,7 @@ func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
 	}
 	known, resumed := state.begun, false
 	state.begun, state.unscanned = map[int64]string{}, 0
-	p := ListDeadMessagesParams{
+	p := inboxstore.ListDeadMessagesParams{
 		Filter: Filter{Filter: storage.Filter{Error: replaymark.Text}, Consumer: w.consumer},
 		Limit:  sweepChunk,
 	}
@@ -77,7 +78,7 @@ func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
 func (w *Store[Tx]) requestAgain(ctx context.Context, d DeadMessage) (changed bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, dbcall.Timeout)
 	defer cancel()
-	r, err := w.db.ListDeadMessages(ctx, ListDeadMessagesParams{
+	r, err := w.db.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
 		Filter: Filter{
 			Filter:   storage.Filter{IDs: []outbox.ID{d.ID}, Error: d.Error},
 			Consumer: w.consumer,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
@@ -21,16 +22,16 @@ var errReserved = fmt.Errorf("a command is changing the messages of the key: %w"
 
 // ReserveKeys implements inbox.Inbox.ReserveKeys.
 func (w *Store[Tx]) ReserveKeys(ctx context.Context, messages []DeadMessage, reserved bool) error {
-	notices := make([]ReadAttemptsParams, len(messages))
+	notices := make([]inboxstore.ReadAttemptsParams, len(messages))
 	for n := range messages {
 		notices[n] = presence.Reservation(&messages[n])
 	}
 	// Concurrent commands must lock the rows in the same order.
-	slices.SortFunc(notices, func(a, b ReadAttemptsParams) int {
+	slices.SortFunc(notices, func(a, b inboxstore.ReadAttemptsParams) int {
 		return cmp.Or(cmp.Compare(a.Consumer, b.Consumer), bytes.Compare(a.Event[:], b.Event[:]))
 	})
 	for some := range slices.Chunk(notices, holdsPerCheck) {
-		_, err := dbcall.Do(ctx, w.db.InTx, InTxParams[Tx]{
+		_, err := dbcall.Do(ctx, w.db.InTx, inboxstore.InTxParams[Tx]{
 			Options: dbcall.Brief,
 			Run:     func(tx Tx) error { return w.reserve(ctx, tx, some, reserved) },
 		})
@@ -44,14 +45,14 @@ func (w *Store[Tx]) ReserveKeys(ctx context.Context, messages []DeadMessage, res
 }
 
 func (w *Store[Tx]) reserve(
-	ctx context.Context, tx Tx, notices []ReadAttemptsParams, reserved bool,
+	ctx context.Context, tx Tx, notices []inboxstore.ReadAttemptsParams, reserved bool,
 ) (err error) {
 	for _, notice := range notices {
 		if reserved {
-			_, err = w.db.CountFailure(ctx, tx, CountFailureParams(notice))
+			_, err = w.db.CountFailure(ctx, tx, inboxstore.CountFailureParams(notice))
 		} else {
 			_, err = w.db.SetAttempts(ctx, tx,
-				SetAttemptsParams{Consumer: notice.Consumer, Event: notice.Event})
+				inboxstore.SetAttemptsParams{Consumer: notice.Consumer, Event: notice.Event})
 		}
 		if err != nil {
 			return err
@@ -92,17 +93,18 @@ func (w *Store[Tx]) isReservedIn(ctx context.Context, tx Tx, key string) (bool, 
 
 // AwaitHandler implements inbox.Inbox.AwaitHandler.
 func (w *Store[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bool, _ error) {
-	p := ClaimParams{Consumer: d.Consumer, Event: d.RecordID()}
+	p := inboxstore.ClaimParams{Consumer: d.Consumer, Event: d.RecordID()}
 	for try := 1; ; try++ {
 		claim, err := dbcall.Do(ctx, w.probeClaim, p)
 		if presence.IsUnavailable(err) {
-			r, err := w.db.Handled(ctx, HandledParams{Consumer: p.Consumer, Event: p.Event})
+			r, err := w.db.Handled(ctx,
+				inboxstore.HandledParams{Consumer: p.Consumer, Event: p.Event})
 			return r.Handled, err
 		}
 		// A claim waits for a set that has the event.
-		isRunning := claim == ClaimInFlight || errors.Is(err, context.DeadlineExceeded)
+		isRunning := claim == inboxstore.ClaimInFlight || errors.Is(err, context.DeadlineExceeded)
 		if !isRunning || ctx.Err() != nil {
-			return claim == ClaimDuplicate, cmp.Or(err, ctx.Err())
+			return claim == inboxstore.ClaimDuplicate, cmp.Or(err, ctx.Err())
 		}
 		pause(ctx, backoff.Delay(try, 10*time.Millisecond, 500*time.Millisecond), nil)
 		if err := w.ReserveKeys(ctx, []DeadMessage{d}, true); err != nil {
@@ -113,10 +115,11 @@ func (w *Store[Tx]) AwaitHandler(ctx context.Context, d DeadMessage) (applied bo
 
 // probeClaim claims an event, and rolls the claim back. It returns storage.ErrUnsupported for older
 // generated code, whose retries are not cancelled and could keep a command waiting for minutes.
-func (w *Store[Tx]) probeClaim(ctx context.Context, p ClaimParams) (Claim, error) {
+func (w *Store[Tx]) probeClaim(ctx context.Context, p inboxstore.ClaimParams) (Claim, error) {
 	claim, err := w.Probe(ctx, func(tx Tx) (Claim, error) {
 		if !w.holds.checksRows.Load() {
-			_, err := w.db.ReadStates(ctx, tx, WaitingMessagesParams{Numbers: []int64{0}})
+			_, err := w.db.ReadStates(ctx, tx,
+				inboxstore.WaitingMessagesParams{Numbers: []int64{0}})
 			if err != nil {
 				return 0, err
 			}
@@ -136,10 +139,10 @@ var errOnlyAsked = errors.New("inbox: the claim was only a probe")
 
 // Probe returns the result of a claim, and rolls the claim back.
 func (w *Store[Tx]) Probe(ctx context.Context, try func(Tx) (Claim, error)) (c Claim, err error) {
-	_, err = w.db.InTx(ctx, InTxParams[Tx]{Options: dbcall.Brief, Run: func(tx Tx) (err error) {
+	err = dbcall.InBriefTx(ctx, w.db, func(tx Tx) (err error) {
 		c, err = try(tx)
 		return cmp.Or(err, errOnlyAsked)
-	}})
+	})
 	if errors.Is(err, errOnlyAsked) {
 		err = nil
 	}

@@ -7,9 +7,11 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -123,4 +125,20 @@ func (r *Retrier) RunOnce(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// upkeepRetrier stands in for a subscriber's Retrier, for an inbox that has no subscriber.
+func (w *Store[Tx]) upkeepRetrier() *Retrier {
+	handle := func(ctx context.Context, h Handler, m *outbox.Message) (_ Outcome, err error) {
+		ctx, cancel := context.WithTimeout(ctx, upkeepTimeout)
+		defer cancel()
+		running := env.BeginAttempt(ctx, w.consumer, m)
+		defer func() { running.End(err) }()
+		return h.Handle(ctx, m)
+	}
+	try := func(ctx context.Context, m *outbox.Message, n int) (Outcome, time.Duration, error) {
+		outcome, err := handle(ctx, w.inbox.Handler, m)
+		return outcome, backoff.Delay(n, time.Second, time.Minute), err
+	}
+	return &Retrier{store: w, config: RetryConfig{Attempt: try, Replay: handle}}
 }

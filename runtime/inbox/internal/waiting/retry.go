@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -104,7 +105,7 @@ func (w *Store[Tx]) waitingPage(h Hold, rows []DeadMessage) []*entry {
 func (w *Store[Tx]) settleHold(
 	ctx context.Context, h Hold, tried []*entry, stuck *entry, limit int,
 ) (rows []DeadMessage, err error) {
-	var change ChangeHeldParams
+	var change inboxstore.ChangeHeldParams
 	var head int64 // the first message that remains
 	for _, e := range tried {
 		if e.Err == nil {
@@ -142,7 +143,7 @@ func (w *Store[Tx]) settleHold(
 			_, err = w.advance(ctx, tx, &h, 1, stuck.delay)
 			if err == nil && h.Head != head { // an operator has removed the message
 				h.Failures = 0
-				_, err = w.db.SaveHold(ctx, tx, SaveHoldParams{Hold: h})
+				_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
 			}
 		}
 		return err

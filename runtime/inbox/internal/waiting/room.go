@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // maxStreak is how many keys a process holds in a row, without applying any event, before it
@@ -21,7 +23,7 @@ var (
 
 // survey is the state of a consumer across its replicas.
 type survey struct {
-	MeasureHoldsResult
+	inboxstore.MeasureHoldsResult
 	mixed bool
 }
 
@@ -31,7 +33,8 @@ func (w *Store[Tx]) survey(ctx context.Context) (s survey, err error) {
 	}
 	s.mixed, err = w.inbox.HoldsIgnored(ctx)
 	if err == nil {
-		s.MeasureHoldsResult, err = w.db.MeasureHolds(ctx, HoldsParams{Consumer: w.consumer})
+		s.MeasureHoldsResult, err = w.db.MeasureHolds(ctx,
+			inboxstore.HoldsParams{Consumer: w.consumer})
 	}
 	return s, err
 }

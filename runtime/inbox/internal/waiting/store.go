@@ -14,6 +14,16 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
+// The store's most common types have the same names here as in package inbox.
+type (
+	Claim       = inboxstore.Claim
+	DeadMessage = inboxstore.DeadMessage
+	Filter      = inboxstore.Filter
+	Handler     = inboxstore.Handler
+	Hold        = inboxstore.Hold
+	Outcome     = inboxstore.Outcome
+)
+
 // UpkeepInterval is how often the inbox's upkeep runs.
 const UpkeepInterval = 5 * time.Second
 
@@ -44,35 +54,36 @@ func New[Tx any](
 	return w
 }
 
-// Inbox is the path from a message to its handler.
-type Inbox interface {
-	// Handler returns the inbox without a program's wrappers.
-	Handler() Handler
+// Inbox is the path from a message to its handler. It holds functions, so that inbox.Inbox need
+// not export methods for this package.
+type Inbox struct {
+	// Handler is the inbox without a program's wrappers.
+	Handler Handler
 	// HandleRun is inbox.HandleRun.
-	HandleRun(context.Context, iter.Seq[Attempt]) []Result
+	HandleRun func(context.Context, iter.Seq[Attempt]) []Result
 
 	// Handles reports whether the consumer handles any version of an event.
-	Handles(event string) bool
+	Handles func(event string) bool
 	// HandlesVersion reports whether the consumer handles a message's version of its event.
-	HandlesVersion(*outbox.Message) bool
-	// CheckSource returns an error unless the consumer accepts a message's source.
-	CheckSource(*outbox.Message) error
+	HandlesVersion func(*outbox.Message) bool
+	// AcceptsSource reports whether the consumer accepts a message's source.
+	AcceptsSource func(*outbox.Message) bool
 	// IsOlder reports whether the rules for older generated code apply.
-	IsOlder() bool
+	IsOlder func() bool
 
 	// CheckPause reports whether the consumer is paused.
-	CheckPause(context.Context) (bool, error)
+	CheckPause func(context.Context) (bool, error)
 	// HoldsIgnored reports whether a replica that ignores holds has run recently.
-	HoldsIgnored(context.Context) (bool, error)
+	HoldsIgnored func(context.Context) (bool, error)
 	// IsInFlight reports whether another delivery of the event is being handled.
-	IsInFlight(context.Context, *outbox.Message) (bool, error)
+	IsInFlight func(context.Context, *outbox.Message) (bool, error)
 
 	// HandlerFailed returns the inbox's error for a failure of the handler.
-	HandlerFailed(m *outbox.Message, cause error) error
+	HandlerFailed func(m *outbox.Message, cause error) error
 	// Blame reports whether an error of the inbox costs an attempt, and returns the error to store.
-	Blame(context.Context, error) (costsAttempt bool, cause error)
+	Blame func(context.Context, error) (costsAttempt bool, cause error)
 	// LackedRoom reports whether a message failed only because of other work.
-	LackedRoom(error) bool
+	LackedRoom func(error) bool
 }
 
 // Attempt passes one message to the inbox.

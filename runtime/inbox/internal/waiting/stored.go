@@ -1,11 +1,17 @@
 package waiting
 
 import (
+	"context"
 	"encoding/json"
+	"maps"
+	"strings"
 	"time"
 
+	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -60,4 +66,64 @@ func storable(m outbox.Message, isBlocking bool) outbox.Message {
 // HasFormerID reports whether an earlier release may have recorded m under another id.
 func HasFormerID(m *outbox.Message) bool {
 	return m.FormerID != (outbox.ID{}) && m.RecordID() == m.ID
+}
+
+// The dead inbox has one row per event and version. If a replay occupies it, another replay of that
+// event is stored under its replay id, with the event's id in this header. It is a stored format.
+const eventHeader = "outboxgen-event"
+
+// withOwnRow returns d in a form that does not replace another dead replay of its event, or a
+// waiting message. A waiting replay shares no row, since it has its own place in its key.
+func (w *Store[Tx]) withOwnRow(ctx context.Context, d DeadMessage) (DeadMessage, error) {
+	if d.RecordID() == d.ID {
+		return d, nil
+	}
+	p := inboxstore.ListDeadMessagesParams{Filter: w.withIDs(d.ID, d.ReplayID), Limit: 2}
+	p.Filter.Version = d.Version
+	r, err := w.db.ListDeadMessages(ctx, p)
+	own := d.Waiting()
+	for _, row := range r.Messages {
+		if row.ReplayID == d.ReplayID {
+			own = row.ID == d.ReplayID
+			break
+		}
+		own = own || row.ReplayID != uuid.Nil || row.Waiting()
+	}
+	if own {
+		headers := map[string]string{}
+		maps.Copy(headers, d.Headers)
+		headers[eventHeader] = d.ID.String()
+		d.ID, d.Headers = d.ReplayID, headers
+	}
+	return d, err
+}
+
+// eventOf returns the message for the handler, undoing withOwnRow.
+func eventOf(d DeadMessage) *outbox.Message {
+	if id, err := uuid.Parse(d.Headers[eventHeader]); err == nil && d.ID == d.ReplayID {
+		d.ID, d.Headers = id, maps.Clone(d.Headers)
+		delete(d.Headers, eventHeader)
+	}
+	return &d.Message
+}
+
+// reread returns the event in a dead message. Another system's message is read again from its
+// original, so that a corrected catalogue takes effect.
+func (w *Store[Tx]) reread(ctx context.Context, d DeadMessage) (*outbox.Message, error) {
+	r := incoming.New(w.config.Topics, w.config.Formats, w.config.Catalogue.Types)
+	if incoming.HoldsBody(&d.Message, d.Error) {
+		return r.RereadBody(ctx, eventOf(d))
+	}
+	return r.Reread(ctx, eventOf(d))
+}
+
+// errorAfterReplay returns the error to store with d. It keeps the first error as well if
+// incoming.HoldsBody depends on it.
+func errorAfterReplay(d DeadMessage, text string) string {
+	const separator = "; in the last replay: "
+	if !incoming.HoldsBody(&d.Message, d.Error) || text == d.Error {
+		return text
+	}
+	first, _, _ := strings.Cut(d.Error, separator)
+	return scrub.Unmarked(first + separator + text) // the first was not cleaned
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The versions of an event share an id, and are one unit. A version that this release does not know
@@ -28,7 +28,7 @@ func (w *Store[Tx]) IsUnknownVersion(m *outbox.Message) bool {
 // does not if a handler has failed on the message, since another release then knows the version.
 // Older generated code cannot withdraw a replay.
 func (w *Store[Tx]) IgnoresStored(p Pass) bool {
-	return w.config.Unknown == PolicyIgnore && p.Row != nil && p.Row.Attempts == 0 &&
+	return w.config.Unknown == inboxstore.PolicyIgnore && p.Row != nil && p.Row.Attempts == 0 &&
 		!(p.IsReplay && (w.inbox.IsOlder() || p.Row.Blocking))
 }
 
@@ -36,9 +36,8 @@ func (w *Store[Tx]) IgnoresStored(p Pass) bool {
 func (w *Store[Tx]) otherVersion(
 	ctx context.Context, m *outbox.Message, matches func(*DeadMessage) bool,
 ) (*DeadMessage, error) {
-	filter := storage.Filter{IDs: []outbox.ID{m.ID, m.RecordID()}}
-	r, err := dbcall.Do(ctx, w.db.ListDeadMessages, ListDeadMessagesParams{
-		Filter: Filter{Filter: filter, Consumer: w.consumer, State: StateAny}, Limit: MaxVersions,
+	r, err := dbcall.Do(ctx, w.db.ListDeadMessages, inboxstore.ListDeadMessagesParams{
+		Filter: w.withIDs(m.ID, m.RecordID()), Limit: MaxVersions,
 	})
 	for _, d := range r.Messages {
 		if d.RecordID() == m.RecordID() && d.Version != m.Version && matches(&d) {
@@ -48,12 +47,9 @@ func (w *Store[Tx]) otherVersion(
 	return nil, err
 }
 
-// FollowsParkedVersion reports whether m is an unknown version of an event that is parked. If the
-// lookup fails, m's next attempt repeats it.
+// FollowsParkedVersion reports whether another version of m's event is parked. If the lookup fails,
+// m's next attempt repeats it.
 func (w *Store[Tx]) FollowsParkedVersion(ctx context.Context, m *outbox.Message) bool {
-	if !w.IsUnknownVersion(m) {
-		return false
-	}
 	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool { return !d.Blocking })
 	return parked != nil
 }
@@ -63,7 +59,7 @@ func (w *Store[Tx]) FollowsParkedVersion(ctx context.Context, m *outbox.Message)
 func (w *Store[Tx]) WasGivenUp(ctx context.Context, m *outbox.Message) bool {
 	parked, _ := w.otherVersion(ctx, m, func(d *DeadMessage) bool {
 		if w.IsUnknownVersion(&d.Message) {
-			return !d.Blocking && w.config.Unknown != PolicyPark
+			return !d.Blocking && w.config.Unknown != inboxstore.PolicyPark
 		}
 		return !d.Blocking && d.Attempts > 0
 	})
