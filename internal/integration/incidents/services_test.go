@@ -42,6 +42,8 @@ type orderPlaced struct {
 
 type stockCounted orderPlaced
 
+var _ events.Event = orderPlaced{fixtureEvent: nil}
+
 func (e orderPlaced) EventKey() string           { return fmt.Sprint(e.N) }
 func (e stockCounted) EventKey() string          { return fmt.Sprint(e.N) }
 func (orderPlaced) EventType() outbox.EventType  { return typeOf("order.placed", "orders") }
