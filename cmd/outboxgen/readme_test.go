@@ -65,7 +65,7 @@ func quickStart(t *testing.T, dir, script string) *exec.Cmd {
 	cache, proxy, _ := strings.Cut(strings.TrimSpace(string(env)), "\n")
 	cmd := exec.CommandContext(t.Context(), "/bin/sh", "-c", script)
 	cmd.Dir = dir
-	cmd.Env = append(os.Environ(), "GOFLAGS=", "GOWORK=off",
+	cmd.Env = append(os.Environ(), "GOWORK=off",
 		"GOPROXY=file://"+cache+"/cache/download,"+proxy)
 	return cmd
 }
