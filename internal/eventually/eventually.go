@@ -54,8 +54,8 @@ func callWithDeadline(t testing.TB, check func() error) error {
 	}()
 	select {
 	case err, returned := <-result:
-		if !returned { // check called t.Fatal, which ended only its own goroutine
-			t.FailNow()
+		if !returned { // check ended its goroutine, as t.Fatal does
+			runtime.Goexit()
 		}
 		return err
 	case <-time.After(Patience):

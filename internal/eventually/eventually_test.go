@@ -22,8 +22,6 @@ func (r *recorder) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-func (r *recorder) FailNow() { runtime.Goexit() }
-
 func TestWaitingEndsWithSuccessOrTheLastFailure(t *testing.T) {
 	minutes := func() func() int {
 		start := time.Now()
