@@ -17,7 +17,7 @@ var copyCommands = regexp.MustCompile("(?s)```sh\nmodule=.*?\n(.*?)go test \\./\
 // The copy has another module path, so Go refuses its imports of our internal packages.
 func TestServersCopiedExamplesPassTheirTests(t *testing.T) {
 	t.Parallel()
-	repo := untagged(t)
+	repo := release(t)
 	commands := copyCommands.FindStringSubmatch(repo.read(t, "examples/README.md"))
 	if commands == nil {
 		t.Fatal("examples/README.md has no commands that copy a module and test it")
