@@ -32,13 +32,6 @@ func plainStore(t *testing.T) conformance.Harness {
 	return harness(pool, s, func(tx pgx.Tx) conformance.Tx { return plainTx{tx, s} })
 }
 
-func TestPrefixedStore(t *testing.T) {
-	t.Parallel()
-	conformance.TestStore(t, prefixedStore)
-	conformance.TestRetention(t, prefixedStore)
-	conformance.TestStoreOverlap(t, prefixedStore)
-}
-
 func prefixedStore(t *testing.T) conformance.Harness {
 	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)

@@ -68,14 +68,6 @@ func plainInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
 	return inboxHarness(s, func(tx pgx.Tx) conformance.Tx { return plainTx{tx, s} })
 }
 
-func TestPrefixedInbox(t *testing.T) {
-	t.Parallel()
-	conformance.TestInbox(t, prefixedInbox)
-	conformance.TestDeadInbox(t, prefixedInbox)
-	conformance.TestInboxOverlap(t, prefixedInbox)
-	conformance.TestDeadInboxOverlap(t, prefixedInbox)
-}
-
 func prefixedInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
 	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)

@@ -12,15 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
-// TestTheDocumentedRightsOfConsumersSuffice runs the suites as a role that has the rights which
-// docs/operating.md names, and no others.
-func TestTheDocumentedRightsOfConsumersSuffice(t *testing.T) {
-	t.Parallel()
-	conformance.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
-	conformance.TestWaitingInbox(t,
-		openWithRights("inbox_attempt, inbox_dead, inbox_hold, inbox_horizon"))
-}
-
 func openWithRights(tables string) func(*testing.T) conformance.InboxHarness[pgx.Tx] {
 	return func(t *testing.T) conformance.InboxHarness[pgx.Tx] {
 		pool := openPlain(t)

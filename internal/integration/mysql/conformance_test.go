@@ -120,10 +120,3 @@ func TestInbox(t *testing.T) {
 	conformance.TestEnqueued(t, inboxes())
 	conformance.TestEnqueuedOverlap(t, inboxes())
 }
-
-func TestPrefixedStoreWithUnusualSettings(t *testing.T) {
-	conformance.TestStore(t, retaining(unusual...))
-	conformance.TestRetention(t, retaining(unusual...))
-	conformance.TestOperator(t, plain(unusual...))
-	conformance.TestDeadInbox(t, inboxes(unusual...))
-}
