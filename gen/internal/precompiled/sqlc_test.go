@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/sql"
+	"github.com/outboxgen/outboxgen/internal/tier"
 )
 
 var all = flag.Bool("all", false, "compare every variant, which takes minutes")
@@ -33,7 +34,8 @@ func TestServersOutputEqualsThatOfSQLC(t *testing.T) {
 	for _, engine := range dialect.Engines() {
 		for i, db := range variants(engine) {
 			// "make sqlc" compares the fixtures' variants too. sqlc's SQLite parser is slow.
-			if !*all && (i%5 != 0 || engine == "sqlite" && i != 5) {
+			sampled := (i-5)%tier.Size(25, 5) == 0
+			if !*all && (!sampled || engine == "sqlite" && i != 5) {
 				continue
 			}
 			db.Prefix, db.Prefixes = prefixes[i%len(prefixes)], own[i%len(own)]
