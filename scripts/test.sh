@@ -10,9 +10,12 @@ root=$(cd "$(dirname "$0")/.." && pwd)
 
 # These packages run without the race detector. They are single-threaded, or spend their time in
 # SQLite or in other processes.
-unraced='/((gen|cmd|bench|examples|skew|testenv|brokerenv)/.*|archtest|importer|ledger|otlp|payload|progress'
-unraced+='|integration(/(console|databasesql|debezium|demo|faults|goldens|incidents|install|interop|migrations|operate'
-unraced+='|reconcile|running|schemas|simulate|simulator|sqlite|upgrade|webhook))?)$'
+unraced='/((gen|cmd|bench|skew|testenv|brokerenv)/.*|archtest|importer|ledger|otlp|payload|progress'
+unraced+='|examples/(aws|demo|orm)|integration(/(console|demo|faults|goldens|incidents|install|interop'
+unraced+='|migrations|running|schemas|simulate|simulator|sqlite|upgrade|webhook))?)$'
+# These get it only at full size, because it adds minutes and other packages race the same engines.
+[ "${OUTBOXGEN_TEST_SIZE:-}" = full ] ||
+	unraced+='|/(examples/.*|integration/(adoption|databasesql|debezium|erasure|failures|operate|reconcile))$'
 
 # SQLite is C translated to Go, and ten times slower when instrumented. Its callers are still checked.
 race=${RACE:+$RACE -gcflags=modernc.org/sqlite/lib=-race=false -gcflags=modernc.org/libc=-race=false
