@@ -140,11 +140,17 @@ func (p *shop) publish(key string, n int) (skus []string) {
 // expectApplied waits until exactly these orders are applied, in this order.
 func (p *shop) expectApplied(want []string) {
 	p.Helper()
-	eventually.Equal(p, "applied orders", func() []string {
+	applied := func() []string {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		return slices.Clone(p.applied)
-	}, want)
+	}
+	// Each hundred orders get their own deadline, because a busy machine drains a backlog slowly.
+	for n := 100; n < len(want); n += 100 {
+		eventually.True(p, fmt.Sprint(n, " applied orders"),
+			func() bool { return len(applied()) >= n })
+	}
+	eventually.Equal(p, "applied orders", applied, want)
 }
 
 // command repeats an inbox command until its output contains want.
