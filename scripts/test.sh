@@ -9,10 +9,10 @@ set -euo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 
 # These packages run without the race detector. They are single-threaded, or spend their time in
-# SQLite or in other processes.
+# SQLite or in other processes. In stores, it would slow the services beyond their real timeouts.
 unraced='/((gen|cmd|bench|skew|testenv|brokerenv)/.*|archtest|importer|ledger|otlp|payload|progress'
 unraced+='|examples/(aws|demo|orm)|integration(/(console|demo|faults|goldens|incidents|install|interop'
-unraced+='|migrations|running|schemas|simulate|simulator|sqlite|upgrade|webhook))?)$'
+unraced+='|migrations|running|schemas|simulate|simulator|sqlite|stores|upgrade|webhook))?)$'
 # These get it only at full size, because it adds minutes and other packages race the same engines.
 [ "${OUTBOXGEN_TEST_SIZE:-}" = full ] ||
 	unraced+='|/(examples/.*|integration/(adoption|databasesql|debezium|erasure|failures|operate|reconcile))$'
