@@ -1,8 +1,10 @@
 package archtest
 
 import (
+	"bytes"
 	"go/ast"
 	"go/parser"
+	"go/scanner"
 	"go/token"
 	"maps"
 	"os"
@@ -17,10 +19,10 @@ import (
 
 // A commit that raises one of these limits must give the reason.
 const (
-	// maxProducerLines limits our own code in a service that only enqueues, on pgx.
-	maxProducerLines = 22_236
-	// maxOperateLines limits our own code in runtime/operate and the packages that it imports.
-	maxOperateLines = 70_868
+	// maxProducerTokens limits our own code in a service that only enqueues, on pgx.
+	maxProducerTokens = 118_914
+	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
+	maxOperateTokens = 418_448
 	// maxExportedNames limits the API of runtime/, because no exported name can be removed.
 	maxExportedNames = 3_312
 	// maxQueries limits the queries in the templates of all engines. Users commit the generated
@@ -86,20 +88,54 @@ func importedFiles(t *testing.T, packages ...string) map[string][]string {
 	return files
 }
 
-// countLines returns the number of lines in a result of importedFiles, with comments and blank
-// lines.
-func countLines(t *testing.T, packages map[string][]string) (lines int) {
+// measure adds up the size of the files in a result of importedFiles.
+func measure(t *testing.T, packages map[string][]string, size func(source []byte) int) int {
 	t.Helper()
+	total := 0
 	for name, files := range packages {
 		for _, file := range files {
-			text, err := os.ReadFile("../.." + strings.TrimPrefix(name, root) + "/" + file)
+			source, err := os.ReadFile("../.." + strings.TrimPrefix(name, root) + "/" + file)
 			if err != nil {
 				t.Fatal(err)
 			}
-			lines += strings.Count(string(text), "\n")
+			total += size(source)
 		}
 	}
-	return lines
+	return total
+}
+
+// countLines counts lines, including comments and blank lines.
+func countLines(source []byte) int {
+	return bytes.Count(source, []byte("\n"))
+}
+
+// countTokens counts Go tokens. It leaves out comments and semicolons, which the scanner inserts
+// at the ends of lines, so that neither an explanation nor a line break counts against a limit.
+func countTokens(source []byte) int {
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(source)), source, nil, 0)
+
+	tokens := 0
+	for {
+		_, kind, _ := s.Scan()
+		if kind == token.EOF {
+			return tokens
+		}
+		if kind != token.SEMICOLON {
+			tokens++
+		}
+	}
+}
+
+func TestCommentsAndLineBreaksAreNotTokens(t *testing.T) {
+	for _, source := range []string{
+		"func f() { a(); b() }",
+		"// f calls a and b.\nfunc f() {\n\ta() // first\n\n\tb()\n}\n",
+	} {
+		if got, want := countTokens([]byte(source)), 12; got != want {
+			t.Errorf("%q: got %d tokens, want %d", source, got, want)
+		}
+	}
 }
 
 func TestProducerImportsNoEngine(t *testing.T) {
@@ -115,19 +151,22 @@ func TestProducerImportsNoEngine(t *testing.T) {
 }
 
 func TestProducerStaysSmall(t *testing.T) {
-	lines := countLines(t, dependenciesOf(t, producerCatalogue+"database: {engine: postgresql}"))
-	t.Logf("a producer imports %d lines", lines)
-	if lines > maxProducerLines {
-		t.Errorf("want at most %d; move code that only handlers need to a higher layer",
-			maxProducerLines)
+	files := dependenciesOf(t, producerCatalogue+"database: {engine: postgresql}")
+	tokens := measure(t, files, countTokens)
+	t.Logf("a producer imports %d tokens in %d lines", tokens, measure(t, files, countLines))
+	if tokens > maxProducerTokens {
+		t.Errorf("want at most %d tokens; move code that only handlers need to a higher layer",
+			maxProducerTokens)
 	}
 }
 
 func TestOperateStaysSmall(t *testing.T) {
-	lines := countLines(t, importedFiles(t, root+"/runtime/operate"))
-	t.Logf("runtime/operate imports %d lines", lines)
-	if lines > maxOperateLines {
-		t.Errorf("want at most %d; remove code, or raise the limit with a reason", maxOperateLines)
+	files := importedFiles(t, root+"/runtime/operate")
+	tokens := measure(t, files, countTokens)
+	t.Logf("runtime/operate imports %d tokens in %d lines", tokens, measure(t, files, countLines))
+	if tokens > maxOperateTokens {
+		t.Errorf("want at most %d tokens; remove code, or raise the limit with a reason",
+			maxOperateTokens)
 	}
 }
 
@@ -264,7 +303,7 @@ func TestSizesWithoutLimits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			lines += strings.Count(string(text), "\n")
+			lines += countLines(text)
 		}
 		if lines == 0 {
 			t.Errorf("found no files for %s", part.name)
@@ -276,7 +315,7 @@ func TestSizesWithoutLimits(t *testing.T) {
 	// broker.
 	service := dependenciesOf(t, producerCatalogue+"database: {engine: postgresql}")
 	maps.Copy(service, importedFiles(t, root+"/runtime/operate"))
-	t.Logf("a full service imports %d lines", countLines(t, service))
+	t.Logf("a full service imports %d lines", measure(t, service, countLines))
 }
 
 func TestGeneratedCodeIsLimited(t *testing.T) {

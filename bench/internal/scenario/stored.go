@@ -16,7 +16,7 @@ import (
 )
 
 // The release against which scenarios are measured.
-const lastRelease, lastReleaseCommit = "release 0.5", "8a54b27b"
+const lastRelease, lastReleaseCommit = "release 0.6", "9540d97a"
 
 // backlogShape is a kind of consumer, and the backlog that it drains.
 type backlogShape struct {
