@@ -34,6 +34,10 @@ const SupportsGenerated6 = true
 // the oldest due event.
 const SupportsGenerated7 = true
 
+// SupportsGenerated8 marks support for stores that wait for a synchronous standby before they act
+// on what they have read.
+const SupportsGenerated8 = true
+
 // Ordering specifies the order in which events with the same key are published.
 type Ordering uint8
 
