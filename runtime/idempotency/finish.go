@@ -136,10 +136,16 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 	defer cancel()
 	waiting, stop := context.WithTimeout(ctx, c.FinishWait)
 	defer stop()
-	job, err := jobs.Wait(waiting, store, id)
-	if err != nil { // the wait may have been too short for a single read
-		job, err = jobs.Find(ctx, store, id)
-	}
+
+	var job jobs.Status
+	err = c.barrier().Read(ctx, func() (isFinished bool, err error) {
+		job, err = jobs.Wait(waiting, store, id)
+		if err != nil { // the wait may have been too short for a single read
+			job, err = jobs.Find(ctx, store, id)
+		}
+		return !job.State.Unfinished(), err
+	})
+
 	switch {
 	case errors.Is(err, jobs.ErrNotFound):
 		return a, fmt.Errorf("idempotency: job %s was discarded", id)

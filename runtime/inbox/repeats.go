@@ -49,17 +49,30 @@ func (i *Inbox[Tx]) checkRepeat(
 	if !mayBeDead && !(mayBeCorrected && view.MayCorrect(m)) {
 		return ctx, OutcomeFailed, false, nil
 	}
-	rows, ok := i.stored.FindEvent(ctx, m.ID)
-	switch row := waiting.FindRepeated(m, rows); {
+
+	var row *DeadMessage
+	var ok, isSuperseded, isParked bool
+	err := i.confirmDuplicates(ctx, func() (bool, error) {
+		var rows []DeadMessage
+		rows, ok = i.stored.FindEvent(ctx, m.ID)
+		row = waiting.FindRepeated(m, rows)
+		isSuperseded = mayBeCorrected && waiting.IsSuperseded(m, rows)
+		isParked = staysParked && row != nil && !row.Blocking
+		return isSuperseded || isParked, nil
+	})
+
+	switch {
+	case err != nil:
+		return ctx, OutcomeFailed, true, i.failure(m, false, err)
 	case !ok && mayBeCorrected && view.Has(m.ID):
 		return ctx, OutcomeFailed, true, i.failure(m, false, errUncompared)
-	case mayBeCorrected && waiting.IsSuperseded(m, rows):
+	case isSuperseded:
 		slog.WarnContext(ctx, "inbox: dropped a message, because a later payload with its id is "+
 			"dead or waiting", "consumer", i.consumer, "id", m.ID)
 		return ctx, OutcomeDuplicate, true, nil
-	case row == nil:
-	case !row.Blocking && staysParked:
+	case isParked:
 		return ctx, OutcomeDuplicate, true, nil
+	case row == nil:
 	case row.Blocking && mayBeBlocked && i.stored.IsReserved(ctx, row):
 		return ctx, OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
 	case row.Blocking && mayBeBlocked:

@@ -85,7 +85,12 @@ func (i *Inbox[Tx]) applyOrBisect(members []*member, began time.Time) {
 		i.sets.restrictAll(members, batchOwnKey)
 		return
 	}
-	switch err := t.claimAndCall(); {
+
+	err := i.confirmDuplicates(members[0].ctx, func() (hasOnlyDuplicates bool, err error) {
+		err = t.claimAndCall()
+		return !t.called && len(t.duplicates) > 0, err
+	})
+	switch {
 	case err == nil:
 		t.settle()
 	case errors.Is(err, errExcluded):

@@ -79,6 +79,9 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 			func(w watcher) error { return t.callSet(ctx, joinable, fresh, w) })
 	})
 	tries.End(err == nil && t.called)
+	if err == nil && t.due > 0 {
+		t.store.Doorbell().Ring()
+	}
 	if context.Cause(ctx) == waiting.ErrRowChanged || err == errCrowded {
 		t.gaveUp.Store(true)
 	}
@@ -174,9 +177,6 @@ func (t *setTx[Tx]) settle() {
 	}
 	for _, d := range t.duplicates {
 		d.outcome = OutcomeDuplicate
-	}
-	if t.due > 0 {
-		t.store.Doorbell().Ring()
 	}
 }
 

@@ -57,7 +57,7 @@ func EnqueueMany[A Args](
 			return nil, err
 		}
 	}
-	return refs, nil
+	return refs, c.confirmDuplicates(ctx, refs...)
 }
 
 // bulkSize returns how many of the first jobs can share a statement.

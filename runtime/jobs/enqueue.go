@@ -128,7 +128,21 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 	enclosing.CheckEmit(ctx, d.spec.Type)
 	enclosing.CheckEnqueue(ctx, tx)
 	defer c.wrote(d.job.Queue)
-	return c.enqueue(ctx, d)
+
+	ref, err := c.enqueue(ctx, d)
+	if err != nil {
+		return ref, err
+	}
+	return ref, c.confirmDuplicates(ctx, ref)
+}
+
+// confirmDuplicates makes the caller's commit wait for a synchronous standby if any job is a
+// duplicate. Such a transaction may have written nothing, while a failover can still undo the twin.
+func (c caller) confirmDuplicates(ctx context.Context, refs ...Ref) error {
+	if !slices.ContainsFunc(refs, func(r Ref) bool { return r.Duplicate }) {
+		return nil
+	}
+	return (*wake.Bell)(c.doorbell).Barrier().WaitAtCommit(ctx, c.tx)
 }
 
 // caller is the transaction in which jobs are enqueued or changed.

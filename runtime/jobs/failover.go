@@ -1,21 +1,26 @@
 package jobs
 
 import (
+	"cmp"
 	"context"
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// readOnlySpell records that the database has refused writes. Leases cannot be renewed during such
-// a spell, so an expired lease is then no sign of a crash.
-type readOnlySpell struct {
+// spell records a time in which the database was unreachable, or refused writes. Leases cannot be
+// renewed during such a spell, so an expired lease is then no sign of a crash.
+type spell struct {
 	current atomic.Bool
 	ended   atomic.Pointer[time.Time]
 }
 
-func (s *readOnlySpell) end() {
+func (s *spell) begin() { s.current.Store(true) }
+
+func (s *spell) end() {
 	if s.current.Load() {
 		now := time.Now()
 		s.ended.Store(&now)
@@ -23,9 +28,18 @@ func (s *readOnlySpell) end() {
 	}
 }
 
+// isWithin reports whether the spell is current, or ended at most d ago.
+func (s *spell) isWithin(d time.Duration) bool {
+	if s.current.Load() {
+		return true
+	}
+	ended := s.ended.Load()
+	return ended != nil && time.Since(*ended) <= d
+}
+
 // leaveReadOnly replaces the store's connections, so that new ones can find the primary.
 func (r *Runner) leaveReadOnly(ctx context.Context) {
-	r.readOnly.current.Store(true)
+	r.readOnly.begin()
 	_, _ = r.store.Reset(ctx, storage.ResetParams{}) // the caller reports the refused write
 }
 
@@ -35,15 +49,29 @@ func (r *Runner) check(ctx context.Context) error {
 		return err
 	}
 	r.readOnly.end()
-	return r.checkSequence(ctx)
+	return cmp.Or(r.barrier().Refresh(ctx), r.checkSequence(ctx))
 }
 
-// mayExpire reports whether all runners have had time to release their jobs after a read-only
-// spell. A release costs no attempt, whereas an expiry does.
-func (r *Runner) mayExpire() bool {
-	if r.readOnly.current.Load() {
-		return false
+func (r *Runner) barrier() *replication.Barrier {
+	return (*wake.Bell)(r.bell).Barrier()
+}
+
+// promptCommit is the duration up to which a commit is taken to have waited undisturbed.
+const promptCommit = 10 * time.Millisecond
+
+// confirmClaim makes sure that a synchronous standby has the claimed jobs. A claim is a write, so
+// its commit has normally waited for the standby. But if an operator cancels that wait, the commit
+// succeeds too.
+func (r *Runner) confirmClaim(ctx context.Context, took time.Duration) error {
+	if took <= promptCommit || !r.barrier().WasSynchronous() {
+		return nil
 	}
-	ended := r.readOnly.ended.Load()
-	return ended == nil || time.Since(*ended) > r.config.Lease/3
+	return r.barrier().Wait(ctx)
+}
+
+// mayExpire reports whether all runners have had time to release their jobs after a spell. A
+// release costs no attempt, whereas an expiry does, and makes the job a suspect of crashes. After
+// an outage, another runner's call may first have to time out, which takes half a lease.
+func (r *Runner) mayExpire() bool {
+	return !r.readOnly.isWithin(r.config.Lease/3) && !r.outage.isWithin(r.config.Lease/3*2)
 }

@@ -19,7 +19,8 @@
 //  1. The generated Enqueue calls [Encode], and inserts the rows in the caller's transaction. The
 //     caller begins and commits it, or the generated Transact does. If that commit fails, the
 //     caller gets the error, and the event exists only if the caller's other writes do.
-//  2. reader.readNew reads committed rows. Ledger.Accept queues each in the lane of its key.
+//  2. reader.readNew reads committed rows, and waits until a synchronous standby has them.
+//     Ledger.Accept queues each in the lane of its key.
 //  3. worker.run takes the first events of lanes from Ledger.Next. worker.chargeAndPublish calls
 //     the publisher, outside any transaction, and Ledger.endAttempt chooses each event's verdict.
 //     If an event may have crashed a relay, its attempt is committed first, or it is not published.
@@ -39,6 +40,8 @@
 // for due retries and delayed events, which are read only when flagged. The relay checks the status
 // before it accepts the events. Other engines and older stores use a statement for each. So does a
 // relay for 10 s after a failed read, in case the status caused the failure.
+//
+// A read that finds events is followed by the statement of a replication.Barrier.
 //
 // # Old snapshots
 //

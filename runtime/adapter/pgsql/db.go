@@ -1,5 +1,5 @@
 // Package pgsql runs a generated PostgreSQL store on database/sql. It is for generated code, and
-// imports no driver.
+// registers no driver.
 package pgsql
 
 import (

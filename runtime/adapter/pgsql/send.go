@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
 // Statement is SQL with arguments of the types that sqlc uses for pgx.
@@ -69,20 +70,30 @@ const sendIdle = 5 * time.Second
 // shares a round trip with BEGIN. Send returns when ctx ends, even if the driver is still waiting
 // for a silent server, as lib/pq does.
 func (c *Conn) Send(ctx context.Context, setup []string, statements []Statement) ([]Result, error) {
-	if c.endRaw(); c.lost {
-		return nil, driver.ErrBadConn
-	}
 	begin := strings.Join(append([]string{"BEGIN"}, setup...), "\n;")
 	all := []Statement{{SQL: adapter.LimitIdle(begin+"\n", sendIdle)}}
 	for _, s := range statements {
 		all = append(all, Statement{s.SQL, adapter.Map(s.Args, encode), s.Query})
 	}
 	all = append(all, Statement{SQL: "COMMIT"})
+
+	results, err := c.sendEach(ctx, all)
+	if err != nil {
+		return nil, err
+	}
+	return results[1 : len(all)-1], nil
+}
+
+// sendEach runs statements in turn, and returns at the latest when ctx ends.
+func (c *Conn) sendEach(ctx context.Context, all []Statement) ([]Result, error) {
+	if c.endRaw(); c.lost {
+		return nil, driver.ErrBadConn
+	}
 	results, done := make([]Result, len(all)), make(chan error, 1)
 	go func() { done <- runAll(ctx, c.conn, all, results) }()
 	select {
 	case err := <-done:
-		return results[1 : len(all)-1], withContext(ctx, err)
+		return results, cmp.Or(withContext(ctx, err), handlertx.DoubtIfEnded(ctx))
 	case <-ctx.Done():
 		c.lost = true
 		go func() { <-done; discard(c.conn) }()

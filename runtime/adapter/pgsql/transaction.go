@@ -102,7 +102,7 @@ func (t *transaction) commit(ctx context.Context) error {
 	if errors.Is(err, sql.ErrTxDone) {
 		return cmp.Or(ctx.Err(), handlertx.ErrEnded)
 	}
-	return handlertx.CommitError(withContext(ctx, err))
+	return cmp.Or(handlertx.CommitError(withContext(ctx, err)), handlertx.DoubtIfEnded(ctx))
 }
 
 // TransactAtDefaultLevel is like Transact, but at the connection's isolation level. It returns the
@@ -129,7 +129,7 @@ func (d *DB) TransactAt(
 		if err == nil && handlertx.SQLState(probe) == inFailedTransaction {
 			return probe
 		}
-		return err
+		return cmp.Or(err, handlertx.DoubtIfEnded(ctx))
 	})
 }
 

@@ -1,6 +1,7 @@
 package pgxtx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -54,18 +55,18 @@ func (t *tx) handOver(ctx context.Context) (taken bool, _ error) {
 }
 
 // finish sends the ending statements on their own.
-func (h *handover) finish() { h.conclude(h.ending.flush(h.ending.ctx)) }
+func (h *handover) finish() { h.conclude(h.ending.ctx, h.ending.flush(h.ending.ctx)) }
 
-// conclude reports the result of the ending statements. After a failure it cleans up, so that the
-// next transaction can start again.
-func (h *handover) conclude(err error) {
+// conclude reports the result of the ending statements, which were sent with the context sent.
+// After a failure it cleans up, so that the next transaction can start again.
+func (h *handover) conclude(sent context.Context, err error) {
 	t := h.ending
 	ctx, cancel := handlertx.CleanUp(t.ctx)
 	defer cancel()
 	if err = t.commitResult(ctx, err); err != nil {
 		t.rollBack(ctx)
 	}
-	h.done <- err
+	h.done <- cmp.Or(err, handlertx.DoubtIfEnded(sent))
 }
 
 // finishInherited ends the connection's previous transaction, if that is still open.
@@ -91,7 +92,7 @@ func (t *tx) sendBatch(
 		both := pgx.Batch{QueuedQueries: slices.Concat(ending, copies(all))}
 		results := t.conn.SendBatch(ctx, &both)
 		err := readResults(results, ending, len(all))
-		if h.conclude(err); err == nil {
+		if h.conclude(ctx, err); err == nil {
 			return results
 		}
 	}

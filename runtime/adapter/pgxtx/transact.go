@@ -1,6 +1,7 @@
 package pgxtx
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -70,7 +71,7 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 		return nil
 	})
 	if err := t.flush(ctx); err != handlertx.ErrEnded {
-		return err
+		return cmp.Or(err, handlertx.DoubtIfEnded(ctx))
 	}
 	return errTransactEnded
 }

@@ -1,6 +1,7 @@
 package pgxtx
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -184,7 +185,7 @@ func (t *tx) Commit(ctx context.Context) error {
 		return err
 	}
 	t.queueCommit(false)
-	return t.commitResult(ctx, t.flush(ctx))
+	return cmp.Or(t.commitResult(ctx, t.flush(ctx)), handlertx.DoubtIfEnded(ctx))
 }
 
 // queueCommit queues COMMIT and the session's reset. If another transaction follows in the same

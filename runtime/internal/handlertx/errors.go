@@ -71,6 +71,11 @@ func CommitError(err error) error {
 	return err
 }
 
+// DoubtIfEnded returns an error if the context of a successful COMMIT has ended. Some drivers then
+// cancel the statement, and PostgreSQL reports success without waiting for its synchronous standby.
+// The outcome is as uncertain as after a lost connection.
+func DoubtIfEnded(ctx context.Context) error { return CommitError(ctx.Err()) }
+
 // ErrOutboxDenied reports that a store has found out, without trying, that it may not read events.
 var ErrOutboxDenied = errors.New("permission denied for table outbox")
 

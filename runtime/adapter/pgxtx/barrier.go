@@ -1,0 +1,41 @@
+package pgxtx
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
+	"github.com/outboxgen/outboxgen/runtime/internal/replication/pgxwait"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// SetBarrier makes the runtime wait for a synchronous standby before it acts on rows that it has
+// read from a store. Call it before the store is used.
+func SetBarrier(bell *storage.Doorbell, pool *pgxpool.Pool) {
+	if pool != nil { // a store for unit tests has no database
+		(*wake.Bell)(bell).SetBarrier(replication.NewBarrier(barrierDriver{pool}))
+	}
+}
+
+// barrierDriver implements replication.Driver.
+type barrierDriver struct{ pool *pgxpool.Pool }
+
+func (d barrierDriver) Query(ctx context.Context, setup []string, query string) (string, error) {
+	conn, err := d.pool.Acquire(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Release()
+	return pgxwait.Query(ctx, conn.Conn().PgConn(), setup, query)
+}
+
+func (barrierDriver) ExecIn(ctx context.Context, tx any, statement string) error {
+	if h, ok := tx.(*handle); ok && h.t.guarded {
+		return nil
+	}
+	_, err := tx.(pgx.Tx).Exec(ctx, statement)
+	return err
+}

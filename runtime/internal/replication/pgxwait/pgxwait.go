@@ -1,0 +1,64 @@
+// Package pgxwait sends the statements of a replication.Barrier on a connection of pgx.
+//
+// PostgreSQL reports a cancelled wait for the standby only by a warning, and pgx gives warnings
+// only to a handler that the pool's owner configures. This package therefore reads the server's
+// messages itself.
+package pgxwait
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+var errCancelled = errors.New("the server has cancelled the wait")
+
+// Query implements replication.Driver.Query. The statements of one message share a transaction.
+func Query(ctx context.Context, conn *pgconn.PgConn, setup []string, query string) (string, error) {
+	statements := append(slices.Clip(setup), query)
+	conn.Frontend().Send(&pgproto3.Query{String: strings.Join(statements, ";\n")})
+	if err := conn.Frontend().Flush(); err != nil {
+		abandon(ctx, conn)
+		return "", err
+	}
+
+	var value string
+	var failure error
+	for {
+		message, err := conn.ReceiveMessage(ctx)
+		if err != nil {
+			abandon(ctx, conn)
+			return "", err
+		}
+		switch m := message.(type) {
+		case *pgproto3.DataRow:
+			value = string(m.Values[0])
+		case *pgproto3.ErrorResponse:
+			failure = pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.NoticeResponse:
+			// The warning has no code of its own, and its text may be translated.
+			if m.Routine == "SyncRepWaitForLSN" {
+				failure = errCancelled
+			}
+		case *pgproto3.ReadyForQuery:
+			return value, failure
+		}
+	}
+}
+
+// abandon closes a connection whose answer is outstanding. It first cancels the statement, because
+// a session that waits for the standby does not notice that its client has gone.
+func abandon(ctx context.Context, conn *pgconn.PgConn) {
+	if conn.IsClosed() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = conn.CancelRequest(ctx) // a server that does not answer has no session to end
+	_ = conn.Close(ctx)
+}
