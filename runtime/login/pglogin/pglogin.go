@@ -19,6 +19,8 @@ import (
 // connections to two databases. Errors do not quote the URL.
 //
 // When the file names a new user who can log in, the pool replaces its existing connections.
+//
+// If the URL has several hosts and no connect_timeout, each host gets three seconds.
 type Config struct {
 	// Variable names the environment variable that holds the URL. With the suffix _FILE, the
 	// variable names a file that holds the URL.
@@ -99,5 +101,6 @@ func (c Config) parse() (*pgxpool.Config, error) {
 		return nil, fmt.Errorf("%s is invalid; check its form, options and certificate files",
 			c.Variable)
 	}
+	limitEachHost(config.ConnConfig)
 	return config, nil
 }

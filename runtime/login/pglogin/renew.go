@@ -21,6 +21,7 @@ import (
 // BeforeConnect or ShouldPing hook, which then runs last. Without Variable, it reads only the files
 // that the pool's URL names.
 func (c Config) Configure(pool *pgxpool.Config) {
+	limitEachHost(pool.ConnConfig)
 	r, next := c.renew(pool), pool.ShouldPing
 	if c.Variable == "" {
 		return

@@ -81,15 +81,15 @@ func configOf(
 	if !strings.Contains(db.URL, "pool_max_conns") {
 		c.MaxConns = int32(s.PoolSize())
 	}
-	if c.ConnConfig.ConnectTimeout == 0 {
-		c.ConnConfig.ConnectTimeout = 10 * time.Second
-	}
 	c.MaxConnIdleTime, c.HealthCheckPeriod = connbudget.IdleTime, connbudget.IdleTime/2
 	for _, change := range configure {
 		change(c)
 	}
-	c.MinConns, c.MinIdleConns = 0, 0 // the budget must be able to close any connection
-	pglogin.Config{}.Configure(c)     // certificates can change while the URL stays the same
+	c.MinConns, c.MinIdleConns = 0, 0     // the budget must be able to close any connection
+	pglogin.Config{}.Configure(c)         // certificates can change while the URL stays the same
+	if c.ConnConfig.ConnectTimeout == 0 { // Configure has set a shorter one for several hosts
+		c.ConnConfig.ConnectTimeout = 10 * time.Second
+	}
 	s.Server = fmt.Sprint(c.ConnConfig.Host, ":", c.ConnConfig.Port)
 	s.Role, s.Database = c.ConnConfig.User, c.ConnConfig.Database
 	server := server{c.ConnConfig.Copy(), c.BeforeConnect}
