@@ -23,6 +23,7 @@ var (
 	url   = flag.String("database", "", "the `URL` of an empty database")
 	batch = flag.Int("batch", 1, "the consumer's batch size")
 	count = flag.Int("events", 3_000, "the number of events")
+	drain = flag.Bool("drain", false, "measure only the relay, as it drains a backlog")
 )
 
 const producers, connections, keys = 8, 32, 500
@@ -45,6 +46,9 @@ func run(ctx context.Context) error {
 		return err
 	}
 	db, path := &lab.Database{Pool: pool, URL: *url}, &rival.Pipeline{Batch: *batch}
+	if *drain {
+		return drainBacklog(ctx, db)
+	}
 	if err := path.Prepare(ctx, db); err != nil {
 		return err
 	}
@@ -72,4 +76,24 @@ func run(ctx context.Context) error {
 		stop()
 	}
 	return path.Follow(ctx, db, func() { go produce() }, func(uuid.UUID) { unhandled.Done() })
+}
+
+// drainBacklog fills the outbox, and prints the rate at which a relay empties it.
+func drainBacklog(ctx context.Context, db *lab.Database) error {
+	var relay rival.Relay
+	if err := relay.Prepare(ctx, db); err != nil {
+		return err
+	}
+	if err := relay.Fill(ctx, db, rival.Uniform(*count).Orders()); err != nil {
+		return err
+	}
+	if err := db.Analyse(ctx); err != nil {
+		return err
+	}
+
+	took, err := relay.Drain(ctx, db, *count)
+	if err == nil {
+		fmt.Println(float64(*count) / took.Seconds())
+	}
+	return err
 }

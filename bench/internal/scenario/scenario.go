@@ -22,6 +22,7 @@ type Scenario struct {
 var All = []Scenario{
 	{"path-nats", pathThroughNATS},
 	{"path-released", pathAgainstRelease},
+	{"path-standby", pathWithStandby},
 	{"path-engines", pathOnOtherEngines},
 	{"mysql-released", mysqlAgainstRelease},
 	{"cost", everydayCost},

@@ -5,6 +5,7 @@ package faults_test
 import (
 	"context"
 	"database/sql"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
@@ -25,7 +26,10 @@ type application struct {
 	// steadfast: no transaction may fail, as the settings of docs/operations/databases.md promise
 	// for SQLite.
 	steadfast bool
-	close     func()
+	// timeout, unless it is zero, is the time after which one of a producer's goroutines cancels
+	// its transaction, even during the commit.
+	timeout time.Duration
+	close   func()
 }
 
 // transaction is what the business does with its database, whatever that is.
@@ -90,7 +94,7 @@ func openToday(context.Context, string) (application, error) {
 	}
 	store := today.NewStore(pool)
 	return application{
-		store: store, close: pool.Close,
+		store: store, close: pool.Close, timeout: 1500 * time.Millisecond,
 		witness: today.NewWitness(store, todayTx{store: store}).Configure(batched),
 		transact: func(ctx context.Context, f func(tx transaction) error) error {
 			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {

@@ -177,6 +177,10 @@ func (p *postgres) faults(w *world) []fault {
 		fault{"make the primary read-only", 1,
 			func(random *rand.Rand) string { return p.demote(w, random) }},
 		fault{"promote a standby", 1, func(*rand.Rand) string { return p.promote(w) }})
+	if !p.lags {
+		faults = append(faults, fault{"cut the standby off, and promote it", 1,
+			func(*rand.Rand) string { return p.cutOffAndPromote(w) }})
+	}
 	if p.password != "" {
 		faults = append(faults, fault{"rotate the password", 1,
 			func(random *rand.Rand) string { return p.rotate(w, random) }})
@@ -249,34 +253,47 @@ func (p *postgres) fill(w *world, random *rand.Rand) string {
 // promote has a standby follow, kills the primary, and goes on with the standby.
 func (p *postgres) promote(w *world) string {
 	w.Helper()
+	standby := p.startStandby(w, !p.lags)
+	w.advance(200)
+	if !p.lags {
+		p.replacePrimary(w, standby)
+		return "which has all commits"
+	}
+
+	lost := period{from: p.leaveBehind(w, standby.URLOf(p.db))}
+	w.advance(500)
+	lost.to = p.replacePrimary(w, standby)
+	w.forgotten = append(w.forgotten, lost)
+	return fmt.Sprintf("which lacks up to %v", lost.to.Sub(lost.from).Round(time.Millisecond))
+}
+
+// startStandby restarts the server, and returns when a new standby follows it.
+func (p *postgres) startStandby(w *world, isSynchronous bool) *postgresenv.Server {
+	w.Helper()
 	must(w.T, p.server.Shutdown())
 	p.lead("")
-	standby, err := p.server.StartStandby(w.Context(), !p.lags)
+	standby, err := p.server.StartStandby(w.Context(), isSynchronous)
 	must(w.T, err)
 	w.Cleanup(func() { _ = standby.Stop() })
 	w.eventually("the standby follows", func() bool {
 		return holds(w.Context(), p.url(), fmt.Sprintf(`EXISTS (SELECT FROM pg_stat_replication
-			WHERE state = 'streaming' AND (sync_state = 'async') = %v)`, p.lags))
+			WHERE state = 'streaming' AND (sync_state = 'sync') = %v)`, isSynchronous))
 	})
 	p.lead(p.host(w))
-	w.advance(200)
-	var lost period
-	if p.lags {
-		lost.from = p.leaveBehind(w, standby.URLOf(p.db))
-		w.advance(500)
-	}
+	return standby
+}
+
+// replacePrimary kills the primary and promotes the standby. It returns the time of the kill.
+func (p *postgres) replacePrimary(w *world, standby *postgresenv.Server) (killed time.Time) {
+	w.Helper()
 	must(w.T, p.server.Kill())
 	p.lead("")
-	lost.to = time.Now()
+	killed = time.Now()
 	must(w.T, execAt(w.Context(), standby.URLOf(p.db), `SELECT pg_promote()`))
 	must(w.T, p.server.Stop())
 	p.server = standby
 	p.lead(p.host(w))
-	if !p.lags {
-		return "which has all commits"
-	}
-	w.forgotten = append(w.forgotten, lost)
-	return fmt.Sprintf("which lacks up to %v", lost.to.Sub(lost.from).Round(time.Millisecond))
+	return killed
 }
 
 // leaveBehind ends the replication to a standby, and returns a time up to which the standby has all

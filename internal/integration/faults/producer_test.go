@@ -40,7 +40,7 @@ func produce(ctx context.Context, app application, l ledger) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var working sync.WaitGroup
-	for range 3 {
+	for n := range 3 {
 		working.Go(func() {
 			for ctx.Err() == nil {
 				pause(ctx, rand.N(longest))
@@ -49,7 +49,7 @@ func produce(ctx context.Context, app application, l ledger) error {
 					continue
 				}
 				// A transaction under way goes on when the process is asked to end.
-				var p producer
+				p := producer{isImpatient: n == 0 && app.timeout > 0}
 				err := p.work(context.WithoutCancel(ctx), app, l)
 				if err != nil && (app.steadfast || isMistake(err)) {
 					cancel(err)
@@ -77,11 +77,18 @@ func isMistake(err error) bool {
 type producer struct {
 	tx             transaction
 	things, strays []uuid.UUID
+	isImpatient    bool // it observes application.timeout
 }
 
 // work commits one transaction, or rolls it back, and notes that. It returns an error if the
 // outcome is unknown.
 func (p *producer) work(ctx context.Context, app application, l ledger) error {
+	if p.isImpatient {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, app.timeout)
+		defer cancel()
+	}
+
 	began := time.Now()
 	err := app.transact(ctx, func(tx transaction) error {
 		p.tx, p.things, p.strays = tx, nil, nil
