@@ -103,8 +103,11 @@ func CheckServer(version string) error {
 func MissingIndexes(ctx context.Context, s interface {
 	QuerySchema(ctx context.Context, query string, args ...any) (string, error)
 }, names []string) (all []string, _ error) {
-	const query = `SELECT coalesce((SELECT indisvalid::text FROM pg_catalog.pg_index
-		WHERE indexrelid = to_regclass($1::text)), '')`
+	// The index of a partitioned table is marked invalid while any partition lacks it. That is
+	// intended, because the migration must not keep a relay waiting while it builds those.
+	const query = `SELECT coalesce((SELECT (i.indisvalid OR c.relkind = 'I')::text
+		FROM pg_catalog.pg_index i JOIN pg_catalog.pg_class c ON c.oid = i.indexrelid
+		WHERE i.indexrelid = to_regclass($1::text)), '')`
 	for _, name := range names {
 		switch isValid, err := s.QuerySchema(ctx, query, name); {
 		case err != nil:

@@ -23,8 +23,8 @@ type change struct {
 	keys            *operation.Keys // nil if next reserves none
 	// explain, if set, may say why the change concerns no row.
 	explain func(context.Context) string
-	// unchanged, if set, may print why none of the counted rows was changed.
-	unchanged func(context.Context)
+	// unchanged, if set, may print why fewer rows were changed than counted.
+	unchanged func(ctx context.Context, changed int)
 }
 
 // writing has the flags of commands that change something.
@@ -91,10 +91,11 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 				"command to finish%s", c.command.name, w.action.Events, total, ch.done, err,
 				c.windowAdvice())
 		}
-		if ch.unchanged != nil && totals[i] > 0 && w.action.Events == before && !c.json {
-			ch.unchanged(ctx)
+		changed := w.action.Events - before
+		if ch.unchanged != nil && changed < totals[i] && !c.json {
+			ch.unchanged(ctx, changed)
 		}
-		c.printResult(ch, w.action.Events-before, true)
+		c.printResult(ch, changed, true)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -99,6 +100,7 @@ func (r *replay) warnOfParked(ctx context.Context, events []retained) {
 // retained identifies a published event. It is small because a replay holds one for every event.
 type retained struct {
 	storage.Position
+	place    int64     // in its key: the seq that it had in the outbox
 	at       time.Time // of publication
 	enqueued int64     // when it was enqueued, in microseconds
 	kind     *retainedKind
@@ -133,8 +135,11 @@ func (r *replay) selectAll(ctx context.Context) (events []retained, err error) {
 		if shared[kind] == nil {
 			shared[kind] = &kind
 		}
-		enqueued := relayed.EnqueuedAt(&e.Message).UnixMicro()
-		events = append(events, retained{e.Position, e.At, enqueued, shared[kind], hashKey(e.Key)})
+		events = append(events, retained{
+			Position: e.Position, place: cmp.Or(e.OutboxSeq, e.Seq), at: e.At,
+			enqueued: relayed.EnqueuedAt(&e.Message).UnixMicro(),
+			kind:     shared[kind], key: hashKey(e.Key),
+		})
 	}
 	err = operation.EachEvent(ctx, r.Store, storage.StatePublished, r.filter, visit)
 	if err != nil {

@@ -48,7 +48,11 @@ func runInboxChange(ctx context.Context, c *call) error {
 		return c.otherStates(ctx, operator, f.Messages())
 	}
 	if c.command.name == "inbox park" {
-		ch.unchanged = func(ctx context.Context) { c.explainUnparked(ctx, operator, f.Messages()) }
+		ch.unchanged = func(ctx context.Context, parked int) {
+			if parked == 0 {
+				c.explainUnparked(ctx, operator, f.Messages())
+			}
+		}
 	}
 	return c.carryOut(ctx, f.String(), ch)
 }

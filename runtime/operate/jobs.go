@@ -110,7 +110,25 @@ func (c jobCall) change(ctx context.Context) error {
 			c.command.name)
 	}
 	s.Cancelled, s.Delayed = c.args.selection.widen, c.args.selection.widen
-	return c.carryOut(ctx, s.String(), c.changeOfSelected(ctx, s))
+
+	ch := c.changeOfSelected(ctx, s)
+	if c.command.name == "jobs replay" {
+		ch.explain = func(ctx context.Context) string { return c.explainNoReplay(ctx, s) }
+		ch.unchanged = func(context.Context, int) { fmt.Fprintln(c.Stderr, twinAdvice) }
+	}
+	return c.carryOut(ctx, s.String(), ch)
+}
+
+const twinAdvice = "A unique job is not replayed while it has a twin that is unfinished, or done " +
+	"in the same period. If the twin does the work, remove the dead job with jobs discard."
+
+// explainNoReplay says why a selection has no job to replay, if it has cancelled jobs.
+func (c jobCall) explainNoReplay(ctx context.Context, s operation.Selection) string {
+	s.Cancelled = true
+	if cancelled, _ := c.changeOfSelected(ctx, s).count(ctx); cancelled > 0 {
+		return "The selection has only cancelled jobs. To replay those, add --cancelled."
+	}
+	return "The selection has no dead job."
 }
 
 // changeOf returns a change of rows that have already been selected.

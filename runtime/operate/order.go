@@ -16,8 +16,9 @@ func hashKey(key string) uint64 {
 	return maphash.String(keySeed, key)
 }
 
-// restoreKeyOrder sorts each key's events by seq, within the places that the key occupies. They
-// arrive by time of publication, which is wrong if the database's clock was set back.
+// restoreKeyOrder sorts each key's events as they were in the outbox, within the places that the
+// key occupies. They arrive in the order in which they were settled, which is wrong if a settle
+// failed, or if the database's clock was set back.
 func restoreKeyOrder(events []retained) {
 	places := map[uint64][]int{}
 	for i, e := range events {
@@ -32,7 +33,7 @@ func restoreKeyOrder(events []retained) {
 		if seqRestarted(own) {
 			continue
 		}
-		slices.SortStableFunc(own, func(a, b retained) int { return cmp.Compare(a.Seq, b.Seq) })
+		slices.SortStableFunc(own, func(a, b retained) int { return cmp.Compare(a.place, b.place) })
 		for n, i := range at {
 			events[i] = own[n]
 		}
@@ -44,7 +45,7 @@ func restoreKeyOrder(events []retained) {
 func seqRestarted(events []retained) bool {
 	for i := 1; i < len(events); i++ {
 		a, b := events[i-1], events[i]
-		if b.Seq < a.Seq && a.Event.Version() == 7 && b.Event.Version() == 7 &&
+		if b.place < a.place && a.Event.Version() == 7 && b.Event.Version() == 7 &&
 			bytes.Compare(a.Event[:], b.Event[:]) < 0 {
 			return true
 		}

@@ -137,6 +137,7 @@ type messageJSON struct {
 	Number     int64           `json:"number"`
 	EnqueuedAt time.Time       `json:"enqueued_at,omitzero"`
 	DiedAt     time.Time       `json:"died_at"`
+	NextAt     time.Time       `json:"next_at,omitzero"`
 	Attempts   int32           `json:"attempts"`
 	Replays    int32           `json:"replays"`
 	Blocking   bool            `json:"blocking,omitempty"`  // its key waits for it

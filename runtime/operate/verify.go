@@ -90,10 +90,15 @@ func verifyFlags(c *call) {
 
 func runVerify(ctx context.Context, c *call) error {
 	v := &verification{call: c}
-	if survey.WritesAreLocked(ctx, c.Store, lockTimeout) { // several checks write, and would hang
+	switch { // several checks write, and would hang
+	case survey.CommitsWait(ctx, c.Store):
+		v.report("database", survey.StandbyReason)
+		return errProblems
+	case survey.WritesAreLocked(ctx, c.Store, lockTimeout):
 		v.report("database", survey.LockReason(c.Store))
 		return errProblems
 	}
+
 	isOnlyStore := c.member == nil // otherwise verifyStores has checked the service as a whole
 	if isOnlyStore {
 		v.program()
@@ -140,6 +145,8 @@ func (v *verification) database(ctx context.Context) error {
 	checker.Clock(state.Now)
 	checker.Notifications(ctx, v.args.verify.direct)
 	checker.Connections(ctx)
+	checker.Replication(ctx)
+	checker.Grants(ctx, v.member != nil, state.Problems)
 	v.rights(ctx)
 	if err := checker.Access(ctx); err != nil {
 		return err

@@ -28,8 +28,7 @@
 //   - visible: stalled work appears in status and raises a shipped alert within 15 minutes.
 //   - quiet: a healthy service reports nothing.
 //   - history: at the end of a plan, the history of a key has the key's work, in the key's order,
-//     and gives a reason for any other work that it shows. The order of events is checked only in
-//     plans with one store and no outage.
+//     and gives a reason for any other work that it shows.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.
 //
 // # Plans with stores

@@ -57,8 +57,7 @@ func (w *world) checkHistoryOfEvents(key string) {
 		if at < 0 || e.left || e.corrected || e.isDelayed || e.lane.unsure {
 			continue
 		}
-		// SQLite numbers published events as the relay records them, which a fault can delay.
-		if wasUndisturbed := w.calm.IsZero() && w.Stores == 1; at < last[e.lane] && wasUndisturbed {
+		if at < last[e.lane] {
 			w.fail("history", "history %s shows %v before an earlier event", key, e)
 		}
 		last[e.lane] = at

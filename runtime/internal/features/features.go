@@ -4,6 +4,7 @@ package features
 
 import (
 	"context"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -17,6 +18,8 @@ type Store struct {
 	Indexes     Indexes
 	Notices     Notices
 	NoticeLists NoticeLists
+	Retries     Retries
+	SemiSync    SemiSync
 	Waiting     Waiting
 	WriteLock   WriteLock
 }
@@ -48,6 +51,19 @@ type NoticeLists interface {
 	) (map[storage.ID]inboxstore.ReadAttemptsResult, error)
 }
 
+// Retries reads a hold's first message and the time of its next retry. Both are zero if there is
+// no such hold.
+type Retries interface {
+	ReadRetry(
+		ctx context.Context, consumer string, hold storage.ID,
+	) (head int64, at time.Time, _ error)
+}
+
+// SemiSync reads MySQL's settings and counters of semi-synchronous replication.
+type SemiSync interface {
+	ReadSemiSync(context.Context) (map[string]string, error)
+}
+
 // Waiting reads a consumer's waiting messages and replays.
 type Waiting interface {
 	ReadWaiting(context.Context, inboxstore.ReadWaitingParams) (inboxstore.ReadWaitingResult, error)
@@ -63,6 +79,8 @@ func Of(store any) (s Store) {
 	s.Indexes, _ = store.(Indexes)
 	s.Notices, _ = store.(Notices)
 	s.NoticeLists, _ = store.(NoticeLists)
+	s.Retries, _ = store.(Retries)
+	s.SemiSync, _ = store.(SemiSync)
 	s.Waiting, _ = store.(Waiting)
 	s.WriteLock, _ = store.(WriteLock)
 	return s

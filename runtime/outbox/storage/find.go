@@ -88,6 +88,9 @@ type EventStatus struct {
 	NextAt time.Time
 	// Blocking reports whether the event is a dead letter that blocks its key.
 	Blocking bool
+	// OutboxSeq is the seq that a published event had in the outbox, which gives its place in its
+	// key. Only MySQL and SQLite set it, because there Seq counts the events as they are settled.
+	OutboxSeq int64
 }
 
 // DeadLetter converts the status to a DeadLetter.

@@ -2,7 +2,6 @@ package waiting
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"slices"
 	"strings"
@@ -81,15 +80,8 @@ func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
 
 // holdOf returns the hold behind which m would wait. Its ID and Key are stored formats.
 func (w *Store[Tx]) holdOf(m *outbox.Message) Hold {
-	if m.Key == "" {
-		return Hold{Consumer: w.consumer, ID: m.ID}
-	}
-	key := "\n" + received.StoredKey(m.Key)
-	if w.holds.byTopic.Load() {
-		key = storage.Text(m.Topic) + key
-	}
-	sum := sha256.Sum256([]byte(key))
-	return Hold{Consumer: w.consumer, ID: outbox.ID(sum[:len(outbox.ID{})]), Key: key}
+	id, key := received.HoldOf(m, w.holds.byTopic.Load())
+	return Hold{Consumer: w.consumer, ID: id, Key: key}
 }
 
 // ClaimOf returns the claim for m. Unless m has a Pass, the claim fails while its key is held.

@@ -111,16 +111,16 @@ func (s *search) addEvent(row storage.EventStatus) {
 	}
 }
 
-// place records the earliest position that an event has had in its key. Only on PostgreSQL does a
-// published event keep the seq that it had in the outbox.
+// place records the earliest position that an event has had in its key. Stores that release 0.6 or
+// earlier generated for MySQL and SQLite do not give the seq that a published event had.
 func (s *search) place(e *Entry, row storage.EventStatus) {
 	table := tableOutbox
 	_, isPostgres := s.Store.(pgcatalog.Store)
-	if row.State == storage.StatePublished && !isPostgres {
+	if row.State == storage.StatePublished && !isPostgres && row.OutboxSeq == 0 {
 		table = tableSent
 	}
-	if e.series.table != table || row.Seq < e.seq {
-		e.series, e.seq = series{table, row.Key}, row.Seq
+	if seq := cmp.Or(row.OutboxSeq, row.Seq); e.series.table != table || seq < e.seq {
+		e.series, e.seq = series{table, row.Key}, seq
 	}
 }
 

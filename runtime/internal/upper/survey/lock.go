@@ -81,14 +81,19 @@ func silence(process string) string {
 // explainAbsences corrects the problems which say that a role is not running.
 func (s *Survey) explainAbsences(all []Problem) []Problem {
 	var kept []Problem
-	if s.Lock != "" {
-		kept = []Problem{{Subject: "database", Reason: s.Lock, Command: "status", General: true}}
+	cause, effect := s.Lock, "it cannot progress while the database is locked"
+	if s.CommitsWait {
+		cause, effect = StandbyReason, "it cannot progress while commits wait"
 	}
+	if cause != "" {
+		kept = []Problem{{Subject: "database", Reason: cause, Command: "status", General: true}}
+	}
+
 	for _, p := range all {
 		role, _, _ := strings.Cut(p.Command, " ")
 		switch silent := s.silentProcess(role); {
-		case s.Lock != "" && (p.startsRole() || p.Reason == relayIsWaiting):
-			p.Reason, p.Command = "it cannot progress while the database is locked", "status"
+		case cause != "" && p.isSymptom():
+			p.Reason, p.Command = effect, "status"
 		case silent != "" && role != "consume": // a consumer knows which process ran it
 			p.Reason += silence(silent)
 		}

@@ -21,6 +21,14 @@ type Problem struct {
 	Command string `json:"command"`        // resolves the problem, or shows its details
 	Page    string `json:"-"`              // in the console, if any
 	General bool   `json:"-"`              // it can affect any key
+
+	isStall bool // the reason is a guess at why work has waited for long
+}
+
+// isSymptom reports whether p is inferred from a lack of recent writes. A database that stalls or
+// that is behind causes the same.
+func (p Problem) isSymptom() bool {
+	return p.isStall || p.startsRole() || p.Reason == relayIsWaiting
 }
 
 // In returns the problem with a flag that chooses stores, if its command takes one.
@@ -81,7 +89,7 @@ func (s *Survey) StoreProblems() (all []Problem) {
 		}
 		all = append(all, about("schedule "+t.Job, t.problems())...)
 	}
-	return s.explainAbsences(all)
+	return s.explainLag(s.explainAbsences(all))
 }
 
 func (s *Survey) hasWorker(queue string) bool {
@@ -172,6 +180,7 @@ func (c Consumer) stalls() (all []Problem) {
 		}
 		all = append(all, Problem{
 			Reason: "no progress for " + operation.Age(c.Stalled) + ": " + cause, Command: "verify",
+			isStall: true,
 		})
 	case c.Unstored > waitTimeout:
 		all = append(all, Problem{
@@ -233,6 +242,7 @@ func (q Queue) problems() (all []Problem) {
 		add(wait+", perhaps because of crashes", "jobs list --queue", "&state=ready")
 	case q.Oldest > waitTimeout:
 		add(wait+" for a free worker that knows their type", "jobs list --queue", "&state=ready")
+		all[0].isStall = true
 	}
 	markGeneral(all)
 	all = append(q.crashProblems(), all...)

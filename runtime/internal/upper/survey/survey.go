@@ -51,7 +51,9 @@ type Survey struct {
 	Schedules    []Schedule
 	Processes    []Process // including those that have stopped recently
 	Behind       []pgcatalog.Sequence
-	Lock         string // describes a lock that stops all writes, if there is one
+	Lock         string            // describes a lock that stops all writes, if there is one
+	CommitsWait  bool              // for a synchronous standby
+	Standby      pgcatalog.Standby // is zero unless the store reads from a PostgreSQL standby
 
 	shared bool // the store is one of several
 }
@@ -135,10 +137,20 @@ func (r *Reader) ReadHandlers(ctx context.Context, s *Survey) (err error) {
 	err = errors.Join(err, r.ReadWork(ctx, s, true, true))
 	var unchecked error
 	s.Behind, unchecked = pgcatalog.Behind(ctx, r.store)
-	if !s.OnlyFigures && s.mayBeLocked() && WritesAreLocked(ctx, r.store, lockTimeout) {
-		s.Lock = LockReason(r.store)
+	if !s.OnlyFigures {
+		err = errors.Join(err, r.readStalls(ctx, s))
 	}
 	return errors.Join(err, unchecked)
+}
+
+// readStalls looks for the states of the database that make running processes seem absent.
+func (r *Reader) readStalls(ctx context.Context, s *Survey) (err error) {
+	s.CommitsWait = CommitsWait(ctx, r.store)
+	if !s.CommitsWait && s.mayBeLocked() && WritesAreLocked(ctx, r.store, lockTimeout) {
+		s.Lock = LockReason(r.store)
+	}
+	s.Standby, err = pgcatalog.ReadStandby(ctx, r.store)
+	return err
 }
 
 // ReadWork reads only the consumers, or the queues and schedules, or both.

@@ -165,3 +165,48 @@ func (c Checker) Indexes(ctx context.Context, reported []string) {
 	isReported := func(text string) bool { return slices.Contains(reported, text) }
 	c.Warn("indexes", slices.DeleteFunc(missing, isReported)...)
 }
+
+// Grants warns of the grants that the service's roles need and this command's role lacks, apart
+// from those that the check of the tables has reported. They are not problems, because each role
+// of the service may use a database role of its own.
+func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []string) {
+	var conditions []pgcatalog.Condition
+	if hasSeveralStores {
+		conditions = append(conditions, pgcatalog.WithSeveralStores)
+	}
+	for _, consumer := range features.Of(c.Store).Consumers() {
+		if consumer.Inbox.Config().Retention > 0 {
+			conditions = append(conditions, pgcatalog.WithInboxRetention)
+		}
+	}
+
+	missing, err := pgcatalog.MissingGrants(ctx, c.Store, conditions)
+	if err != nil {
+		missing = []string{err.Error()}
+	}
+	isReported := func(text string) bool { return slices.Contains(reported, text) }
+	c.Warn("rights", slices.DeleteFunc(missing, isReported)...)
+}
+
+// Replication warns if the service can act on a commit that its synchronous standby lacks.
+func (c Checker) Replication(ctx context.Context) {
+	const risk = "a failover can undo a commit whose event was published or acknowledged"
+
+	isRevoked, err := pgcatalog.IsBarrierRevoked(ctx, c.Store)
+	var semiSync map[string]string
+	if store := features.Of(c.Store).SemiSync; store != nil {
+		semiSync, err = store.ReadSemiSync(ctx)
+	}
+
+	switch {
+	case err != nil:
+		c.Warn("replication", err.Error())
+	case isRevoked:
+		c.Warn("replication", "the role may not call pg_logical_emit_message, so "+risk+
+			"; grant EXECUTE on that function")
+	case semiSync["enabled"] == "ON" && semiSync["wait_point"] != "AFTER_SYNC":
+		c.Warn("replication", "the semi-synchronous wait point is "+semiSync["wait_point"]+
+			", so "+risk+"; set rpl_semi_sync_master_wait_point, or "+
+			"rpl_semi_sync_source_wait_point, to AFTER_SYNC")
+	}
+}

@@ -1,0 +1,53 @@
+package pgcatalog
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
+)
+
+// Standby describes how far a standby server has come. It is zero on a primary.
+type Standby struct {
+	// Age is the time since the last transaction that the standby has applied. It also grows while
+	// the primary is idle.
+	Age time.Duration
+	// IsBehind is set if the standby has changes left to apply, or is not receiving any.
+	IsBehind bool
+}
+
+// standbyQuery counts from the server's start if it has applied no transaction since then.
+const standbyQuery = `SELECT (extract(epoch FROM now() - coalesce(pg_last_xact_replay_timestamp(),
+		pg_postmaster_start_time())) * 1e9)::bigint AS age,
+	pg_last_wal_replay_lsn() < pg_last_wal_receive_lsn()
+		OR NOT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver) AS isbehind
+	WHERE pg_is_in_recovery()`
+
+// ReadStandby returns the zero Standby unless store is a Store that reads from a standby.
+func ReadStandby(ctx context.Context, store any) (Standby, error) {
+	s, ok := store.(Store)
+	if !ok {
+		return Standby{}, nil
+	}
+	rows, err := list[Standby](ctx, s, standbyQuery)
+	if len(rows) == 0 {
+		return Standby{}, err
+	}
+	return rows[0], nil
+}
+
+// revokedBarrierQuery has a row if a replication.Barrier needs its write, and cannot make it.
+const revokedBarrierQuery = `SELECT proname FROM pg_catalog.pg_proc
+	WHERE proname = 'pg_logical_emit_message' AND proargtypes[2] = 'text'::regtype
+		AND NOT has_function_privilege(oid, 'EXECUTE') AND ` + replication.IsSynchronous
+
+// IsBarrierRevoked reports whether commits are synchronous, but the session's role may not call the
+// function with which the runtime waits for the standby.
+func IsBarrierRevoked(ctx context.Context, store any) (bool, error) {
+	s, ok := store.(Store)
+	if !ok {
+		return false, nil
+	}
+	rows, err := list[struct{}](ctx, s, revokedBarrierQuery)
+	return len(rows) > 0, err
+}

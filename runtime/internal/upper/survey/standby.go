@@ -1,0 +1,94 @@
+package survey
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// StandbyReason describes what CommitsWait has found.
+const StandbyReason = "commits wait for a synchronous standby that does not answer; running " +
+	"processes continue when replication is restored"
+
+// standbyTimeout is how long a standby may take to confirm a commit. It must miss that time twice,
+// because a pause of this process or of the server can cause a single delay.
+const standbyTimeout = 2 * time.Second
+
+// CommitsWait reports whether the database answers, but its commits wait for a standby.
+func CommitsWait(ctx context.Context, store storage.Operator) bool {
+	if semiSync := features.Of(store).SemiSync; semiSync != nil {
+		return semiSyncWaits(ctx, semiSync)
+	}
+	withBell, ok := store.(interface{ Doorbell() *storage.Doorbell })
+	if !ok {
+		return false
+	}
+	barrier := (*wake.Bell)(withBell.Doorbell()).Barrier()
+	return barrierWaits(ctx, barrier) && barrierWaits(ctx, barrier)
+}
+
+// barrierWaits makes a commit on PostgreSQL. The server's own list of waiting sessions would need
+// a grant, and is empty while no process commits.
+func barrierWaits(ctx context.Context, barrier *replication.Barrier) bool {
+	write, cancel := context.WithTimeout(ctx, standbyTimeout)
+	defer cancel()
+	if !errors.Is(barrier.Wait(write), replication.ErrNotConfirmed) || write.Err() == nil {
+		return false
+	}
+
+	read, cancel := context.WithTimeout(ctx, standbyTimeout)
+	defer cancel()
+	return barrier.Refresh(read) == nil
+}
+
+// semiSyncWaits reports whether MySQL's commits wait, and no replica confirms any for some time.
+func semiSyncWaits(ctx context.Context, store features.SemiSync) bool {
+	read := func() (confirmed string, isWaiting bool) {
+		values, _ := store.ReadSemiSync(ctx) // other reads report an outage
+		hasWaiters := values["wait_sessions"] != "0" || values["clients"] == "0"
+		return values["yes_tx"], values["status"] == "ON" && hasWaiters
+	}
+
+	before, isWaiting := read()
+	if !isWaiting || !waits.Sleep(ctx, standbyTimeout) {
+		return false
+	}
+	after, isWaiting := read()
+	return isWaiting && after == before
+}
+
+// staleStandby is the age of a standby's data from which running processes can look absent.
+const staleStandby = waitTimeout / 2
+
+// explainLag warns that the problems were found in old data. A running service writes every few
+// seconds, but old data alone could also mean that the service has stopped.
+func (s *Survey) explainLag(all []Problem) []Problem {
+	if s.Standby.Age <= staleStandby || !s.Standby.IsBehind && len(all) == 0 {
+		return all
+	}
+
+	lag := Problem{Subject: "database", Command: "status", General: true}
+	age := operation.Age(s.Standby.Age)
+	if !s.Standby.IsBehind {
+		lag.Reason = "this standby has applied no change for " + age + ", so it may be behind " +
+			"the primary; check the other problems there"
+		return append([]Problem{lag}, all...)
+	}
+
+	lag.Reason = "this standby is behind the primary, and its data is " + age + " old; ask " +
+		"the primary whether work is progressing"
+	kept := []Problem{lag}
+	for _, p := range all {
+		if !p.isSymptom() {
+			kept = append(kept, p)
+		}
+	}
+	return kept
+}
