@@ -128,10 +128,12 @@ func (d Dir) takeBack(done []Write) error {
 	return errors.Join(errs...)
 }
 
-// prune removes the directories above a removed file that are empty now.
+// prune removes the directories above a removed file that are empty now. It stops at a symbolic
+// link, which Remove would delete whatever it leads to.
 func prune(dir Dir, name string) {
 	for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {
-		if dir.Remove(parent) != nil {
+		info, err := dir.Lstat(parent)
+		if err != nil || !info.IsDir() || dir.Remove(parent) != nil {
 			break
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/outboxgen/outboxgen/gen/internal/canonical"
@@ -105,7 +107,7 @@ func Compare(dir Dir, plan Plan) (*Changes, error) {
 	}
 	for _, name := range plan.Stale {
 		w, err := compareStale(dir, name)
-		if w != nil {
+		if w != nil && !plan.keeps(dir, name) {
 			c.remove = append(c.remove, *w)
 		}
 		errs = append(errs, err)
@@ -211,6 +213,24 @@ func compareStale(dir Dir, name string) (*Write, error) {
 		return nil, nil
 	}
 	return &Write{Path: name, Old: old, mode: info.Mode().Perm(), removal: true}, nil
+}
+
+// keeps reports whether a path leads to a file of the plan. A file has several paths if there is a
+// symbolic link to its directory, or if the file system ignores case.
+func (p Plan) keeps(dir Dir, name string) bool {
+	leadsThere := func(planned string) bool {
+		// The directories must agree too, because a hard link elsewhere can be removed safely.
+		return strings.EqualFold(path.Base(planned), path.Base(name)) &&
+			isSameFile(dir, planned, name) && isSameFile(dir, path.Dir(planned), path.Dir(name))
+	}
+	return slices.ContainsFunc(p.Files, func(f File) bool { return leadsThere(f.Path) }) ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(p.Sums)), leadsThere)
+}
+
+func isSameFile(dir Dir, a, b string) bool {
+	one, errA := dir.Stat(a)
+	other, errB := dir.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(one, other)
 }
 
 // firstFile returns the part of the path that is not a directory.

@@ -31,7 +31,8 @@ type Plan struct {
 	// Sums contains, by path, the hashes of files that this run could not generate. These files are
 	// compared but not written.
 	Sums map[string]string
-	// Stale lists files that are no longer generated. They are removed if they have a marker.
+	// Stale lists files that are no longer generated. They are removed if they have a marker,
+	// unless the path leads to one of the plan's files.
 	Stale []string
 	// Lock is written last, so that an incomplete run can be detected. It is skipped if its path is
 	// empty.
