@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 const checkHelp = `
@@ -74,11 +75,9 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 		result.Diagnostics.Add(compared.list...)
 		maps.Copy(result.Sources, compared.sources)
 		if compared.catalogue != nil {
-			listed, err := s.listMigrations(ctx, against, compared.catalogue, compared.base)
-			deleted, unread := s.deletedMigrations(listed)
-			failed = errors.Join(failed, err, unread)
-			result.Diagnostics.Add(s.diagnoseMoves(listed.moves(), against)...)
-			result.Diagnostics.Add(s.diagnoseDeleted(deleted, against)...)
+			list, err := s.diagnoseMigrations(ctx, compared, against)
+			failed = errors.Join(failed, err)
+			result.Diagnostics.Add(list...)
 			result.Diagnostics.Add(s.diagnoseLock(compared, against)...)
 		}
 	}
@@ -99,6 +98,37 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 		return exitProblems, nil
 	}
 	return exitOK, nil
+}
+
+// diagnoseMigrations compares the branch's migrations with those of the base. It only warns if it
+// cannot, because the rest of the check does not depend on them.
+func (s *session) diagnoseMigrations(
+	ctx context.Context, compared comparison, against string,
+) (diag.List, error) {
+	var deleted []output.File
+	listed, err := s.listMigrations(ctx, against, compared.catalogue, compared.base)
+	if err == nil {
+		deleted, err = s.deletedMigrations(listed)
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		fmt.Fprintf(s.env.Stderr,
+			"outboxgen: warning: could not compare the migrations with those of %s: %v\n",
+			against, err)
+		return nil, nil
+	}
+
+	list := s.diagnoseMoves(listed.moves(), against)
+	if len(deleted) > 0 && listed.lacksHistory {
+		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: %s has %s, which this branch lacks; to tell "+
+			"a revert from a branch that is behind, a shallow clone needs more history\n",
+			against, escape.Line(s.Display(deleted[0].Path)))
+		return list, nil
+	}
+	list.Add(s.diagnoseDeleted(deleted, listed.branch.Format, against)...)
+	return list, nil
 }
 
 // diagnoseLock returns the warnings about what the lock records and the base's lock does not.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/compat"
@@ -25,9 +26,23 @@ func (s *session) sharedCommit(ctx context.Context, commit string) string {
 	// During a merge, the working tree already has the changes of MERGE_HEAD.
 	out, err := here.Git(ctx, "merge-base", commit, "HEAD", "MERGE_HEAD")
 	if err != nil {
-		out, _ = here.Git(ctx, "merge-base", commit, "HEAD")
+		out, err = here.Git(ctx, "merge-base", commit, "HEAD")
+	}
+	if err != nil && precedesShallowHistory(ctx, here, commit) {
+		return commit
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// precedesShallowHistory reports whether a commit is a parent of one of HEAD's oldest commits in a
+// shallow clone. Git's other commands hide those parents, even after they have been fetched.
+func precedesShallowHistory(ctx context.Context, here remote.Repository, commit string) bool {
+	oldest, _ := here.Git(ctx, "rev-list", "--max-parents=0", "HEAD") // A failure lists none.
+	return slices.ContainsFunc(strings.Fields(string(oldest)), func(id string) bool {
+		text, _ := here.Git(ctx, "cat-file", "commit", id)
+		header, _, _ := strings.Cut(string(text), "\n\n")
+		return strings.Contains(header, "\nparent "+commit+"\n")
+	})
 }
 
 // mergeBaseOf returns the catalogue as it was when the branch left the baseline. If that is

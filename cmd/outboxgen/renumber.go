@@ -99,6 +99,7 @@ func (s *session) changeMigrations(m catalogue.Migrations, change func() error) 
 type listings struct {
 	branch, base migrate.Listing
 	fork         []string // the names in the last commit that the two share, or else in the base
+	lacksHistory bool     // the base is a commit, but the one that the two share is unknown
 	dir          string   // of the branch's migrations
 	baseFiles    fs.FS
 	baseDir      string // differs from dir if the branch has moved the catalogue or the directory
@@ -114,21 +115,23 @@ func (s *session) listMigrations(
 	if dir == "" || locked == nil {
 		return listings{}, err
 	}
-	baseFiles, forkFiles, err := s.history(ctx, against)
+	baseFiles, forkFiles, isCommit, err := s.history(ctx, against)
 	if err != nil {
 		return listings{}, err
 	}
 	l := listings{dir: dir, baseFiles: baseFiles, baseDir: dir}
+	l.lacksHistory = isCommit && forkFiles == nil
 	if base != nil {
 		l.baseFiles, l.base.Known = base.files, base.migrations
 	}
 	if len(l.base.Known) > 0 {
 		l.baseDir = path.Dir(l.base.Known[0].File)
 	}
+
 	names := func(files fs.FS, dir string) (names []string) {
 		entries, failed := fs.ReadDir(files, dir)
-		if !errors.Is(failed, fs.ErrNotExist) {
-			err = errors.Join(err, failed)
+		if err == nil && failed != nil && !errors.Is(failed, fs.ErrNotExist) {
+			err = fmt.Errorf("%s: %w", s.Display(dir), output.Reason(failed))
 		}
 		for _, e := range entries {
 			names = append(names, e.Name())
@@ -140,7 +143,9 @@ func (s *session) listMigrations(
 	if forkFiles != nil {
 		l.fork = names(forkFiles, l.baseDir)
 	}
-	l.branch = migrate.Listing{Names: names(s.FS(), dir), Known: locked.migrations}
+	l.branch = migrate.Listing{
+		Names: names(s.FS(), dir), Known: locked.migrations, Format: c.Migrations.Format,
+	}
 	return l, err
 }
 
@@ -155,21 +160,23 @@ func (l listings) moves() []migrate.Move {
 
 // history returns the catalogue's directory in the baseline, and in the last commit that the
 // baseline shares with HEAD. fork is nil if that commit is unknown, as in a shallow clone.
-func (s *session) history(ctx context.Context, against string) (base, fork fs.FS, err error) {
+func (s *session) history(
+	ctx context.Context, against string,
+) (base, fork fs.FS, isCommit bool, err error) {
 	here := remote.Repository(filepath.Dir(s.path))
 	commit, err := here.Commit(ctx, against)
 	if err != nil {
-		return s.onDisk(filepath.Join(against, s.within)).files, nil, nil
+		return s.onDisk(filepath.Join(against, s.within)).files, nil, false, nil
 	}
 	prefix, err := here.Git(ctx, "rev-parse", "--show-prefix")
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, false, err
 	}
 	dir := strings.TrimSuffix(string(prefix), "\n")
 	if shared := s.sharedCommit(ctx, commit); shared != "" {
 		fork = here.Files(ctx, shared, dir)
 	}
-	return here.Files(ctx, commit, dir), fork, nil
+	return here.Files(ctx, commit, dir), fork, true, nil
 }
 
 // diagnoseMoves reports the migrations that do not follow those of the base. The service's own get

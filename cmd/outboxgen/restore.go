@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -23,8 +24,8 @@ The catalogue does not change, so the reverted feature stays removed.
   outboxgen restore --against origin/main
 
 A database remembers the numbers that it has run, and would skip new migrations that took them. Your
-own migrations are therefore restored too, if their numbers would become free. If the revert is
-already merged, name the commit before it.
+own migrations are therefore restored too, if their numbers would become free, or would leave a gap
+that tern refuses. If the revert is already merged, name the commit before it.
 `
 
 func runRestore(ctx context.Context, args []string, env Env) (int, error) {
@@ -130,16 +131,32 @@ func (s *session) deletedMigrations(l listings) (deleted []output.File, _ error)
 }
 
 // diagnoseDeleted only warns, because the base's migrations may never have been deployed.
-func (s *session) diagnoseDeleted(deleted []output.File, against string) (list diag.List) {
+func (s *session) diagnoseDeleted(deleted []output.File, format, against string) (list diag.List) {
 	for _, f := range deleted {
 		if strings.HasSuffix(f.Path, ".down.sql") {
 			continue
 		}
+		name := path.Base(f.Path)
 		list.Add(diag.New(diag.MigrationDeleted, diag.Pos{File: s.Display(lock.Name)},
-			"%s has the migration %s, which this branch deletes; a database that has run it "+
-				"would skip a new migration with its number", against, path.Base(f.Path)).
+			"%s has the migration %s, which this branch deletes; %s", against, name,
+			harmOfDeleting(name, format)).
 			WithHelp("unless no database has run it, keep it: outboxgen restore --against %s%s",
 				against, fileArgument(s.file)))
 	}
 	return list
+}
+
+// timestamped matches the name of a migration whose number is a date or a time.
+var timestamped = regexp.MustCompile(`^[1-9][0-9]{7}`)
+
+// harmOfDeleting says what goes wrong without a deployed migration.
+func harmOfDeleting(name, format string) string {
+	const skips = "a database that has run it would skip a new migration with its number"
+	switch {
+	case format == "tern":
+		return "tern refuses a gap in the numbers, and " + skips
+	case timestamped.MatchString(name):
+		return "a database that has run it keeps changes that new databases would lack"
+	}
+	return skips
 }

@@ -12,8 +12,9 @@ import (
 // database that ran them will need them. fork is as for Renumber.
 //
 // A generated migration always counts, because it would be generated again under another number.
-// One of the team's counts only if no later file remains, because the next migration would then
-// take its number, and be skipped. A file that was squashed or renumbered does not count.
+// One of the team's counts if no later file remains, because the next migration would then take its
+// number, and be skipped. It also counts if it leaves a gap that the branch's tool refuses. A file
+// that was squashed or renumbered does not count.
 func Deleted(branch, base Listing, fork []string) (deleted []string) {
 	var squashedTo, lastKept int64
 	for _, m := range branch.Known {
@@ -35,11 +36,18 @@ func Deleted(branch, base Listing, fork []string) (deleted []string) {
 		number, _ := numberOf(name)
 		// Another catalogue that shares the directory reports its own migrations.
 		isTeams := !strings.Contains(name, suffix(""))
-		if len(base.stepsIn(name)) > 0 || isTeams && number > lastKept {
+		isNeeded := number > lastKept || branch.needsNumberOf(name)
+		if len(base.stepsIn(name)) > 0 || isTeams && isNeeded {
 			deleted = append(deleted, name)
 		}
 	}
 	return deleted
+}
+
+// needsNumberOf reports whether l lacks a migration's number, although its tool allows no gaps.
+func (l Listing) needsNumberOf(name string) bool {
+	hasNumber := func(other string) bool { return sortKey(other) == sortKey(name) }
+	return tools[l.Format].refusesGaps && !slices.ContainsFunc(inOrder(l.Names), hasNumber)
 }
 
 // keeps reports whether l has one of the base's migrations, under any number.

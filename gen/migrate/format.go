@@ -43,6 +43,8 @@ type tool struct {
 	marks    sql.Statement // around statements that contain semicolons
 	// apart says that each direction has a file of its own, called *.up.sql and *.down.sql.
 	apart bool
+	// refusesGaps says that the tool runs nothing unless the numbers are consecutive.
+	refusesGaps bool
 }
 
 // tools are those that a catalogue can name. A new one is added here and in
@@ -55,7 +57,7 @@ var tools = map[string]tool{
 		Begin: "-- +goose StatementBegin", End: "-- +goose StatementEnd",
 	}},
 	"plain": {},
-	"tern":  {down: "---- create above / drop below ----\n\n"},
+	"tern":  {down: "---- create above / drop below ----\n\n", refusesGaps: true},
 }
 
 // newStep renders one file that applies the given migrations in order.

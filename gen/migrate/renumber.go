@@ -14,6 +14,8 @@ import (
 type Listing struct {
 	Names []string         // of its files
 	Known []lock.Migration // from the revision's lock
+	// Format names the migration tool, as migrations.format does. It may be "".
+	Format string
 }
 
 // Move gives a file of a new migration a higher number.

@@ -6,13 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
-	"path"
 	"slices"
 	"strings"
-	"testing/fstest"
 	"time"
 )
 
@@ -91,69 +88,3 @@ var (
 	ErrNoRepository = errors.New("not a git repository")
 	ErrNoRevision   = errors.New("not a known git revision")
 )
-
-// Files returns the files under dir in a commit. The directory is relative to the repository root;
-// "" means the root. The files can be read until ctx is done.
-func (r Repository) Files(ctx context.Context, commit, dir string) fs.FS {
-	return &tree{
-		git:    func(args ...string) ([]byte, error) { return r.Git(ctx, args...) },
-		commit: commit, dir: dir, known: fstest.MapFS{}, listed: map[string]bool{},
-	}
-}
-
-// tree reads a commit as far as it is asked for.
-type tree struct {
-	git         func(args ...string) ([]byte, error)
-	commit, dir string
-	known       fstest.MapFS // directories, and files without their contents
-	listed      map[string]bool
-}
-
-// Open implements fs.FS. It also opens paths that start with "..", as output paths can.
-func (t *tree) Open(name string) (fs.File, error) {
-	if whole := path.Join(t.dir, name); !fs.ValidPath(name) && fs.ValidPath(whole) && t.dir != "" {
-		top := &tree{git: t.git, commit: t.commit, known: fstest.MapFS{}, listed: map[string]bool{}}
-		return top.Open(whole)
-	}
-	err := t.list(path.Dir(name))
-	entry := t.known[name]
-	switch {
-	case err != nil:
-	case name == "." || entry != nil && entry.Mode.IsDir():
-		err = t.list(name)
-	case entry != nil && entry.Data == nil:
-		entry.Data, err = t.git("cat-file", "blob", t.commit+":"+path.Join(t.dir, name))
-	}
-	if err != nil {
-		return nil, &fs.PathError{Op: "open", Path: name, Err: err}
-	}
-	return t.known.Open(name)
-}
-
-// list makes the entries of a directory known.
-func (t *tree) list(dir string) error {
-	if t.listed[dir] {
-		return nil
-	}
-	args := []string{"ls-tree", "-z", "--full-tree", t.commit}
-	if at := path.Join(t.dir, dir); at != "." {
-		args = append(args, at+"/")
-	}
-	out, err := t.git(args...)
-	if err != nil {
-		return err
-	}
-	t.listed[dir] = true
-	for entry := range strings.SplitSeq(string(out), "\x00") {
-		about, name, found := strings.Cut(entry, "\t")
-		if !found {
-			continue
-		}
-		mode := fs.FileMode(0o644)
-		if strings.Contains(about, " tree ") {
-			mode |= fs.ModeDir
-		}
-		t.known[path.Join(dir, path.Base(name))] = &fstest.MapFile{Mode: mode}
-	}
-	return nil
-}
