@@ -14,14 +14,18 @@ import (
 // the tests reach Docker's host at another address, as with a remote daemon or from inside a
 // container, they could not connect to that port, so it keeps Docker's default binding.
 func OnLoopback(ctx context.Context, port string) testcontainers.CustomizeRequestOption {
-	if host := daemonHost(ctx); host != "localhost" && host != "127.0.0.1" {
-		return func(*testcontainers.GenericContainerRequest) error { return nil }
-	}
-	return testcontainers.WithHostConfigModifier(func(config *container.HostConfig) {
+	bind := testcontainers.WithHostConfigModifier(func(config *container.HostConfig) {
 		config.PortBindings = network.PortMap{
 			network.MustParsePort(port): {{HostIP: netip.MustParseAddr("127.0.0.1")}},
 		}
 	})
+	// The daemon is asked only when the option is applied, after Run has found that it answers.
+	return func(request *testcontainers.GenericContainerRequest) error {
+		if host := daemonHost(ctx); host != "localhost" && host != "127.0.0.1" {
+			return nil
+		}
+		return bind(request)
+	}
 }
 
 // daemonHost returns the host at which published ports are reached, or "" if it is unknown.

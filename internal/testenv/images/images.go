@@ -1,9 +1,10 @@
-// Package images pulls container images for testcontainers, and fails quickly without Docker.
+// Package images runs containers with testcontainers, and fails quickly without Docker.
 package images
 
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -14,50 +15,45 @@ import (
 
 const (
 	probeTimeout = 5 * time.Second
-	pullTimeout  = 3 * time.Minute
+	// runTimeout includes the pulls, which the library would retry for a quarter of an hour.
+	runTimeout = 6 * time.Minute
 )
 
 // hush stops the library from logging its steps to standard error; its errors say what went wrong.
 var hush = sync.OnceFunc(func() { tclog.SetDefault(tclog.NewNoopLogger()) })
 
-// Prepare checks that a daemon answers and has the images, or can pull them.
-func Prepare(ctx context.Context, image string) error {
+// Run starts a container. The library pulls a missing image, so the user's mirror and login apply.
+// As with testcontainers.Run, a container that comes with an error must still be terminated.
+func Run(
+	ctx context.Context, image string, options ...testcontainers.ContainerCustomizer,
+) (*testcontainers.DockerContainer, error) {
 	hush()
-	probe, cancel := context.WithTimeout(ctx, probeTimeout)
+	if err := ping(ctx); err != nil {
+		return nil, fmt.Errorf("no Docker daemon answers: %w", err)
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	docker, err := testcontainers.NewDockerClientWithOpts(probe)
+	ctr, err := testcontainers.Run(ctx, image, options...)
+	if err != nil && strings.Contains(err.Error(), "reaper:") { // The library has no typed error.
+		err = fmt.Errorf("%w (set TESTCONTAINERS_RYUK_DISABLED=true to do without the container "+
+			"that cleans up)", err)
+	}
 	if err != nil {
-		return fmt.Errorf("no Docker daemon answers: %w", err)
+		return ctr, fmt.Errorf("run the image %s: %w", image, err)
 	}
-	defer docker.Close()
-	if err := ensureImage(ctx, docker, image); err != nil {
-		return err
-	}
-	if testcontainers.ReadConfig().RyukDisabled {
-		return nil
-	}
-	//lint:ignore SA1019 what replaces it is internal to the library
-	reaper := testcontainers.ReaperDefaultImage
-	if err := ensureImage(ctx, docker, reaper); err != nil {
-		return fmt.Errorf("the image that cleans up after containers is missing (set "+
-			"TESTCONTAINERS_RYUK_DISABLED=true to do without): %w", err)
-	}
-	return nil
+	return ctr, nil
 }
 
-// ensureImage pulls a missing image, once: the library would retry for a quarter of an hour.
-func ensureImage(ctx context.Context, docker *testcontainers.DockerClient, image string) error {
-	if _, err := docker.ImageInspect(ctx, image); err == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, pullTimeout)
+func ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	pull, err := docker.ImagePull(ctx, image, client.ImagePullOptions{})
-	if err == nil {
-		err = pull.Wait(ctx)
-	}
+	docker, err := testcontainers.NewDockerClientWithOpts(ctx)
 	if err != nil {
-		return fmt.Errorf("image %s is not here and cannot be pulled: %w", image, err)
+		return err
 	}
-	return nil
+	defer docker.Close()
+
+	_, err = docker.Ping(ctx, client.PingOptions{})
+	return err
 }

@@ -17,11 +17,8 @@ var imageOf = map[Flavour]string{MariaDB: "mariadb:10.11", MySQL: "mysql:8.4"}
 func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 	const exposed = "3306/tcp"
 	image := imageOf[cfg.Flavour]
-	if err := images.Prepare(ctx, image); err != nil {
-		return nil, err
-	}
 	s := &Server{Flavour: cfg.Flavour, admin: newAdmin("root")}
-	ctr, err := testcontainers.Run(ctx, image,
+	ctr, err := images.Run(ctx, image,
 		testcontainers.WithEnv(map[string]string{"MYSQL_ROOT_PASSWORD": s.admin.Passwd}),
 		testcontainers.WithExposedPorts(exposed), images.OnLoopback(ctx, exposed),
 		testcontainers.WithCmd(cfg.flags()...))
@@ -35,7 +32,7 @@ func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 		err = await(running, nil, func(ctx context.Context) error {
 			if state, err := ctr.State(ctx); err == nil && !state.Running {
 				exited()
-				return fmt.Errorf("the container exited:\n%s", images.Log(ctr))
+				return fmt.Errorf("the container of %s exited:\n%s", image, images.Log(ctr))
 			}
 			host, hostErr := ctr.Host(ctx)
 			port, err := ctr.MappedPort(ctx, exposed)
@@ -53,7 +50,7 @@ func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 		})
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("mysqlenv: run %s: %w", image, err), s.release())
+		return nil, errors.Join(fmt.Errorf("mysqlenv: %w", err), s.release())
 	}
 	return s, nil
 }

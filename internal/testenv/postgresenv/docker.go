@@ -39,20 +39,18 @@ func imageFor(name, version string) string {
 // startDocker runs a container of the image. It fails within seconds if no daemon answers.
 func startDocker(ctx context.Context, cfg Config, name, version string) (*Server, error) {
 	image := imageFor(name, version)
-	if err := images.Prepare(ctx, image); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, startTimeout)
-	defer cancel()
 	password := rand.Text()
-	ctr, err := testcontainers.Run(ctx, image,
+	ctr, err := images.Run(ctx, image,
 		testcontainers.WithEnv(map[string]string{"POSTGRES_PASSWORD": password}),
 		testcontainers.WithExposedPorts(postgresPort), images.OnLoopback(ctx, postgresPort),
 		testcontainers.WithCmd(append([]string{"postgres"}, commonSettings(cfg)...)...),
 	)
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("run %s: %w", image, err), terminate(ctr))
+		return nil, errors.Join(err, terminate(ctr))
 	}
+
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
 	server, err := awaitContainer(ctx, ctr, image, url.UserPassword(superuser, password))
 	if err != nil {
 		return nil, errors.Join(err, terminate(ctr))

@@ -3,7 +3,6 @@ package apachekafka
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/netip"
 	"strings"
 
@@ -19,9 +18,6 @@ const image = "apache/kafka:4.2.1" // the version in scripts/kafka.pom.xml
 // startContainer starts one broker. It uses the same port inside and outside the container, since
 // both clients and the broker itself connect to the advertised address.
 func (c *Cluster) startContainer(ctx context.Context) error {
-	if err := images.Prepare(ctx, image); err != nil {
-		return err
-	}
 	addresses, err := freeAddresses(1)
 	if err != nil {
 		return err
@@ -32,7 +28,7 @@ func (c *Cluster) startContainer(ctx context.Context) error {
 		env["KAFKA_"+strings.ToUpper(strings.ReplaceAll(name, ".", "_"))] = value
 	}
 	env["KAFKA_LISTENERS"] = "PLAINTEXT://:" + port + ",CONTROLLER://127.0.0.1:9093"
-	ctr, err := testcontainers.Run(ctx, image,
+	ctr, err := images.Run(ctx, image,
 		testcontainers.WithEnv(env),
 		testcontainers.WithExposedPorts(port+"/tcp"),
 		testcontainers.WithHostConfigModifier(func(config *container.HostConfig) {
@@ -44,7 +40,7 @@ func (c *Cluster) startContainer(ctx context.Context) error {
 		return testcontainers.TerminateContainer(ctr, testcontainers.StopTimeout(0))
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("run %s: %w", image, err), remove())
+		return errors.Join(err, remove())
 	}
 	c.addresses, c.release = addresses, remove
 	return nil
