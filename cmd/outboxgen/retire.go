@@ -59,7 +59,10 @@ func runRetire(ctx context.Context, args []string, env Env) (int, error) {
 		return exitProblems, s.report(list, text.Files)
 	}
 	r := retirement{event: args[0], obstacles: s.otherConsumers(lock.Normalise(parsed), args[0])}
-	r.servicesKnown = s.services != nil
+	if s.services != nil {
+		r.servicesKnown = true
+		r.unknownSubscriptions = s.services.UnknownSubscriptions(lock.Normalise(parsed))
+	}
 	if *storedFile != "" {
 		stored, err := readStored(env, *storedFile)
 		if err != nil {
@@ -79,6 +82,9 @@ type retirement struct {
 	storedKnown bool // what the database has is among them
 	// servicesKnown reports that the consumers in the listed catalogues are among them.
 	servicesKnown bool
+	// unknownSubscriptions describes those that match no known topic. They are not obstacles,
+	// because a listed service may well read another system's topic.
+	unknownSubscriptions []string
 }
 
 // readStored reads lines of JSON, of which some are about other things. The last check of verify is
@@ -189,13 +195,25 @@ func (r retirement) print(env Env, file string, m lock.Model) (int, error) {
 	if r.servicesKnown {
 		file += " or the listed catalogues"
 	}
-	if len(obstacles) == 0 {
-		fmt.Fprintf(env.Stdout, "Nothing in %s prevents removing %s.\n", file, event)
-	} else {
+
+	switch {
+	case len(obstacles) > 0:
 		fmt.Fprintf(env.Stdout, "Obstacles to removing %s:\n", event)
+	case len(r.unknownSubscriptions) > 0:
+		fmt.Fprintf(env.Stdout, "No obstacle to removing %s was found in %s.\n", event, file)
+	default:
+		fmt.Fprintf(env.Stdout, "Nothing in %s prevents removing %s.\n", file, event)
 	}
 	for _, o := range obstacles {
 		fmt.Fprintf(env.Stdout, "- %s: %s\n", o.Text, o.Help)
+	}
+
+	if len(r.unknownSubscriptions) > 0 {
+		fmt.Fprintln(env.Stdout,
+			"This answer is incomplete, because these subscriptions match no known topic:")
+	}
+	for _, text := range r.unknownSubscriptions {
+		fmt.Fprintf(env.Stdout, "- %s: ask its team whether the event arrives there\n", text)
 	}
 	fmt.Fprintln(env.Stdout, compat.Unknown(m, event, r.storedKnown))
 	if len(obstacles) > 0 {

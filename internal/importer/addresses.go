@@ -3,24 +3,62 @@ package importer
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-// address returns the Topic and Pattern of a channel's receptions.
-func (c *converter) address(address string, channel *node) Reception {
+// topicBindings lists the members of a channel's bindings that name its topic, by protocol.
+var topicBindings = [][]string{
+	{"amqp", "exchange", "name"}, {"googlepubsub", "topic"}, {"nats", "subject"},
+	{"redis", "channel"}, {"sns", "name"},
+}
+
+// address returns the Topic and Pattern of a channel's receptions. Generators write the broker's
+// names in several places, so every place counts: a consumer that is missed could lose its events.
+func (c *converter) address(address string, channel, root *node) Reception {
 	bindings := c.dereference(channel.get("bindings"))
-	address = cmp.Or(bindings.get("kafka").str("topic"), address)
-	expression := c.topicExpression(address, channel)
-	isLiteral := expression == regexp.QuoteMeta(address)
-	// On RabbitMQ, the wildcards are in the routing key, and the exchange is the topic.
-	if exchange := bindings.get("amqp").get("exchange").str("name"); exchange != "" {
-		expression += "|" + regexp.QuoteMeta(exchange)
+	address = cmp.Or(c.dereference(bindings.get("kafka")).str("topic"), address)
+
+	names := []string{address, topicIn(address)}
+	for _, path := range topicBindings {
+		member := bindings
+		for _, key := range path[:len(path)-1] {
+			member = c.dereference(member.get(key))
+		}
+		names = append(names, topicIn(member.str(path[len(path)-1])))
 	}
-	pattern, err := regexp.Compile("^(?:" + expression + ")$")
-	if err != nil || isLiteral {
-		return Reception{Topic: c.topic(channel, address, channel)}
+	// In AsyncAPI 3, FastStream names the exchange only in the key QUEUE:EXCHANGE:HANDLER.
+	if parts := strings.Split(channel.key, ":"); len(parts) == 3 && bindings.get("amqp") != nil {
+		names = append(names, parts[1])
+	}
+
+	pattern := new(Pattern)
+	pattern.add(regexp.QuoteMeta(validTopic(address)), nil) // as import names the topic
+	isKafka := bindings.get("kafka") != nil || c.hasKafkaServer(root)
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		expression := c.topicExpression(name, channel)
+		pattern.add(expression, nil)
+		if nameOf := brokerNaming(name); nameOf != nil {
+			pattern.add(expression, nameOf)
+		}
+
+		isKafkaPattern := isKafka && strings.ContainsAny(name, "*+?$")
+		if isKafkaPattern || onlyAsExpression.MatchString(name) {
+			pattern.add(name, nil)
+		}
 	}
 	return Reception{Topic: address, Pattern: pattern}
+}
+
+// onlyAsExpression finds a ".*" or ".+" that is not a whole word after another, as in shop-.*, and
+// so is unlikely to be a wildcard.
+var onlyAsExpression = regexp.MustCompile(`(^|[_-])\.[*+]|\.[*+][^./]`)
+
+func (c *converter) hasKafkaServer(root *node) bool {
+	return slices.ContainsFunc(root.get("servers").all(), func(server *node) bool {
+		return strings.HasPrefix(c.dereference(server).str("protocol"), "kafka")
+	})
 }
 
 // addressPart matches a parameter, a wildcard with any separator that it can absorb, or a
@@ -31,10 +69,7 @@ var addressPart = regexp.MustCompile(`(?s)\$?\{[^{}]*\}|[./]#|^#[./]|.`)
 // document need not name its broker, so this accepts the wildcards of NATS, AMQP and MQTT, the
 // regular expressions of Kafka, and AsyncAPI's parameters.
 func (c *converter) topicExpression(address string, channel *node) string {
-	switch {
-	case strings.HasPrefix(address, "^"): // librdkafka's patterns can match a prefix
-		return "(?:" + address + ").*"
-	case strings.ContainsAny(address, `\[(|`):
+	if strings.HasPrefix(address, "^") || strings.ContainsAny(address, `\[(|`) {
 		return address
 	}
 	var expression string

@@ -73,13 +73,18 @@ var notInTopic = regexp.MustCompile(`[^A-Za-z0-9_/.-]+`)
 
 func (c *converter) topic(at *node, address string, channel *node) string {
 	address = cmp.Or(c.dereference(channel.get("bindings")).get("kafka").str("topic"), address)
-	topic := notInTopic.ReplaceAllString(address[:min(len(address), 255)], "_")
-	topic = strings.Join(strings.FieldsFunc(topic, func(r rune) bool { return r == '.' }), ".")
+	topic := validTopic(address)
 	if topic != address {
 		c.report(diag.SchemaUnchecked, at.pos(),
 			"%q cannot be a topic; replace %q in the catalogue", address, topic)
 	}
 	return topic
+}
+
+// validTopic replaces what a topic's name cannot have.
+func validTopic(address string) string {
+	topic := notInTopic.ReplaceAllString(address[:min(len(address), 255)], "_")
+	return strings.Join(strings.FieldsFunc(topic, func(r rune) bool { return r == '.' }), ".")
 }
 
 var jsonFormats = regexp.MustCompile(`^$|asyncapi|openapi|/schema\+`)

@@ -6,16 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
 
 // Reception is a kind of message that an application receives.
 type Reception struct {
-	Topic string
-	// Pattern matches the topics of an address with wildcards or parameters. Topic is then that
-	// address as the document has it.
-	Pattern *regexp.Regexp
+	Topic   string   // the channel's address, as the document has it
+	Pattern *Pattern // matches the topics that the channel stands for
 	// Type is the message's wire type if IsExact, and otherwise its name in the document. It is ""
 	// if the document does not say which messages of the topic are received.
 	Type    string
@@ -48,7 +45,8 @@ func Receptions(ctx context.Context, file string) (title string, all []Reception
 				if m.get("oneOf") != nil {
 					messages = m.get("oneOf").children
 				}
-				all = append(all, c.received(root, c.address(entry.key, channel), messages)...)
+				address := c.address(entry.key, channel, root)
+				all = append(all, c.received(root, address, messages)...)
 			}
 		}
 	case "3":
@@ -61,7 +59,7 @@ func Receptions(ctx context.Context, file string) (title string, all []Reception
 			if !channel.is(kindObject) {
 				return "", nil, fmt.Errorf("the operation %q has no channel", entry.key)
 			}
-			address := c.address(cmp.Or(channel.str("address"), channel.key), channel)
+			address := c.address(cmp.Or(channel.str("address"), channel.key), channel, root)
 			messages := cmp.Or(operation.get("messages"), channel.get("messages")).all()
 			all = append(all, c.received(root, address, messages)...)
 		}

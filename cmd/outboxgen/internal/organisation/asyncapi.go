@@ -3,6 +3,7 @@ package organisation
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -50,12 +51,10 @@ func readAsyncAPI(
 		return nil, err
 	}
 	consumer := &catalogue.Consumer{Name: escape.Line(entry.Name), Pos: entry.Pos}
-	patterns := map[string]*regexp.Regexp{}
+	patterns := map[*catalogue.Event]*importer.Pattern{}
 	for _, r := range receptions {
 		e := &catalogue.Event{Name: r.Type, Topic: escape.Line(r.Topic), External: true}
-		if r.Pattern != nil {
-			patterns[e.Topic] = r.Pattern
-		}
+		patterns[e] = r.Pattern
 		if r.IsExact {
 			e.WireType = r.Type
 		}
@@ -71,12 +70,12 @@ var separators = strings.NewReplacer(".", "", "_", "", "-", "", " ", "", "@", "v
 
 func normalName(name string) string { return strings.ToLower(separators.Replace(name)) }
 
-// covers reports whether the address of one of the service's subscriptions stands for a topic.
-func (s *service) covers(address, topic string) bool {
-	if pattern := s.patterns[address]; pattern != nil {
+// covers reports whether the service would receive one of its events on a topic.
+func (s *service) covers(e *catalogue.Event, topic string) bool {
+	if pattern := s.patterns[e]; pattern != nil {
 		return pattern.MatchString(topic)
 	}
-	return address == topic
+	return e.Topic == topic
 }
 
 // isNamed reports whether a document can refer to an event by the name of a subscription's message.
@@ -103,7 +102,7 @@ func (x *index) addApplications(applications []*service) {
 		for _, e := range a.Consumers[0].Handles {
 			s := subscription{declaration{e, a}, a.Consumers[0]}
 			isPublished := slices.ContainsFunc(x.published, func(d declaration) bool {
-				return a.covers(e.Topic, d.Topic) &&
+				return a.covers(e, d.Topic) &&
 					(e.Name == "" || s.isNamed(d.TypeName(), d.service.model.Events[d.TypeName()]))
 			})
 			if !isPublished {
@@ -118,25 +117,65 @@ func (x *index) addApplications(applications []*service) {
 // describedSubscribers returns the subscriptions of AsyncAPI documents to an event.
 func (x *index) describedSubscribers(name string, e lock.Event) (all []subscription) {
 	for _, d := range x.described {
-		if d.service.covers(d.Topic, e.Topic) && (d.isAnyEvent || d.isNamed(name, e)) {
+		if d.service.covers(d.Event, e.Topic) && (d.isAnyEvent || d.isNamed(name, e)) {
 			all = append(all, d.subscription)
 		}
 	}
 	return all
 }
 
+// readsKnownTopic reports whether a subscription's address matches a topic of a listed catalogue.
+func (x *index) readsKnownTopic(s subscription) bool {
+	return slices.ContainsFunc(x.services, func(listed *service) bool {
+		return s.readsTopicOf(listed.model)
+	})
+}
+
+func (s subscription) readsTopicOf(m lock.Model) bool {
+	for _, e := range m.Events {
+		if s.service.covers(s.Event, e.Topic) {
+			return true
+		}
+	}
+	return false
+}
+
+// UnknownSubscriptions describes the subscriptions of AsyncAPI documents that match no topic of m
+// or of a listed catalogue. Any event may reach them, for example through a queue's bindings.
+func (o *Organisation) UnknownSubscriptions(m lock.Model) (all []string) {
+	x := o.index()
+	for _, s := range x.unmatched {
+		text := fmt.Sprintf("%s receives from %s", s.name(), s.Topic)
+		if !s.readsTopicOf(m) && !x.readsKnownTopic(s) && !slices.Contains(all, text) {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
 // applications warns of AsyncAPI documents whose subscriptions may be misunderstood.
-func (k *checker) applications(all []*service, unmatched []subscription) {
+func (k *checker) applications(all []*service, x *index) {
 	for _, a := range all {
 		if c := a.Consumers[0]; len(c.Handles) == 0 {
 			k.advise(diag.New(diag.ServiceEventMissing, c.Pos, "%s receives no messages", c.Name).
 				WithHelp("give it an operation with action: receive, or publish in AsyncAPI 2"), a)
 		}
 	}
-	for _, s := range unmatched {
+
+	for _, s := range x.unmatched {
+		if !x.readsKnownTopic(s) { // It may hide a consumer of any service.
+			d := diag.New(diag.ServiceEventMissing, s.consumer.Pos,
+				"%s receives %q on %s, which matches no listed topic", s.name(),
+				cmp.Or(s.Name, "any message"), s.Topic).
+				WithHelp("use the topic as the channel's address, unless another system publishes it")
+			d.Severity = diag.Warning
+			k.list.Add(d)
+			continue
+		}
+
 		about := []*service{s.service}
 		for topic, d := range k.byTopic {
-			if s.service.covers(s.Topic, topic) {
+			if s.service.covers(s.Event, topic) {
 				about = append(about, d.service)
 			}
 		}

@@ -49,7 +49,7 @@ func (o *Organisation) Check() diag.List {
 		k.subscription(s)
 		k.deprecation(s)
 	}
-	k.applications(o.applications, x.unmatched)
+	k.applications(o.applications, x)
 	k.list.Sort()
 	return k.list
 }

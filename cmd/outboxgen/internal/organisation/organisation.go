@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -17,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/remote"
+	"github.com/outboxgen/outboxgen/internal/importer"
 )
 
 // Fetching mostly waits for the network, so its concurrency does not depend on the processors.
@@ -44,8 +44,8 @@ type service struct {
 	text  *catalogue.Text
 	model lock.Model
 	isOwn bool // the command was run on this catalogue
-	// patterns has the topics of each address with wildcards in an AsyncAPI document.
-	patterns map[string]*regexp.Regexp
+	// patterns has the topics of each message that an AsyncAPI document receives.
+	patterns map[*catalogue.Event]*importer.Pattern
 }
 
 // Load fetches the catalogues of a list. listDir is the path of the list's directory from home,

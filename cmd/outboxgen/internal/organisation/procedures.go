@@ -60,6 +60,6 @@ func (o *Organisation) isPrepared(event string, old, next lock.Model) bool {
 func (s subscription) reads(topic string) bool {
 	return slices.Contains(s.consumer.ExtraTopics, topic) ||
 		slices.ContainsFunc(s.consumer.Received(), func(e *catalogue.Event) bool {
-			return e.Name == s.Name && s.service.covers(e.Topic, topic)
+			return e.Name == s.Name && s.service.covers(e, topic)
 		})
 }
