@@ -12,9 +12,9 @@ import (
 	"text/template"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 // Render is the former name of Catalogue.
@@ -39,7 +39,7 @@ func (g *generator) addDeprecated() error {
 			return len(c.Lifts) == 0 && !slices.ContainsFunc(c.Handles,
 				func(e *catalogue.Event) bool { return e.Import != nil })
 		},
-	}).ParseFS(templates.FS, "legacy/deprecated.go.tmpl")
+	}).ParseFS(embedded.Templates, "legacy/deprecated.go.tmpl")
 	if err != nil {
 		return err
 	}

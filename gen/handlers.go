@@ -15,8 +15,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/beside"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/internal/canonical"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 const handlersFile = "outbox_handlers.gen.go"
@@ -149,7 +149,7 @@ func (v handlersView) orderedAs(source []byte) handlersView {
 func (v handlersView) render() ([]byte, error) {
 	t, err := template.New("handlers.go.tmpl").
 		Funcs(template.FuncMap{"free": v.taken.free, "import": v.importSpec}).
-		ParseFS(templates.FS, "handlers/handlers.go.tmpl")
+		ParseFS(embedded.Templates, "handlers/handlers.go.tmpl")
 	if err != nil {
 		return nil, err
 	}

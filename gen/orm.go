@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"path"
 
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 // addORMs adds the functions that convert between an ORM's transactions and *sql.Tx. They are
@@ -26,7 +26,7 @@ func (g *generator) addORMs() (err error) {
 }
 
 func (g *generator) addORM(orm, dir, pkg string) error {
-	body, err := templates.FS.ReadFile("orm/" + orm + ".go.tmpl")
+	body, err := embedded.Templates.ReadFile("orm/" + orm + ".go.tmpl")
 	if err != nil {
 		return err
 	}

@@ -14,8 +14,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/gomod"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 // Scaffold holds the settings for starter files.
@@ -191,7 +191,7 @@ func (s Scaffold) render(name string) ([]byte, error) { return s.renderWith(name
 
 func (s Scaffold) renderWith(name string, values any) ([]byte, error) {
 	t, err := template.New(name).Option("missingkey=error").
-		Funcs(template.FuncMap{"quote": quote}).ParseFS(templates.FS, "scaffold/*.tmpl")
+		Funcs(template.FuncMap{"quote": quote}).ParseFS(embedded.Templates, "scaffold/*.tmpl")
 	if err != nil {
 		return nil, fmt.Errorf("scaffold: %w", err)
 	}

@@ -15,7 +15,8 @@ var examples string
 
 // Example returns a formatted example diagnostic for a rule, or "" if there is none.
 func Example(rule string) string {
-	_, rest, _ := strings.Cut("\n"+examples, "\n=== "+rule+"\n")
+	all := strings.ReplaceAll(examples, "\r\n", "\n") // as a clone on Windows can have them
+	_, rest, _ := strings.Cut("\n"+all, "\n=== "+rule+"\n")
 	text, _, _ := strings.Cut(rest, "\n=== ")
 	return strings.TrimSuffix(text, "\n")
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/templates"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 )
 
 const reconcilePath = runtimePath + "/reconcile"
@@ -68,7 +68,7 @@ func (g *generator) allNames(name string) (literals []jen.Code) {
 }
 
 func (g *generator) reconcileQuery(r *catalogue.Reconcile) (string, error) {
-	t, err := template.ParseFS(templates.FS, g.dialect.Engine+"/reconcile.sql.tmpl")
+	t, err := template.ParseFS(embedded.Templates, g.dialect.Engine+"/reconcile.sql.tmpl")
 	if err != nil {
 		return "", err
 	}

@@ -17,8 +17,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/internal/debezium"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 // adapterDir holds the adapter, below the generated package.
@@ -47,7 +47,7 @@ func (g *generator) storeFiles() ([]File, error) {
 				name = path.Join(adapterDir, name)
 			}
 			out := bytes.NewBuffer(append(bodies[name], '\n'))
-			if _, err = all.ParseFS(templates.FS, at); err == nil {
+			if _, err = all.ParseFS(embedded.Templates, at); err == nil {
 				err = all.ExecuteTemplate(out, path.Base(at), h)
 			}
 			if err != nil {
@@ -72,11 +72,11 @@ func (g *generator) storeFiles() ([]File, error) {
 // templatesIn lists a folder's Go templates. If the catalogue chooses database/sql instead of the
 // engine's default driver, those in the subfolder databasesql replace their namesakes.
 func (g *generator) templatesIn(dir string) []string {
-	paths, _ := fs.Glob(templates.FS, dir+"/*.go.tmpl") // the patterns are valid
+	paths, _ := fs.Glob(embedded.Templates, dir+"/*.go.tmpl") // the patterns are valid
 	if g.catalogue.Database.Driver == "" {
 		return paths
 	}
-	own, _ := fs.Glob(templates.FS, dir+"/databasesql/*.go.tmpl")
+	own, _ := fs.Glob(embedded.Templates, dir+"/databasesql/*.go.tmpl")
 	return append(slices.DeleteFunc(paths, func(p string) bool {
 		return slices.Contains(own, path.Join(dir, "databasesql", path.Base(p)))
 	}), own...)

@@ -10,7 +10,7 @@ import (
 	"strconv"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/templates"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 )
 
 // Migration is one step in the history of a feature's tables. Once released it never changes; a
@@ -36,7 +36,7 @@ func Migrations(db catalogue.Database) ([]Migration, error) {
 			continue
 		}
 		dir := path.Join(db.Engine, "migrations", string(feature))
-		entries, err := fs.ReadDir(templates.FS, dir)
+		entries, err := fs.ReadDir(embedded.Templates, dir)
 		if err != nil {
 			return nil, fmt.Errorf("sql: %w", err)
 		}

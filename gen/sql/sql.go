@@ -16,7 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/internal/debezium"
-	"github.com/outboxgen/outboxgen/templates"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 )
 
 // The names of the files that sqlc compiles. They are in one directory.
@@ -116,7 +116,7 @@ var queryFiles = []string{
 // renderQueries joins the query templates, which may use each other's definitions.
 func renderQueries(db catalogue.Database, f template.FuncMap) ([]byte, error) {
 	t, err := template.New("").Option("missingkey=error").Funcs(f).
-		ParseFS(templates.FS, db.Engine+"/queries/*.sql.tmpl")
+		ParseFS(embedded.Templates, db.Engine+"/queries/*.sql.tmpl")
 	if err != nil {
 		return nil, fmt.Errorf("sql: %w", err)
 	}
@@ -145,7 +145,7 @@ func render(db catalogue.Database, name string, f template.FuncMap) ([]byte, err
 		return nil, fmt.Errorf("sql: unknown engine %q", db.Engine)
 	}
 	t, err := template.New(path.Base(name)).Option("missingkey=error").Funcs(f).
-		ParseFS(templates.FS, db.Engine+"/"+name)
+		ParseFS(embedded.Templates, db.Engine+"/"+name)
 	if err != nil {
 		return nil, fmt.Errorf("sql: %w", err)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/internal/debezium"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/templates"
 )
 
 // withPlaceholders returns db with the names that the archives use.
@@ -60,9 +60,9 @@ func renamer(db catalogue.Database) func(string) string {
 // lockKeys returns pairs of the advisory lock keys in two databases' queries.
 func lockKeys(from, to catalogue.Database) (pairs []string) {
 	key := dialect.Of(to.Engine).LockKey
-	files, _ := fs.Glob(templates.FS, to.Engine+"/queries/*") // The pattern is valid.
+	files, _ := fs.Glob(embedded.Templates, to.Engine+"/queries/*") // The pattern is valid.
 	for _, file := range files {
-		text, _ := templates.FS.ReadFile(file) // The file is embedded.
+		text, _ := embedded.Templates.ReadFile(file) // The file is embedded.
 		for _, m := range lockKeyCall.FindAllStringSubmatch(string(text), -1) {
 			pairs = append(pairs, key(sql.Channel(from)+"/"+m[1]), key(sql.Channel(to)+"/"+m[1]))
 		}

@@ -19,6 +19,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
@@ -36,7 +37,7 @@ const (
 
 // Files returns the Go files, by name, that sqlc generates from the SQL of a database.
 func Files(db catalogue.Database) (map[string][]byte, error) {
-	data, err := archives.ReadFile("archives/" + db.Engine + ".txt")
+	data, err := embedded.Text{FS: archives}.ReadFile("archives/" + db.Engine + ".txt")
 	if err != nil {
 		return nil, err
 	}
