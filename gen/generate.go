@@ -46,7 +46,7 @@ type Input struct {
 	// ImportPath returns the import path of the package in a directory relative to Dir.
 	ImportPath func(dir string) (string, error)
 	// Package returns the directory of a Go package, for checking custom types, or nil if the
-	// package is not nearby. It may be nil.
+	// package cannot be found. It may be nil.
 	Package func(importPath string) fs.FS
 	// Neighbours returns the other catalogues that may write into an output directory.
 	Neighbours func(dir string) ([]Neighbour, error)

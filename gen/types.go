@@ -34,13 +34,18 @@ func (g *generator) checkCustomTypes() {
 				"%s is in the store's package, which imports the package that needs it", t.Name).
 				WithHelp("move %s to another package", t.Name))
 		}
-		if g.Package == nil {
-			continue
-		}
-		if dir := g.Package(t.Path); dir != nil {
-			g.result.Diagnostics.Add(customtype.Check(t, goSources(dir, "."))...)
-		}
 	}
+
+	if g.Package == nil {
+		return
+	}
+	sources := func(importPath string) [][]byte {
+		if dir := g.Package(importPath); dir != nil {
+			return goSources(dir, ".")
+		}
+		return nil
+	}
+	g.result.Diagnostics.Add(customtype.Check(g.catalogue, sources)...)
 }
 
 // declaredByTeam returns the names that the Go files in dir declare, apart from generated files.

@@ -54,7 +54,7 @@ func runCheck(ctx context.Context, args []string, env Env) (int, error) {
 
 // check compiles the catalogue and says what differs, and then what it could not find out.
 func (s *session) check(ctx context.Context, against string) (int, error) {
-	in, err := s.input(func() (string, error) { return "", nil })
+	in, err := s.input(ctx, func() (string, error) { return "", nil })
 	if err != nil {
 		return exitFailed, err
 	}

@@ -34,6 +34,8 @@ type compile struct {
 	path   string // on the system
 	sqlc   string
 	format *choice
+	// generates says that the command writes generated code, or compares it with the disk.
+	generates bool
 	// collected, if set, receives the diagnostics, so that several catalogues share one document.
 	collected *diag.List
 	// within is the catalogue's directory, relative to the DIR of an argument DIR/...
@@ -51,6 +53,7 @@ type compile struct {
 
 func newCompile(env Env, f flags) *compile {
 	c := newReader(env, f)
+	c.generates = true
 	f.StringVar(&c.sqlc, "sqlc", "",
 		"compile the SQL with the sqlc at this `path`, instead of using the built-in output")
 	return c
@@ -140,7 +143,7 @@ func (s *session) read() (*catalogue.Text, error) {
 
 // input returns what compiling the catalogue depends on. sqlc works in the directory that temp
 // returns.
-func (s *session) input(temp func() (string, error)) (gen.Input, error) {
+func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.Input, error) {
 	data, err := output.ReadFile(s.path)
 	if err != nil {
 		return gen.Input{}, fmt.Errorf("%s: %w", s.file, err)
@@ -153,7 +156,7 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 		ImportPath: func(below string) (string, error) {
 			return packagePath(filepath.Join(filepath.Dir(s.path), below))
 		},
-		Package:    s.nearbyPackage,
+		Package:    func(importPath string) fs.FS { return s.packageFiles(ctx, importPath) },
 		Neighbours: s.neighbourhood().neighbours,
 		OwnSQLC: func(dir string) []migrate.SQLCPackage {
 			return layout.SQLCReading(below(filepath.Dir(s.path), dir))
@@ -177,14 +180,17 @@ func (s *session) input(temp func() (string, error)) (gen.Input, error) {
 	return in, nil
 }
 
-// nearbyPackage returns the directory of a package whose place follows from its import path, such
-// as any package of the catalogue's module. It returns nil for other packages.
-func (s *session) nearbyPackage(importPath string) fs.FS {
+// packageFiles returns the directory of a Go package, or nil. It asks the go command only if the
+// place does not follow from the import path, as it does for a package of the catalogue's module.
+func (s *session) packageFiles(ctx context.Context, importPath string) fs.FS {
 	home := filepath.Dir(s.path)
 	own, _ := packagePath(home)
 	relative, _ := filepath.Rel(own, importPath)
 	dir := filepath.Join(home, relative)
 	if found, _ := packagePath(dir); found != importPath { // also after any error
+		dir = findPackage(ctx, home, importPath)
+	}
+	if dir == "" {
 		return nil
 	}
 	return output.DirFS(dir)

@@ -102,7 +102,7 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 			code, err = exitFailed, errors.Join(err, clean)
 		}
 	}()
-	in, err := s.input(s.Scratch)
+	in, err := s.input(ctx, s.Scratch)
 	if err != nil {
 		return exitFailed, err
 	}

@@ -132,7 +132,7 @@ func writeScaffold(
 			return err
 		}
 		files = append(files, more...)
-		if needs := requirementsOf(home, more); needs.upgrade() != "" {
+		if needs := requirementsOf(ctx, home, more); needs.upgrade() != "" {
 			advice = needs.notes() + "Run: " + needs.upgrade() + "go mod tidy\n"
 		}
 		ignore := filepath.Join(home, ".gitignore")

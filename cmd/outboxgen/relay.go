@@ -57,7 +57,7 @@ func writeRelay(ctx context.Context, env Env, file string, p program) error {
 	for _, f := range files {
 		fmt.Fprintln(env.Stdout, "wrote", f.Path)
 	}
-	needs := requirementsOf(filepath.Dir(at), files)
+	needs := requirementsOf(ctx, filepath.Dir(at), files)
 	fmt.Fprintf(env.Stdout, relaySteps, needs.notes(), needs.upgrade(), dir,
 		instructions(files[0].Data))
 	migrate := "Apply the migrations"

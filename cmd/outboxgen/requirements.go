@@ -2,8 +2,13 @@ package main
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"sync"
+
+	"golang.org/x/mod/semver"
 
 	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen/gomod"
@@ -17,11 +22,13 @@ const (
 	sqliteModule  = "modernc.org/sqlite"
 	sqliteVersion = "v1.46.2" // the first without SQLite's WAL-reset bug
 
-	grpcModule  = "google.golang.org/grpc"
-	grpcOfGoose = "v1.62.1" // what gooseVersion requires
-	grpcOfOTLP  = "v1.81.1" // what the module runtime/observe/otel requires
+	grpcModule   = "google.golang.org/grpc"
+	grpcOfGoose  = "v1.62.1" // what gooseVersion requires
+	grpcOfPubSub = "v1.79.3" // what the module runtime/publish/pubsub requires
+	grpcOfOTLP   = "v1.81.1" // what the module runtime/observe/otel requires
 
-	otlpPackage = rootModule + "/runtime/observe/otel/otlp"
+	pubSubPackage = rootModule + "/runtime/publish/pubsub"
+	otlpPackage   = rootModule + "/runtime/observe/otel/otlp"
 )
 
 // requirements compares what a scaffolded program imports with the versions that its module has.
@@ -30,16 +37,24 @@ const (
 type requirements struct {
 	gomod.File
 	files []output.Write
+	// selected returns the module's build list, or nil if that is unknown.
+	selected func() map[string]string
 }
 
-func requirementsOf(dir string, files []output.Write) requirements {
-	return requirements{File: moduleAround(dir), files: files}
+func requirementsOf(ctx context.Context, dir string, files []output.Write) requirements {
+	selected := sync.OnceValue(func() map[string]string { return buildList(ctx, moduleRoot(dir)) })
+	return requirements{File: moduleAround(dir), files: files, selected: selected}
+}
+
+// moduleRoot returns the directory of the go.mod in or above dir, or else the file system's root.
+func moduleRoot(dir string) string {
+	parents := layout.Parents(dir)
+	return parents[len(parents)-1]
 }
 
 // moduleAround returns the go.mod in or above dir, or the zero File if there is none.
 func moduleAround(dir string) gomod.File {
-	parents := layout.Parents(dir)
-	data, _ := output.ReadFile(below(parents[len(parents)-1], "go.mod"))
+	data, _ := output.ReadFile(below(moduleRoot(dir), "go.mod"))
 	return gomod.Parse(data)
 }
 
@@ -48,28 +63,43 @@ func (r requirements) imports(pkg string) bool {
 		func(f output.Write) bool { return bytes.Contains(f.Data, []byte(`"`+pkg+`"`)) })
 }
 
+// versionOf returns the version of a dependency that the module has, or "" if none is known.
+func (r requirements) versionOf(module string) string {
+	return cmp.Or(r.selected()[module], r.Versions[module])
+}
+
+// needsVersion reports whether the program imports a module that "go mod tidy" would leave older
+// than minimum. pinsNew says whether to choose the version also if the module is new to the team.
+func (r requirements) needsVersion(module, minimum string, pinsNew bool) bool {
+	if !r.imports(module) {
+		return false
+	}
+	if version := r.versionOf(module); version != "" {
+		return semver.Compare(version, minimum) < 0
+	}
+	return pinsNew
+}
+
 // getsGoose reports whether the module must be told which goose to use. A module without goose
 // would get the latest, which is harmless unless that raises the module's gRPC.
 func (r requirements) getsGoose() bool {
-	return r.imports(gooseModule) && (r.RequiresOlder(gooseModule, gooseVersion) ||
-		r.Versions[gooseModule] == "" && r.Versions[grpcModule] != "")
+	return r.needsVersion(gooseModule, gooseVersion, r.Versions[grpcModule] != "")
 }
 
 // getsSQLite is like getsGoose. A module without SQLite would get the old one that goose requires.
 func (r requirements) getsSQLite() bool {
 	hasGoose := r.getsGoose() || r.Versions[gooseModule] != ""
-	return r.imports(sqliteModule) && (r.RequiresOlder(sqliteModule, sqliteVersion) ||
-		r.Versions[sqliteModule] == "" && hasGoose)
+	return r.needsVersion(sqliteModule, sqliteVersion, hasGoose)
 }
 
 // upgrade returns the start of a command line that gets the versions that the program needs, or "".
 func (r requirements) upgrade() string {
 	var modules string
 	if r.getsGoose() {
-		modules += " " + gooseModule + "@" + gooseVersion
+		modules += " " + r.query(gooseModule, gooseVersion)
 	}
 	if r.getsSQLite() {
-		modules += " " + sqliteModule + "@" + sqliteVersion
+		modules += " " + r.query(sqliteModule, sqliteVersion)
 	}
 	if modules == "" {
 		return ""
@@ -77,22 +107,39 @@ func (r requirements) upgrade() string {
 	return "go get" + modules + " && "
 }
 
+// query returns the argument of "go get" that raises a module. An exact version would lower a newer
+// module and all that need it, so query names one only if it knows that the module is not newer.
+func (r requirements) query(module, minimum string) string {
+	if r.selected() == nil && r.Versions[module] == "" {
+		return module + "@upgrade"
+	}
+	return module + "@" + minimum
+}
+
 // notes returns a line for each of the module's dependencies that changes for a reason that the
 // team would not guess.
 func (r requirements) notes() (text string) {
 	if r.getsSQLite() && r.Versions[sqliteModule] != "" {
 		text += fmt.Sprintf("note: the SQLite in %s %s can corrupt a file in WAL mode\n",
-			sqliteModule, r.Versions[sqliteModule])
+			sqliteModule, r.versionOf(sqliteModule))
 	}
-	if r.getsGoose() && r.RequiresOlder(grpcModule, grpcOfGoose) {
-		text += fmt.Sprintf("note: goose raises the module's gRPC from %s to %s; to avoid that, "+
-			"delete migrate.go and its uses, and apply the migrations as you do now\n",
-			r.Versions[grpcModule], grpcOfGoose)
+
+	grpc := r.Versions[grpcModule]
+	raises := func(to string) bool { return grpc != "" && semver.Compare(grpc, to) < 0 }
+	if r.imports(pubSubPackage) && raises(grpcOfPubSub) {
+		text += fmt.Sprintf("note: Pub/Sub raises the module's gRPC from %s to %s or later\n",
+			grpc, grpcOfPubSub)
+		grpc = grpcOfPubSub // The advice below cannot avoid this much.
 	}
-	if r.imports(otlpPackage) && r.RequiresOlder(grpcModule, grpcOfOTLP) {
+	if r.getsGoose() && raises(grpcOfGoose) {
+		text += fmt.Sprintf("note: goose raises the module's gRPC from %s to %s or later; to "+
+			"avoid that, delete migrate.go and its uses, and apply the migrations as you do now\n",
+			grpc, grpcOfGoose)
+	}
+	if r.imports(otlpPackage) && raises(grpcOfOTLP) {
 		text += fmt.Sprintf("note: OTLP raises the module's gRPC from %s to %s or later; to avoid "+
 			"that, delete the program and write it again with --telemetry prometheus or "+
-			"--telemetry none\n", r.Versions[grpcModule], grpcOfOTLP)
+			"--telemetry none\n", grpc, grpcOfOTLP)
 	}
 	return text
 }

@@ -12,6 +12,7 @@ func TestNotedVersionsAreThoseThatOurModulesRequire(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ dir, module, want string }{
 		{"runtime/observe/otel", grpcModule, grpcOfOTLP},
+		{"runtime/publish/pubsub", grpcModule, grpcOfPubSub},
 		{"internal/integration", gooseModule, gooseVersion}, // which compiles the scaffolds
 	} {
 		data, err := os.ReadFile(filepath.Join("../..", test.dir, "go.mod"))

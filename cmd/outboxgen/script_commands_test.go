@@ -136,8 +136,12 @@ func publish(ts *testscript.TestScript, _ bool, args []string) {
 	ts.Check(zip.CreateFromDir(&archive, version, ts.MkAbs(args[0])))
 	dir := filepath.Join(work, ".proxy", version.Path, "@v")
 	ts.Check(os.MkdirAll(dir, 0o755))
+	goMod, err := os.ReadFile(filepath.Join(ts.MkAbs(args[0]), "go.mod"))
+	if err != nil {
+		goMod = []byte("module " + version.Path + "\n")
+	}
 	for extension, content := range map[string]string{
-		".zip": archive.String(), ".mod": "module " + version.Path + "\n",
+		".zip": archive.String(), ".mod": string(goMod),
 		".info": `{"Version": "` + version.Version + `"}`,
 	} {
 		file := filepath.Join(dir, version.Version+extension)
@@ -145,7 +149,4 @@ func publish(ts *testscript.TestScript, _ bool, args []string) {
 	}
 	ts.Setenv("GOPROXY", "file:///"+strings.TrimPrefix(filepath.ToSlash(work), "/")+"/.proxy")
 	ts.Setenv("GOSUMDB", "off")
-	ts.Setenv("HOME", "") // so that the go command writes no telemetry
-	ts.Setenv("GOTOOLCHAIN", "local")
-	ts.Setenv("GOMODCACHE", filepath.Join(work, ".modules"))
 }

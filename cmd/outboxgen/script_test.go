@@ -41,9 +41,19 @@ func runScripts(t *testing.T, dir string, setup func(*testscript.Env) error) {
 func prepare(env *testscript.Env) error {
 	// or each of the many processes ends with a second's sleep
 	env.Setenv("GORACE", "atexit_sleep_ms=0")
+	env.Setenv("GOPROXY", "off") // until a script publishes a module
+	env.Setenv("HOME", "")       // so that the go command writes no telemetry
+	env.Setenv("GOMODCACHE", filepath.Join(env.WorkDir, ".modules"))
+	env.Setenv("GOCACHE", filepath.Join(env.WorkDir, ".cache", "go-build"))
+	env.Setenv("GOTOOLCHAIN", "local")
 	env.Setenv("XDG_CACHE_HOME", filepath.Join(env.WorkDir, ".cache"))
 	env.Setenv("PATH", strings.Join(withoutSQLC(filepath.SplitList(env.Getenv("PATH"))),
 		string(filepath.ListSeparator)))
+	runtime, err := filepath.Abs("../../runtime")
+	if err != nil {
+		return err
+	}
+	env.Setenv("RUNTIME", runtime)
 	// a search upwards ends here
 	if err := os.Mkdir(filepath.Join(env.WorkDir, ".git"), 0o755); err != nil {
 		return err

@@ -69,6 +69,13 @@ func (c *compile) each(
 	if len(files) == 0 {
 		return exitFailed, fmt.Errorf("%s matches no catalogue", args[0])
 	}
+	if c.generates {
+		files = c.skipOlderModules(ctx, files)
+	}
+	if len(files) == 0 {
+		return exitFailed, fmt.Errorf("%s: every catalogue was skipped", args[0])
+	}
+
 	var collected diag.List
 	one, highest := *c, exitOK
 	if c.printsDocument() {

@@ -82,6 +82,7 @@ func (k *checker) goTypes() {
 			t.Go = g
 		}
 		used[g.String()] = meaning
+		g.Meaning = meaning
 	}
 }
 

@@ -94,7 +94,9 @@ type GoType struct {
 	IsText bool
 	IsEnum bool   // it stands for an enum, whose values have the type Scalar
 	Scalar Scalar // the built-in type that it stands for
-	Pos    diag.Pos
+	// Meaning describes the scalar or enum. It is the same for types that accept the same values.
+	Meaning string
+	Pos     diag.Pos
 }
 
 // String returns the qualified name, such as github.com/shopspring/decimal.Decimal.

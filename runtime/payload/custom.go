@@ -4,13 +4,22 @@ import (
 	"cmp"
 	"encoding"
 	"fmt"
+	"log/slog"
 	"reflect"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
 )
 
 // Register makes Marshal and Unmarshal treat T, a custom type under go.types, as the built-in
 // scalar As. If As is a string in JSON, they use T's MarshalText and UnmarshalText methods. A type
 // without these methods must have the underlying type of As or be a string, and is checked by its
 // Validate method if it has one. An int or uint can stand for an integer of either size.
+//
+// T should not be an alias of a built-in scalar other than As, because the two cannot be told
+// apart. Register then logs a warning. If either T or As is string, it changes nothing, so that
+// other fields keep their rules.
 //
 // Register panics if T cannot stand for As. It must be called during initialisation, and returns a
 // value so that generated code can call it in a variable declaration.
@@ -20,33 +29,62 @@ func Register[T, As any]() struct{} {
 	_, reads := any(new(T)).(encoding.TextUnmarshaler)
 	isText := as.Kind() == reflect.String || basicTypes[as.Kind()] != as
 	fits := t.Kind() == as.Kind() && t.ConvertibleTo(as)
+	isString := t == basicTypes[reflect.String] || as == basicTypes[reflect.String]
+
+	var c codec
 	switch {
-	case !isText && fits: // codecOf treats T like a named scalar.
+	case t == as, !isText && fits: // codecOf treats T like a named scalar.
 		return struct{}{}
 	case !isText && (t.Kind() == reflect.Int && reflect.Zero(as).CanInt() ||
 		t.Kind() == reflect.Uint && reflect.Zero(as).CanUint()):
 		scalars[t] = convertingCodec(as)
 		return struct{}{}
 	case isText && writes && reads, isText && !writes && t.Kind() == reflect.String:
-		scalars[t] = textCodec(as)
+		c = textCodec(as)
 	case fits && !writes && reads:
-		scalars[t] = codec{convertingCodec(as).encode, textCodec(as).decode}
+		c = codec{convertingCodec(as).encode, textCodec(as).decode}
 	case fits && !writes:
-		scalars[t] = convertingCodec(as)
+		c = convertingCodec(as)
 	default:
 		panic(fmt.Sprintf("payload: the custom type %s cannot stand for %s: give it both "+
 			"MarshalText and UnmarshalText, or that underlying type and neither method", t, as))
 	}
-	// A catalogue can name a built-in type as its own replacement, which reads all that it writes.
-	parsedTypes[t] = reads && t != as
+
+	if slices.Contains(builtInTypes, t) {
+		warnOfAlias(t)
+		// Any other alias, such as an int64 for a duration, would lose its form in JSON.
+		if isString {
+			return struct{}{}
+		}
+	}
+	scalars[t] = c
+	parsedTypes[t] = reads
 	return struct{}{}
+}
+
+// builtInTypes are the scalars that fields have without go.types, and that an alias can register.
+var builtInTypes = []reflect.Type{
+	reflect.TypeFor[string](), reflect.TypeFor[int64](), reflect.TypeFor[Decimal](),
+	reflect.TypeFor[uuid.UUID](), reflect.TypeFor[time.Time](), reflect.TypeFor[Date](),
+	reflect.TypeFor[time.Duration](),
+}
+
+func warnOfAlias(t reflect.Type) {
+	slog.Warn("payload: a type under go.types is an alias of a built-in scalar, so their fields "+
+		"cannot have different rules; declare it without =", "scalar", t.String())
 }
 
 // RegisterEnum makes Marshal and Unmarshal treat T, a custom type under go.types, as a generated
 // enum with these values. They ignore T's methods. If several packages register T, it has the
-// values of all, and is open if any says so. It must be called as [Register] is.
+// values of all, and is open if any says so. It must be called as [Register] is. For an alias of a
+// built-in scalar, it only logs a warning.
 func RegisterEnum[T ~string | ~int64 | ~int](open bool, values ...T) struct{} {
 	t := reflect.TypeFor[T]()
+	if slices.Contains(builtInTypes, t) {
+		warnOfAlias(t)
+		return struct{}{}
+	}
+
 	e := cmp.Or(customEnums[t], &customEnum{values: map[any]bool{}})
 	e.open = e.open || open
 	for _, v := range values {

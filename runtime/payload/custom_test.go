@@ -89,3 +89,37 @@ func TestUnreadableCustomValueWarnsOnceOrIsRefused(t *testing.T) {
 		t.Errorf("got %v, want an error that names the field", err)
 	}
 }
+
+func TestAnAliasLeavesOtherFieldsTheirRules(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
+
+	Register[uuid.UUID, uuid.UUID]()
+	if logged.Len() > 0 {
+		t.Errorf("got %q, want no warning for a type that stands for itself", &logged)
+	}
+
+	Register[string, uuid.UUID]()
+	Register[uuid.UUID, string]()
+	RegisterEnum(false, "web")
+	RegisterEnum[int64](false, 1)
+	if got := strings.Count(logged.String(), "is an alias"); got != 4 {
+		t.Errorf("got %d warnings, want 4: %s", got, &logged)
+	}
+
+	var v struct {
+		Note     string `json:"note"`
+		Quantity int64  `json:"quantity"`
+	}
+	const want = `{"note":"","quantity":5}`
+	if err := Unmarshal([]byte(want), &v); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Marshal(v); string(got) != want {
+		t.Errorf("got %s and %v, want %s", got, err, want)
+	}
+	if _, err := Marshal(struct{ ID uuid.UUID }{}); err == nil {
+		t.Error("the zero UUID was accepted")
+	}
+}

@@ -1,8 +1,8 @@
 // Package customtype checks a team's Go type against the scalar that it stands for.
 //
-// It reads only the type's own package, because loading the dependencies would be slow and can need
-// the network. It reports nothing if the answer depends on another package. The Go compiler and
-// payload.Register then apply the same rules.
+// It reads only the type's own package and those to which an alias leads, because loading all
+// dependencies would be slow and can need the network. It reports nothing if the answer depends on
+// another package. The Go compiler and payload.Register then apply the same rules.
 package customtype
 
 import (
@@ -11,6 +11,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,9 +35,43 @@ var fitting = map[catalogue.Scalar][]string{
 
 var directive = regexp.MustCompile(`(?m)^//go:generate .*`)
 
-// Check returns a diagnostic if t cannot work. sources are the files of its package.
-func Check(t *catalogue.GoType, sources [][]byte) diag.List {
-	p := parse(sources)
+// Check returns the diagnostics of a catalogue's custom types. sources returns the Go files of a
+// package, or none if it cannot find them.
+func Check(c *catalogue.Catalogue, sources func(importPath string) [][]byte) (list diag.List) {
+	k := &checker{
+		catalogue: c, sources: sources,
+		packages: map[string]declarations{}, firstOf: map[typeName]*catalogue.GoType{},
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Go.Types)) {
+		t := c.Go.Types[name]
+		list.Add(k.checkDeclaration(t)...)
+		list.Add(k.checkAlias(t)...)
+	}
+	return list
+}
+
+type checker struct {
+	catalogue *catalogue.Catalogue
+	sources   func(importPath string) [][]byte
+	packages  map[string]declarations        // those that have been read, by import path
+	firstOf   map[typeName]*catalogue.GoType // the first custom type that leads to each Go type
+}
+
+func (k *checker) load(importPath string) declarations {
+	p, isLoaded := k.packages[importPath]
+	if !isLoaded {
+		p = parse(k.sources(importPath))
+		k.packages[importPath] = p
+	}
+	return p
+}
+
+// checkDeclaration reports a defined type that lacks the underlying type or methods of its scalar.
+func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
+	if builtIn[typeName{t.Path, t.Name}] != "" {
+		return nil
+	}
+	p := k.load(t.Path)
 	spec := p.types[t.Name]
 	if spec == nil || spec.Assign.IsValid() {
 		return nil
@@ -66,13 +101,19 @@ func Check(t *catalogue.GoType, sources [][]byte) diag.List {
 
 // declarations describes a package.
 type declarations struct {
-	types        map[string]*ast.TypeSpec // nil for a type that differs between builds
-	methods      map[string]bool          // such as SKU.MarshalText
-	hasGenerator bool                     // other than outboxgen
+	types        map[string]*declaration // nil for a type that differs between builds
+	methods      map[string]bool         // such as SKU.MarshalText
+	hasGenerator bool                    // other than outboxgen
+}
+
+// declaration is a type with the imports of its file.
+type declaration struct {
+	*ast.TypeSpec
+	imports []*ast.ImportSpec
 }
 
 func parse(sources [][]byte) declarations {
-	p := declarations{types: map[string]*ast.TypeSpec{}, methods: map[string]bool{}}
+	p := declarations{types: map[string]*declaration{}, methods: map[string]bool{}}
 	for _, source := range sources {
 		f, err := parser.ParseFile(token.NewFileSet(), "", source, parser.SkipObjectResolution)
 		if err != nil {
@@ -84,17 +125,24 @@ func parse(sources [][]byte) declarations {
 		for _, line := range directive.FindAllString(string(source), -1) {
 			p.hasGenerator = p.hasGenerator || !strings.Contains(line, "outboxgen")
 		}
-		for n := range ast.Preorder(f) {
-			if spec, ok := n.(*ast.TypeSpec); ok {
-				name := spec.Name.Name
-				if _, twice := p.types[name]; twice {
-					spec = nil
-				}
-				p.types[name] = spec
-			}
-		}
+		p.addTypes(f)
 	}
 	return p
+}
+
+func (p declarations) addTypes(f *ast.File) {
+	ast.Inspect(f, func(n ast.Node) bool {
+		if spec, ok := n.(*ast.TypeSpec); ok {
+			name := spec.Name.Name
+			if _, twice := p.types[name]; twice {
+				p.types[name] = nil
+			} else {
+				p.types[name] = &declaration{spec, f.Imports}
+			}
+		}
+		_, isLocal := n.(*ast.BlockStmt)
+		return !isLocal
+	})
 }
 
 // underlying returns the text of the type that x is declared from, or "" if it is unknown or can

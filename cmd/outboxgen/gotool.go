@@ -1,0 +1,68 @@
+package main
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/semver"
+)
+
+// goTimeout limits a run of the go command, which may be waiting for the network.
+const goTimeout = time.Minute
+
+// runGo returns the output of the go command in dir, with further environment variables.
+func runGo(ctx context.Context, dir string, variables []string, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, goTimeout)
+	defer cancel()
+
+	cmd := exec.CommandContext(ctx, "go", args...)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), variables...)
+	cmd.WaitDelay = time.Second // A download that it has started may outlive it.
+	out, err := cmd.Output()
+	return strings.TrimSpace(string(out)), err
+}
+
+// findPackage returns the directory from which the module around dir imports a package. It returns
+// "" if that is unknown, as when the package has not been downloaded.
+func findPackage(ctx context.Context, dir, importPath string) string {
+	return listDir(ctx, dir, "-find", importPath)
+}
+
+// findModule is like findPackage for a module. It works while go.mod needs tidying, but does not
+// find a vendored module.
+func findModule(ctx context.Context, dir, module string) string {
+	return listDir(ctx, dir, "-m", module)
+}
+
+func listDir(ctx context.Context, dir, flag, name string) string {
+	// Replacing GOFLAGS drops any -mod=mod, with which the go command could edit go.mod.
+	offline := []string{"GOPROXY=off", "GONOPROXY=none", "GOFLAGS=-buildvcs=false"}
+	found, err := runGo(ctx, dir, offline, "list", "-e", flag, "-f", "{{.Dir}}", "--", name)
+	if err != nil || !filepath.IsAbs(found) {
+		return ""
+	}
+	return found
+}
+
+// buildList returns the version that the module around dir selects of each module, including those
+// that its go.mod does not list. It returns nil if the go command cannot tell.
+func buildList(ctx context.Context, dir string) map[string]string {
+	// Unlike "go list", this command needs no go.sum. "go get" ignores a workspace, so it must too.
+	graph, err := runGo(ctx, dir, []string{"GOWORK=off"}, "mod", "graph")
+	if err != nil {
+		return nil
+	}
+
+	selected := map[string]string{}
+	for requirement := range strings.FieldsSeq(graph) {
+		module, version, _ := strings.Cut(requirement, "@")
+		if semver.Compare(version, selected[module]) > 0 {
+			selected[module] = version
+		}
+	}
+	return selected
+}
