@@ -7,6 +7,9 @@
 # Never add a merge request rule to this job alone. GitLab would create a pipeline with only this
 # job, and "Pipelines must succeed" would then ignore your tests.
 contract:
+  # Every pipeline has this stage, whatever its "stages" list. GitLab creates no pipeline with only
+  # this stage, so change it to "test" if your project has no other job.
+  stage: .pre
   image: golang:1
   variables:
     GIT_DEPTH: "0" # for the merge base

@@ -14,6 +14,14 @@ func TestGitLabJobJoinsTheProjectsPipelines(t *testing.T) {
 	}
 }
 
+// GitLab refuses a whole pipeline if a job's stage, which defaults to "test", is not in its list.
+func TestGitLabJobHasAStageOfEveryPipeline(t *testing.T) {
+	stage := regexp.MustCompile(`(?m)^  stage: \.(pre|post)$`)
+	if !stage.MatchString(readFiles(t, "deploy/ci/gitlab.yaml")) {
+		t.Error("the job's stage is neither .pre nor .post")
+	}
+}
+
 func TestImagesBuildAModuleOfANewerGo(t *testing.T) {
 	setting := regexp.MustCompile(`(?m)^[^#]*GOTOOLCHAIN(=|: )auto`)
 	for _, file := range []string{"deploy/Containerfile", "deploy/ci/gitlab.yaml"} {

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -39,6 +40,39 @@ func TestServersAlertsPassTheirTestsAndLinkToTheRunbook(t *testing.T) {
 			!strings.Contains(string(read(t, tests)), "alertname: "+name+"\n") {
 			t.Errorf("%s lacks a test or a runbook entry", name)
 		}
+	}
+}
+
+// A service that pushes its metrics with OTLP has no series "up", so the shipped rules forget it.
+func TestServersRunbooksRuleKeepsFiringForASilentService(t *testing.T) {
+	requirePrometheus(t)
+	_, rule, _ := strings.Cut(string(read(t, repository+"docs/runbook.md")), "- alert: OutboxSilent")
+	rule, _, _ = strings.Cut(rule, "```")
+
+	dir := t.TempDir()
+	for name, text := range map[string]string{
+		"rules.yaml": "groups:\n- name: own\n  rules:\n  - alert: OutboxSilent" +
+			strings.ReplaceAll(rule, "\n", "\n  "),
+		"test.yaml": `
+rule_files: [rules.yaml]
+tests:
+  - interval: 1m
+    input_series: [{series: 'outboxgen_monitor_up{job="orders"}', values: 1x30}]
+    alert_rule_test:
+      - {eval_time: 30m, alertname: OutboxSilent, exp_alerts: []}
+      - eval_time: 48h
+        alertname: OutboxSilent
+        exp_alerts: [{exp_labels: {job: orders, severity: critical}}]
+`,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	test := exec.Command("promtool", "test", "rules", filepath.Join(dir, "test.yaml"))
+	if out, err := test.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 
