@@ -122,8 +122,8 @@ func (s *session) diagnoseMigrations(
 
 	list := s.diagnoseMoves(listed.moves(), against)
 	if len(deleted) > 0 && listed.lacksHistory {
-		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: %s has %s, which this branch lacks; to tell "+
-			"a revert from a branch that is behind, a shallow clone needs more history\n",
+		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: %s has %s, which this branch lacks; to "+
+			"tell a revert from a branch that is behind, a shallow clone needs more history\n",
 			against, escape.Line(s.Display(deleted[0].Path)))
 		return list, nil
 	}

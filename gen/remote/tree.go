@@ -146,7 +146,8 @@ func (t *tree) list(o *object) error {
 
 	out, err := repository.Git(t.ctx, "ls-tree", "-z", "--full-tree", o.id)
 	if err != nil && o.isSubmodule && t.ctx.Err() == nil {
-		return fmt.Errorf("the submodule %q lacks the commit %.12s: fetch its history", o.path, o.id)
+		return fmt.Errorf("the submodule %q lacks the commit %.12s: fetch its history",
+			o.path, o.id)
 	}
 	if err != nil {
 		return err

@@ -167,7 +167,7 @@ func (k *checker) applications(all []*service, x *index) {
 			d := diag.New(diag.ServiceEventMissing, s.consumer.Pos,
 				"%s receives %q on %s, which matches no listed topic", s.name(),
 				cmp.Or(s.Name, "any message"), s.Topic).
-				WithHelp("use the topic as the channel's address, unless another system publishes it")
+				WithHelp("name the topic in the channel, unless another system publishes there")
 			d.Severity = diag.Warning
 			k.list.Add(d)
 			continue

@@ -46,7 +46,8 @@ func TestServersAlertsPassTheirTestsAndLinkToTheRunbook(t *testing.T) {
 // A service that pushes its metrics with OTLP has no series "up", so the shipped rules forget it.
 func TestServersRunbooksRuleKeepsFiringForASilentService(t *testing.T) {
 	requirePrometheus(t)
-	_, rule, _ := strings.Cut(string(read(t, repository+"docs/runbook.md")), "- alert: OutboxSilent")
+	runbook := string(read(t, repository+"docs/runbook.md"))
+	_, rule, _ := strings.Cut(runbook, "- alert: OutboxSilent")
 	rule, _, _ = strings.Cut(rule, "```")
 
 	dir := t.TempDir()
