@@ -193,13 +193,13 @@ DELETE FROM "outbox_delayed" WHERE number IN (SELECT n.value FROM json_each(CAST
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
-       CAST(f.blocking AS INTEGER) AS blocking
+       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(@state AS TEXT) = 'dead' AND CAST(@ids AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i)
               AND (e.died_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -210,10 +210,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(@state AS TEXT) = 'dead' AND CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) <> '' AND e.key = CAST(@key AS TEXT)
               AND (e.died_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -224,10 +224,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(@state AS TEXT) = 'dead' AND CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) = '' AND CAST(@type AS TEXT) <> '' AND e.type = CAST(@type AS TEXT)
               AND (e.died_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -238,10 +238,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(@state AS TEXT) = 'dead' AND CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) = '' AND CAST(@type AS TEXT) = ''
               AND (e.died_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -252,10 +252,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 1 AS blocking, e.died_at AS place
+               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
         WHERE CAST(@state AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
               AND (e.died_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -266,11 +266,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
-               0 AS place -- pending events come by seq alone
+               0 AS place, 0 AS outbox_seq -- pending events come by seq alone
         FROM "outbox" e
         WHERE CAST(@state AS TEXT) = 'pending' AND e.seq > CAST(@after_seq AS INTEGER) AND e.died_at IS NULL
               AND e.created_at >= CAST(@since AS INTEGER) AND e.created_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
@@ -280,10 +280,10 @@ FROM (
         ORDER BY e.seq LIMIT @count) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
-               e.due_at AS next_at, 0 AS blocking, e.due_at AS place
+               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "outbox_delayed" d) AS e
         WHERE CAST(@state AS TEXT) = 'delayed' AND (e.due_at, e.seq) > (CAST(@after_at AS INTEGER), CAST(@after_seq AS INTEGER))
@@ -737,7 +737,7 @@ INSERT INTO "inbox_hold" (consumer, id, key, head, failures, due_at) VALUES (@co
 ON CONFLICT (consumer, id) DO UPDATE SET id = excluded.id;
 
 -- name: ReadHold :one
-SELECT h.key, h.head, h.failures, CAST(h.due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS due
+SELECT h.key, h.head, h.failures, CAST(h.due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS due, h.due_at
 FROM "inbox_hold" h WHERE h.consumer = @consumer AND h.id = @id;
 
 -- name: UpdateHold :exec

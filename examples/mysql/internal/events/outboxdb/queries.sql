@@ -231,7 +231,7 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
 -- Returns a page of events in one state. The server skips the other branches and the unset filters.
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place
+        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq
     FROM `outbox_dead` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'dead') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -244,7 +244,7 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0
     FROM `outbox` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'dead') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -258,7 +258,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
-        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place
+        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0
     FROM `outbox` e
     WHERE e.died_at IS NULL AND (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'pending') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -270,7 +270,7 @@ UNION ALL
     ORDER BY e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at
+        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0
     FROM `outbox_delayed` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'delayed') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND CAST(sqlc.arg('error') AS BINARY) = '' AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -283,7 +283,7 @@ UNION ALL
     ORDER BY e.due_at, e.number LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0
+        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq
     FROM `outbox_sent` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'published') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND CAST(sqlc.arg('error') AS BINARY) = '' AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -666,7 +666,7 @@ INSERT INTO `inbox_hold` (consumer, id, `key`, head, failures, due_at) VALUES (s
 ON DUPLICATE KEY UPDATE id = VALUES(id);
 
 -- name: ReadHold :one
-SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due
+SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due, h.due_at
 FROM `inbox_hold` h WHERE h.consumer = sqlc.arg(consumer) AND h.id = sqlc.arg(id);
 
 -- name: UpdateHold :exec

@@ -1485,7 +1485,7 @@ func (q *Queries) FindCaused(ctx context.Context, causationID []byte) ([]int64, 
 const findEvents = `-- name: FindEvents :many
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place
+        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq
     FROM ` + "`" + `outbox_dead` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0) AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -1498,7 +1498,7 @@ const findEvents = `-- name: FindEvents :many
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0
     FROM ` + "`" + `outbox` + "`" + ` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0) AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -1512,7 +1512,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
-        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place
+        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0
     FROM ` + "`" + `outbox` + "`" + ` e
     WHERE e.died_at IS NULL AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'pending') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0) AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -1524,7 +1524,7 @@ UNION ALL
     ORDER BY e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at
+        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0
     FROM ` + "`" + `outbox_delayed` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'delayed') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND CAST(? AS BINARY) = '' AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -1537,7 +1537,7 @@ UNION ALL
     ORDER BY e.due_at, e.number LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0
+        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq
     FROM ` + "`" + `outbox_sent` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'published') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
       AND CAST(? AS BINARY) = '' AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -1592,6 +1592,7 @@ type FindEventsRow struct {
 	NextAt      int64
 	Blocking    int64
 	Place       int64
+	OutboxSeq   int64
 }
 
 // Returns a page of events in one state. The server skips the other branches and the unset filters.
@@ -1761,6 +1762,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.NextAt,
 			&i.Blocking,
 			&i.Place,
+			&i.OutboxSeq,
 		); err != nil {
 			return nil, err
 		}
@@ -4219,7 +4221,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 }
 
 const readHold = `-- name: ReadHold :one
-SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due
+SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due, h.due_at
 FROM ` + "`" + `inbox_hold` + "`" + ` h WHERE h.consumer = ? AND h.id = ?
 `
 
@@ -4233,6 +4235,7 @@ type ReadHoldRow struct {
 	Head     int64
 	Failures int64
 	Due      int64
+	DueAt    int64
 }
 
 func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRow, error) {
@@ -4243,6 +4246,7 @@ func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRo
 		&i.Head,
 		&i.Failures,
 		&i.Due,
+		&i.DueAt,
 	)
 	return &i, err
 }

@@ -734,7 +734,7 @@ FROM (
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'published' AS state, e.shard, e.topic, e.type, e.version, e.sent_at AS at, 0 AS holds
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
-                    s.created_at, s.sent_at, NULL AS last_error FROM "outbox_sent" s) AS e
+                    s.created_at, s.sent_at, NULL AS last_error, s.seq AS outbox_seq FROM "outbox_sent" s) AS e
         WHERE (CAST(?1 AS TEXT) = '' OR CAST(?1 AS TEXT) = 'published') AND e.sent_at >= CAST(?2 AS INTEGER) AND e.sent_at < CAST(?3 AS INTEGER)
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
@@ -1277,13 +1277,13 @@ const findEvents = `-- name: FindEvents :many
 SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
-       CAST(f.blocking AS INTEGER) AS blocking
+       CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) <> '[]' AND e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1294,10 +1294,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) <> '' AND e.key = CAST(?11 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1308,10 +1308,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) <> '' AND e.type = CAST(?8 AS TEXT)
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1322,10 +1322,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, e.died_at AS place
+               0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND CAST(?3 AS TEXT) = '[]' AND CAST(?11 AS TEXT) = '' AND CAST(?8 AS TEXT) = ''
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1336,10 +1336,10 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
-               0 AS next_at, 1 AS blocking, e.died_at AS place
+               0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
         WHERE CAST(?2 AS TEXT) = 'dead' AND e.available_at = 9223372036854775807
               AND (e.died_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1350,11 +1350,11 @@ FROM (
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
-               0 AS place -- pending events come by seq alone
+               0 AS place, 0 AS outbox_seq -- pending events come by seq alone
         FROM "outbox" e
         WHERE CAST(?2 AS TEXT) = 'pending' AND e.seq > CAST(?5 AS INTEGER) AND e.died_at IS NULL
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
@@ -1364,10 +1364,10 @@ FROM (
         ORDER BY e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
-               e.due_at AS next_at, 0 AS blocking, e.due_at AS place
+               e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
                     NULL AS last_error FROM "outbox_delayed" d) AS e
         WHERE CAST(?2 AS TEXT) = 'delayed' AND (e.due_at, e.seq) > (CAST(?4 AS INTEGER), CAST(?5 AS INTEGER))
@@ -1378,12 +1378,12 @@ FROM (
         ORDER BY e.due_at, e.seq LIMIT ?13) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
-           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place FROM (
+           p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
         SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
                e.content_type, e.headers, e.causation_id, e.attempts, 0 AS replays, '' AS last_error, e.sent_at AS at, e.created_at,
-               0 AS next_at, 0 AS blocking, 0 AS place -- published events come by number alone
+               0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq -- published events come by number alone
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
-                    s.created_at, s.sent_at, NULL AS last_error FROM "outbox_sent" s) AS e
+                    s.created_at, s.sent_at, NULL AS last_error, s.seq AS outbox_seq FROM "outbox_sent" s) AS e
         WHERE CAST(?2 AS TEXT) = 'published' AND e.seq > CAST(?5 AS INTEGER) AND e.seq >= CAST(?14 AS INTEGER)
               AND e.seq < CAST(?15 AS INTEGER)
               AND e.sent_at >= CAST(?6 AS INTEGER) AND e.sent_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
@@ -1432,6 +1432,7 @@ type FindEventsRow struct {
 	CreatedAt   int64
 	NextAt      int64
 	Blocking    int64
+	OutboxSeq   int64
 }
 
 // Returns a page of events in one state; SQLite skips the other branches. Dead letters have one
@@ -1480,6 +1481,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.CreatedAt,
 			&i.NextAt,
 			&i.Blocking,
+			&i.OutboxSeq,
 		); err != nil {
 			return nil, err
 		}
@@ -3530,7 +3532,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 }
 
 const readHold = `-- name: ReadHold :one
-SELECT h.key, h.head, h.failures, CAST(h.due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS due
+SELECT h.key, h.head, h.failures, CAST(h.due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS INTEGER) AS due, h.due_at
 FROM "inbox_hold" h WHERE h.consumer = ?1 AND h.id = ?2
 `
 
@@ -3544,6 +3546,7 @@ type ReadHoldRow struct {
 	Head     int64
 	Failures int64
 	Due      int64
+	DueAt    int64
 }
 
 func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRow, error) {
@@ -3554,6 +3557,7 @@ func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRo
 		&i.Head,
 		&i.Failures,
 		&i.Due,
+		&i.DueAt,
 	)
 	return &i, err
 }

@@ -34,6 +34,7 @@ func (s *Store) FindEvents(
 			Message: i.Message, Position: i.Position, State: p.State, At: fromTime(r.At),
 			Attempts: int32(r.Attempts), Error: r.LastError, Replays: int32(r.Replays),
 			Blocking: fromBool(r.Blocking), NextAt: nextAttempt(r),
+			OutboxSeq: r.OutboxSeq,
 		}
 	})
 	return storage.FindEventsResult{Events: events}, failed("outbox: find events", err)
@@ -332,6 +333,11 @@ var indexes = []string{
 
 // IsWatched reports whether the pool's connections come from innodb.Watch.
 func (s *Store) IsWatched(ctx context.Context) bool { return s.server.IsWatched(ctx) }
+
+// ReadSemiSync returns the server's settings and counters of semi-synchronous replication.
+func (s *Store) ReadSemiSync(ctx context.Context) (map[string]string, error) {
+	return s.server.ReadSemiSync(ctx)
+}
 
 // diagnose describes problems that do not stop a relay.
 func (s *Store) diagnose(ctx context.Context) ([]string, error) {

@@ -38,6 +38,7 @@ func Init(s *Store, pool *sql.DB) {
 		}
 		return nil
 	})
+	s.pool.SetBarrier(&s.doorbell)
 	s.migrationPool = pool
 	s.pool.Share(Consumers)
 	s.db = outboxdb.New(planned{s.pool, outboxdb.PlanRead})

@@ -4,10 +4,14 @@ package outboxstore
 
 import (
 	"context"
+	"database/sql"
+	"errors"
+	"time"
 
 	"github.com/outboxgen/outboxgen/examples/shop/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 func unheldClaim(p inbox.ClaimParams) outboxdb.ClaimUnheldParams {
@@ -26,6 +30,17 @@ func (s *Store) LockHold(ctx context.Context, tx Tx, h inbox.Hold) (inbox.Hold, 
 	r, err := db.ReadHold(ctx, outboxdb.ReadHoldParams{Consumer: h.Consumer, ID: id})
 	h.Key, h.Head, h.Failures, h.Due = r.Key, r.Head, int(r.Failures), fromBool(r.Due)
 	return h, failed("inbox: read a hold", err)
+}
+
+// ReadRetry returns a hold's first message and the time of its next retry, if the hold exists.
+func (s *Store) ReadRetry(
+	ctx context.Context, consumer string, hold outbox.ID,
+) (head int64, at time.Time, _ error) {
+	r, err := s.db.ReadHold(ctx, outboxdb.ReadHoldParams{Consumer: consumer, ID: toID(hold)})
+	if errors.Is(err, sql.ErrNoRows) {
+		return 0, time.Time{}, nil
+	}
+	return r.Head, fromTime(r.DueAt), failed("inbox: read a hold", err)
 }
 
 // SaveHold implements inbox.Store.

@@ -34,6 +34,7 @@ func (s *Store) FindEvents(
 			Message: i.Message, Position: i.Position, State: p.State, At: fromTime(r.At),
 			Attempts: int32(r.Attempts), Error: r.LastError, Replays: int32(r.Replays),
 			Blocking: fromBool(r.Blocking), NextAt: nextAttempt(r),
+			OutboxSeq: r.OutboxSeq,
 		}
 	})
 	return storage.FindEventsResult{Events: events}, failed("outbox: find events", err)

@@ -1035,7 +1035,7 @@ INSERT INTO "inbox_hold" (consumer, id, key, head, failures, due_at) VALUES (@co
 ON CONFLICT (consumer, id) DO UPDATE SET id = excluded.id;
 
 -- name: ReadHold :one
-SELECT h.key, h.head, h.failures, (h.due_at <= now())::boolean AS due
+SELECT h.key, h.head, h.failures, (h.due_at <= now())::boolean AS due, h.due_at
 FROM "inbox_hold" h WHERE h.consumer = @consumer AND h.id = @id;
 
 -- name: UpdateHold :exec

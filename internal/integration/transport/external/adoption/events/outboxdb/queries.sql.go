@@ -3718,7 +3718,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 }
 
 const ReadHold = `-- name: ReadHold :one
-SELECT h.key, h.head, h.failures, (h.due_at <= now())::boolean AS due
+SELECT h.key, h.head, h.failures, (h.due_at <= now())::boolean AS due, h.due_at
 FROM "inbox_hold" h WHERE h.consumer = $1 AND h.id = $2
 `
 
@@ -3732,6 +3732,7 @@ type ReadHoldRow struct {
 	Head     int64
 	Failures int32
 	Due      bool
+	DueAt    time.Time
 }
 
 func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRow, error) {
@@ -3742,6 +3743,7 @@ func (q *Queries) ReadHold(ctx context.Context, arg ReadHoldParams) (*ReadHoldRo
 		&i.Head,
 		&i.Failures,
 		&i.Due,
+		&i.DueAt,
 	)
 	return &i, err
 }

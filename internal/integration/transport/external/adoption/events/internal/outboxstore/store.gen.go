@@ -152,6 +152,7 @@ type engine struct {
 func Init(s *Store, pool *pgxpool.Pool) {
 	adapter.NameWakeups(&s.doorbell)
 	adapter.SetPool(&s.doorbell, pool, service, joinByPool)
+	pgxtx.SetBarrier(&s.doorbell, pool)
 	s.pool = pool
 	s.db = outboxdb.New(planned{pool, outboxdb.PlanRead})
 	s.search = outboxdb.New(planned{pool, outboxdb.PlanWrite})
