@@ -20,7 +20,8 @@ func TestManualListsTheGrantsThatVerifyChecks(t *testing.T) {
 				privileges = "All"
 			}
 			objects := "`" + strings.ReplaceAll(g.objects, " ", "`, `") + "`"
-			clauses = append(clauses, strings.TrimSpace(privileges+" on "+objects+" "+string(g.when)))
+			clause := privileges + " on " + objects + " " + string(g.when)
+			clauses = append(clauses, strings.TrimSpace(clause))
 		}
 
 		row := "| " + role.role + " | " + strings.Join(clauses, "; ") + " |\n"

@@ -69,7 +69,8 @@ func TestReadIsRepeatedAfterAFailover(t *testing.T) {
 	}{{"first use", "t 1", 2}, {"same server", "t 1", 1}, {"failover", "f 2", 2}} {
 		reads, err := countReads(t, b, func() { s.answer = step.answer })
 		if err != nil || reads != step.reads {
-			t.Errorf("%s: got %d reads and the error %v, want %d", step.name, reads, err, step.reads)
+			t.Errorf("%s: got %d reads and the error %v, want %d",
+				step.name, reads, err, step.reads)
 		}
 	}
 }

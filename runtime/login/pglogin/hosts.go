@@ -1,9 +1,11 @@
 package pglogin
 
 import (
+	"context"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -14,15 +16,67 @@ import (
 // runtime's calls, so that a call can pass over two silent hosts.
 const hostTimeout = 3 * time.Second
 
+// pingAfter is the idle time after which pgx pings a connection by default.
+const pingAfter = time.Second
+
+// maxIdleTime removes the connections to a silent host from a pool of database/sql, whose ping
+// cannot be replaced in pgx 5.7.
+const maxIdleTime = 10 * time.Second
+
+func hasSeveralHosts(c *pgx.ConnConfig) bool {
+	return slices.ContainsFunc(c.Fallbacks, func(f *pgconn.FallbackConfig) bool {
+		return f.Host != c.Host || f.Port != c.Port
+	})
+}
+
 // limitEachHost keeps a silent host from using up a whole attempt to connect, which would then
 // never reach the hosts after it. It keeps a timeout that the program or its operator has chosen.
 func limitEachHost(c *pgx.ConnConfig) {
-	isOtherHost := func(f *pgconn.FallbackConfig) bool {
-		return f.Host != c.Host || f.Port != c.Port
-	}
 	hasTimeout := c.ConnectTimeout != 0 || strings.Contains(c.ConnString(), "connect_timeout") ||
 		os.Getenv("PGCONNECT_TIMEOUT") != ""
-	if !hasTimeout && slices.ContainsFunc(c.Fallbacks, isOtherHost) {
+	if !hasTimeout && hasSeveralHosts(c) {
 		c.ConnectTimeout = hostTimeout
 	}
+}
+
+// pinger replaces the ping of a pool with several hosts. The pool's own ping has no timeout, so
+// each idle connection to a silent host would use up one call.
+type pinger struct {
+	timeout time.Duration           // zero for one host, or if the program wants no timeout
+	missed  atomic.Pointer[silence] // the last ping that timed out
+}
+
+type silence struct {
+	address string
+	at      time.Time
+}
+
+func newPinger(c *pgx.ConnConfig) *pinger {
+	if !hasSeveralHosts(c) {
+		return &pinger{}
+	}
+	return &pinger{timeout: c.ConnectTimeout}
+}
+
+// ping reports whether the pool must still ping a connection. If the host is silent, ping closes
+// the connection, so that the pool's ping fails at once and the pool takes another connection.
+func (p *pinger) ping(ctx context.Context, conn *pgx.Conn, idle time.Duration) (isLeftToPool bool) {
+	if p.timeout == 0 {
+		return true
+	}
+
+	address := conn.PgConn().Conn().RemoteAddr().String()
+	last := p.missed.Load()
+	if last != nil && last.address == address && idle > time.Since(last.at) {
+		_ = conn.Close(ctx)
+		return true
+	}
+
+	limited, cancel := context.WithTimeout(ctx, p.timeout)
+	defer cancel()
+	err := conn.Ping(limited) // a failure closes the connection
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		p.missed.Store(&silence{address, time.Now()})
+	}
+	return err != nil
 }

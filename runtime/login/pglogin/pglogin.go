@@ -20,7 +20,8 @@ import (
 //
 // When the file names a new user who can log in, the pool replaces its existing connections.
 //
-// If the URL has several hosts and no connect_timeout, each host gets three seconds.
+// If the URL has several hosts and no connect_timeout, each host gets three seconds to connect, or
+// to answer a pgx pool's ping of an idle connection.
 type Config struct {
 	// Variable names the environment variable that holds the URL. With the suffix _FILE, the
 	// variable names a file that holds the URL.
@@ -46,7 +47,7 @@ func (c Config) PoolOfSize(size int32) (*pgxpool.Pool, error) {
 	return pgxpool.NewWithConfig(context.Background(), config)
 }
 
-// DB is Pool for database/sql.
+// DB is Pool for database/sql. With several hosts, it closes connections that are idle for 10 s.
 func (c Config) DB() (*sql.DB, error) {
 	config, err := c.parse()
 	if err != nil {
@@ -60,7 +61,12 @@ func (c Config) DB() (*sql.DB, error) {
 		}
 		return nil
 	})
-	return sql.OpenDB(connector{stdlib.GetConnector(*config.ConnConfig, before, reuse)}), nil
+
+	db := sql.OpenDB(connector{stdlib.GetConnector(*config.ConnConfig, before, reuse)})
+	if hasSeveralHosts(config.ConnConfig) {
+		db.SetConnMaxIdleTime(maxIdleTime)
+	}
+	return db, nil
 }
 
 // connector tells package pgsql, by the name of its type, that no hook changes new sessions.

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -22,21 +21,23 @@ import (
 // that the pool's URL names.
 func (c Config) Configure(pool *pgxpool.Config) {
 	limitEachHost(pool.ConnConfig)
-	r, next := c.renew(pool), pool.ShouldPing
-	if c.Variable == "" {
+	r, next, pinger := c.renew(pool), pool.ShouldPing, newPinger(pool.ConnConfig)
+	if c.Variable == "" && pinger.timeout == 0 {
 		return
 	}
+
 	// PrepareConn could refuse the connection too, but a store must assume that it changes the
 	// session, which turns batches off.
 	pool.ShouldPing = func(ctx context.Context, p pgxpool.ShouldPingParams) bool {
-		switch {
-		case r.isReplaced(ctx, p.Conn):
+		if r.isReplaced(ctx, p.Conn) {
 			_ = p.Conn.Close(ctx) // the ping then fails, and the pool takes another connection
 			return true
-		case next != nil:
-			return next(ctx, p)
 		}
-		return p.IdleDuration > time.Second // pgx's default
+		isDue := p.IdleDuration > pingAfter
+		if next != nil {
+			isDue = next(ctx, p)
+		}
+		return isDue && pinger.ping(ctx, p.Conn, p.IdleDuration)
 	}
 }
 

@@ -1,10 +1,14 @@
 package mysql_test
 
 import (
+	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -59,4 +63,36 @@ func TestPayloadsMayExceedTheSortBuffer(t *testing.T) {
 	w.must(err)
 	w.equal("events", len(found.Events), 2)
 	w.equal("bytes", len(found.Events[1].Payload), 3000000)
+}
+
+// The relay's polls start at the oldest due event that it has seen, so an event must not appear
+// with a time from before the lock's release.
+func TestDelayedEventIsNotDueBeforeABackupsLockEnds(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	backup, err := w.pool.Conn(t.Context())
+	w.must(err)
+	defer func() { _ = backup.Close() }()
+	_, err = backup.ExecContext(t.Context(), "LOCK TABLES outbox_delayed READ")
+	w.must(err)
+
+	tx := w.begin()
+	enqueue := servicetest.Launch(t, func(ctx context.Context) error {
+		_, err := w.store.EnqueueVersions(ctx, tx, things("a", 1), outbox.After(time.Microsecond))
+		return err
+	})
+	eventually.Equal(t, "waiting statements", func() int {
+		return w.count("information_schema.processlist WHERE db = DATABASE() " +
+			"AND state LIKE '%lock'")
+	}, 1)
+	var released int64
+	w.must(backup.QueryRowContext(t.Context(),
+		"SELECT UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))").Scan(&released))
+	_, err = backup.ExecContext(t.Context(), "UNLOCK TABLES")
+	w.must(err)
+
+	w.must(enqueue.Wait())
+	w.must(tx.Commit())
+	w.equal("events due after the release",
+		w.count(fmt.Sprint("outbox_delayed WHERE due_at >= ", released)), 1)
 }

@@ -35,7 +35,8 @@ func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 			t.Errorf("got this from %s, want %q to be in it: %t\n%s", line, text, want, output)
 		}
 	}
-	const waitPoint, waiting = "wait point is AFTER_COMMIT", "commits wait for a synchronous standby"
+	const waitPoint = "wait point is AFTER_COMMIT"
+	const waiting = "commits wait for a synchronous standby"
 
 	set("wait_point = AFTER_COMMIT")
 	wantOutput("verify", waitPoint, false)

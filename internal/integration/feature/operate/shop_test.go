@@ -84,7 +84,8 @@ func shopOnMySQL(db *sql.DB) shop {
 }
 
 func shopOnSQLite(t *testing.T) shop {
-	db, err := sql.Open("sqlite", "file:"+filepath.Join(t.TempDir(), "test.db")+"?_txlock=immediate"+
+	file := filepath.Join(t.TempDir(), "test.db")
+	db, err := sql.Open("sqlite", "file:"+file+"?_txlock=immediate"+
 		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)")
 	must(t, err)
 	t.Cleanup(func() { _ = db.Close() })

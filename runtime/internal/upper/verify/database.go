@@ -175,7 +175,7 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 		conditions = append(conditions, pgcatalog.WithSeveralStores)
 	}
 	for _, consumer := range features.Of(c.Store).Consumers() {
-		if consumer.Inbox.Config().Retention > 0 {
+		if consumer.Inbox != nil && consumer.Inbox.Config().Retention > 0 {
 			conditions = append(conditions, pgcatalog.WithInboxRetention)
 		}
 	}

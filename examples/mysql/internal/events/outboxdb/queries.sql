@@ -8,12 +8,15 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
 -- name: InsertDelayed :exec
 -- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 -- The comparison with the unset column is never true. It gives the parameter the type of that column.
+-- The statement's time is that of its start. If it has waited for a table's lock, the event is due no earlier than the end of that wait, because
+-- the relay's polls may have passed an earlier time. The modulus removes a change to or from summer time.
 INSERT INTO `outbox_delayed` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
                COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers)) AS BINARY)), 2), '}')), '}')),
         sqlc.arg(causation_id), sqlc.arg(policy),
-        GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1));
+        GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)),
+                 (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + GREATEST(1, TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6)) % 3600000000)));
 
 -- name: InsertEventWithPolicy :exec
 -- Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.

@@ -2122,7 +2122,8 @@ VALUES (?, ?, ?, ?, ?, ?, ?, ?,
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
                COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = ?, NULL, ?) AS BINARY)), 2), '}')), '}')),
         ?, ?,
-        GREATEST(COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1))
+        GREATEST(COALESCE(NULLIF(CAST(? AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(? AS SIGNED)),
+                 (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + GREATEST(1, TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6)) % 3600000000)))
 `
 
 type InsertDelayedParams struct {
@@ -2143,6 +2144,8 @@ type InsertDelayedParams struct {
 
 // Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 // The comparison with the unset column is never true. It gives the parameter the type of that column.
+// The statement's time is that of its start. If it has waited for a table's lock, the event is due no earlier than the end of that wait, because
+// the relay's polls may have passed an earlier time. The modulus removes a change to or from summer time.
 func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) error {
 	_, err := q.db.ExecContext(ctx, insertDelayed,
 		arg.Shard,

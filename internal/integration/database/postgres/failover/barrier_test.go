@@ -157,7 +157,9 @@ func TestCancelledCommitIsNotReportedAsASuccess(t *testing.T) {
 			for name, commit := range map[string]func(context.Context) error{
 				"Transact": c.enqueueEvent,
 				// This transaction changes no row.
-				"a duplicate job": func(ctx context.Context) error { return c.enqueueJob(ctx, twin) },
+				"a duplicate job": func(ctx context.Context) error {
+					return c.enqueueJob(ctx, twin)
+				},
 				"a consumer": func(ctx context.Context) error {
 					m := outbox.Message{ID: uuid.New(), Type: "charge.created", Version: 1}
 					_, err := c.consumer(inbox.Config{}).Handle(ctx, &m)
