@@ -4,8 +4,9 @@
 # rules, give it the same ones, and include the default branch: a merge request shows its findings
 # only if that branch has a report to compare with.
 #
-# Never add a merge request rule to this job alone. GitLab would create a pipeline with only this
-# job, and "Pipelines must succeed" would then ignore your tests.
+# Never add a merge request rule to this job alone. In the stage .pre, the job would then not run.
+# In another stage, GitLab would create a pipeline with only this job, and "Pipelines must succeed"
+# would ignore your tests.
 contract:
   # Every pipeline has this stage, whatever its "stages" list. GitLab creates no pipeline with only
   # this stage, so change it to "test" if your project has no other job.

@@ -51,6 +51,8 @@ func (d barrierDriver) Query(ctx context.Context, setup []string, query string) 
 	return value, err
 }
 
+func (d barrierDriver) Reset() { d.db.Reset() }
+
 func (d barrierDriver) ExecIn(ctx context.Context, tx any, statement string) error {
 	if _, isHandlers := d.db.running.Load(tx); isHandlers {
 		return nil

@@ -32,6 +32,8 @@ func (d barrierDriver) Query(ctx context.Context, setup []string, query string) 
 	return pgxwait.Query(ctx, conn.Conn().PgConn(), setup, query)
 }
 
+func (d barrierDriver) Reset() { d.pool.Reset() }
+
 func (barrierDriver) ExecIn(ctx context.Context, tx any, statement string) error {
 	if h, ok := tx.(*handle); ok && h.t.guarded {
 		return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 )
 
@@ -30,6 +31,10 @@ func ReadStandby(ctx context.Context, store any) (Standby, error) {
 		return Standby{}, nil
 	}
 	rows, err := list[Standby](ctx, s, standbyQuery)
+	const notSupported = "0A000" // Aurora's readers share the primary's storage, and receive no log
+	if handlertx.SQLState(err) == notSupported {
+		return Standby{}, nil
+	}
 	if len(rows) == 0 {
 		return Standby{}, err
 	}

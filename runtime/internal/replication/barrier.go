@@ -8,7 +8,8 @@
 // replicated in order, so the standby then has everything that the reader saw.
 //
 // The write is a logical decoding message in a subtransaction that is rolled back. It needs no
-// table, lock or grant, leaves no dead row, and never reaches a replication slot's consumer.
+// table, lock or grant, and leaves no dead row. A replication slot's consumer never receives the
+// message, although some plug-ins send an empty transaction, as for any write that they filter.
 //
 // An operator can change synchronous_standby_names at any time, so every wait reads that setting.
 // Without synchronous commits, this query is the only cost.
@@ -55,6 +56,8 @@ type Driver interface {
 	// ExecIn runs a statement in a caller's transaction. It skips the transaction of a handler,
 	// whose commit always includes a write.
 	ExecIn(ctx context.Context, tx any, statement string) error
+	// Reset replaces the pool's connections.
+	Reset()
 }
 
 // ErrNotConfirmed marks a failure of the wait itself, as opposed to one of the query before it.
@@ -167,6 +170,10 @@ func (b *Barrier) ask(ctx context.Context, setup ...string) (isSynchronous bool,
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.server != server {
+		// The former primary may still answer reads, which no wait on this server would cover.
+		if b.server != "" {
+			b.driver.Reset()
+		}
 		b.server = server
 		b.changes.Add(1)
 	}

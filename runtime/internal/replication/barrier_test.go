@@ -10,6 +10,7 @@ import (
 type server struct {
 	answer         string
 	queries, waits int
+	resets         int
 	failure        error // of a wait
 }
 
@@ -21,6 +22,8 @@ func (s *server) Query(_ context.Context, setup []string, _ string) (string, err
 	s.waits++
 	return s.answer, s.failure
 }
+
+func (s *server) Reset() { s.resets++ }
 
 func (*server) ExecIn(context.Context, any, string) error { return nil }
 
@@ -72,6 +75,9 @@ func TestReadIsRepeatedAfterAFailover(t *testing.T) {
 			t.Errorf("%s: got %d reads and the error %v, want %d",
 				step.name, reads, err, step.reads)
 		}
+	}
+	if s.resets != 1 {
+		t.Errorf("the pool was reset %d times, want once", s.resets)
 	}
 }
 
