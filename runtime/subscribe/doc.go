@@ -43,9 +43,10 @@
 // name no topic or a former one, the consumer must have one such event, and no other event's type
 // place may hold a value.
 //
-// A replay decodes and identifies the original message again. An event that Adopt or a wrapper of
-// the inbox has changed is replayed as it was stored, as is one whose body had over 8 MiB. Waiting
-// messages keep their originals too, which --max-waiting-bytes does not count.
+// Replays and retries of waiting messages decode and identify the original message again, so the
+// handler gets what the running release would read. A waiting message keeps its id and its key. An
+// event that Adopt or a wrapper of the inbox has changed is handled as it was stored, as is one
+// whose body had over 8 MiB. --max-waiting-bytes does not count the originals.
 //
 // In a rolling deploy, an old replica looks for a waiting message's key where the topic's known
 // events have theirs, and otherwise uses the broker's. On Kafka, a release with other formats for

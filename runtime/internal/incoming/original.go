@@ -51,6 +51,35 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	return nil, cmp.Or(err, unreadable(errors.New("the consumer does not handle its type")))
 }
 
+// Refresh returns a waiting message as this release reads it, because another release may have
+// stored it. The message keeps its id and its key. The error is as for Reread, and concerns only a
+// body that needs a decoder, since the stored JSON may lack some of that body's values.
+func (r Reader) Refresh(ctx context.Context, stored *outbox.Message) (*outbox.Message, error) {
+	m, err := r.Reread(ctx, stored)
+	if errors.Is(err, external.ErrUnreadable) {
+		o := OriginalOf(stored)
+		if o == nil || !o.Decoded {
+			return stored, nil
+		}
+
+		// The formats may no longer find the type, the id or the key, but the row has all three.
+		body := *stored
+		body.Payload, body.ContentType = o.Body(), o.Message.ContentType
+		body.Received = nil
+		if known, failure := r.RereadBody(ctx, &body); !errors.Is(failure, external.ErrUnreadable) {
+			m, err = known, failure
+		}
+	}
+	if err != nil || m == stored {
+		return stored, err
+	}
+
+	fresh := *stored
+	fresh.Type, fresh.Version = m.Type, m.Version
+	fresh.Payload, fresh.ContentType = m.Payload, m.ContentType
+	return &fresh, nil
+}
+
 // canRepeat reports whether this process has everything that produced a complete event.
 func (r *Reader) canRepeat(dead *outbox.Message, o *received.Original) bool {
 	all, known := r.Formats(dead.Topic)

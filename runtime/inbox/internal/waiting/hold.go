@@ -102,12 +102,12 @@ func (w *Store[Tx]) ClaimOf(ctx context.Context, m *outbox.Message) inboxstore.C
 }
 
 // noteFailure records a failed attempt at a waiting message.
-func (w *Store[Tx]) noteFailure(ctx context.Context, d *DeadMessage, err error) {
+func (w *Store[Tx]) noteFailure(ctx context.Context, d *DeadMessage, m *outbox.Message, err error) {
 	costsAttempt, cause := w.inbox.Blame(ctx, err)
 	if costsAttempt {
 		d.Attempts++
 	}
-	d.Error = StoredError(ctx, &d.Message, cause)
+	d.Error = StoredError(ctx, m, cause)
 }
 
 // errNoChange rolls back the lock of a hold.

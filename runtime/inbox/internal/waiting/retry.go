@@ -39,7 +39,7 @@ func (w *Store[Tx]) retryHold(
 	}
 	var stuck *entry
 	for began := time.Now(); err == nil && len(rows) > 0; {
-		tried := w.tryPage(ctx, t, w.waitingPage(h, rows))
+		tried := w.tryPage(ctx, t, w.readWaiting(ctx, h, rows))
 		if len(rows) == 1 && len(tried) == 1 && tried[0].Err == nil {
 			p.releaseAfterSuccess()
 			if w.lone.finish(context.WithoutCancel(ctx), h.ID, rows[0].Number) {
@@ -89,12 +89,25 @@ func (w *Store[Tx]) takeHold(
 	return rows, err
 }
 
-func (w *Store[Tx]) waitingPage(h Hold, rows []DeadMessage) []*entry {
-	page := make([]*entry, len(rows))
+// readWaiting returns the events in rows, as this release decodes them. It stops before a message
+// that cannot be decoded, unless that message is the first, which then is the whole page.
+func (w *Store[Tx]) readWaiting(ctx context.Context, h Hold, rows []DeadMessage) []*entry {
+	page, r := make([]*entry, 0, len(rows)), w.newReader()
 	for n := range rows {
-		page[n] = w.newEntry(&rows[n], eventOf(asDelivered(rows[n])))
+		m, err := r.Refresh(ctx, eventOf(asDelivered(rows[n])))
+		e := w.newEntry(&rows[n], m)
 		if rows[0].Number == h.Head && rows[n].ID == rows[0].ID {
-			page[n].number += h.Failures
+			e.number += h.Failures
+		}
+
+		switch {
+		case err == nil, !w.inbox.HandlesVersion(m): // another release may know the version
+			page = append(page, e)
+		case n > 0:
+			return page
+		default:
+			e.Undecoded = err
+			return append(page, e)
 		}
 	}
 	return page
@@ -116,7 +129,7 @@ func (w *Store[Tx]) settleHold(
 			head = e.Row.Number
 		}
 		if ctx.Err() == nil && !errors.Is(e.Err, ErrInFlight) {
-			w.noteFailure(ctx, e.Row, e.Err)
+			w.noteFailure(ctx, e.Row, e.message, e.Err)
 			change.Failed = append(change.Failed, *e.Row)
 		}
 	}

@@ -107,10 +107,14 @@ func eventOf(d DeadMessage) *outbox.Message {
 	return &d.Message
 }
 
+func (w *Store[Tx]) newReader() incoming.Reader {
+	return incoming.New(w.config.Topics, w.config.Formats, w.config.Catalogue.Types)
+}
+
 // reread returns the event in a dead message. Another system's message is read again from its
 // original, so that a corrected catalogue takes effect.
 func (w *Store[Tx]) reread(ctx context.Context, d DeadMessage) (*outbox.Message, error) {
-	r := incoming.New(w.config.Topics, w.config.Formats, w.config.Catalogue.Types)
+	r := w.newReader()
 	if incoming.HoldsBody(&d.Message, d.Error) {
 		return r.RereadBody(ctx, eventOf(d))
 	}
