@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"testing"
 
@@ -35,6 +36,22 @@ func removals() (all []mutant) {
 		all = append(all, mutant{old: old, next: next})
 	}
 	return all
+}
+
+// besideRest add a field to an event whose old readers keep unknown members, or remove one from it.
+func besideRest() (all []mutant) {
+	for _, kind := range []string{
+		`"string?"`, `"string?|null"`, `"json?"`, `"[int32]?"`, `{type: string, default: A}`,
+		`{type: int32, default: 0}`, `{type: bool, default: false}`,
+	} {
+		for _, rest := range []string{"json", "string"} {
+			without := genome{"others": "{type: {string: " + rest + "}, rest: true}"}
+			with, after := maps.Clone(without), maps.Clone(without)
+			with["a"], after["reserved"] = kind, "[a]"
+			all = append(all, mutant{old: without, next: with}, mutant{old: with, next: after})
+		}
+	}
+	return slices.DeleteFunc(all, func(m mutant) bool { return !m.passes("") })
 }
 
 // codecCases returns, as JSON, the old and the new event of each mutant for every codec with which

@@ -172,7 +172,7 @@ var controls = []mutant{
 func TestAcceptedChangesAreReadableByGeneratedCode(t *testing.T) {
 	t.Parallel()
 	r := rand.New(rand.NewPCG(*seed, 0))
-	mutants, seen := slices.Concat(controls, removals()), map[string]bool{}
+	mutants, seen := slices.Concat(controls, removals(), besideRest()), map[string]bool{}
 	for attempt := 0; len(mutants) < len(controls)+*mutantCount; attempt++ {
 		if attempt > 100**mutantCount {
 			t.Fatalf("the gate accepted only %d changes", len(mutants)-len(controls))
@@ -199,11 +199,15 @@ func TestAcceptedChangesAreReadableByGeneratedCode(t *testing.T) {
 	t.Logf("%d changes drawn, %d accepted, %d payloads read", len(seen), *mutantCount, payloads)
 }
 
+// programPath is the module of testdata/crossread, which imports the runtime's internal packages.
+const programPath = "github.com/outboxgen/outboxgen/runtime/crossread"
+
 // crossRead generates both sides of all mutants, and runs testdata/crossread on them. For each, it
 // returns the number of payloads exchanged or the first failure.
 func crossRead(t *testing.T, mutants []mutant) []string {
 	sides := map[string][]genome{}
-	table := "package main\nimport (\"x.test/before\"; \"x.test/after\")\nfunc main() {\n"
+	table := fmt.Sprintf("package main\nimport (%q; %q)\nfunc main() {\n",
+		programPath+"/before", programPath+"/after")
 	for i, m := range mutants {
 		sides["before"] = append(sides["before"], m.old)
 		sides["after"] = append(sides["after"], m.next)
@@ -220,7 +224,7 @@ func crossRead(t *testing.T, mutants []mutant) []string {
 		}
 		host.Imports = append(host.Imports, i)
 	}
-	files, err := golang.Emit(host, "x.test")
+	files, err := golang.Emit(host, programPath)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -237,7 +241,7 @@ func runModule(t *testing.T, module fstest.MapFS) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	module["go.mod"] = &fstest.MapFile{Data: []byte("module x.test\ngo 1.25.0\n")}
+	module["go.mod"] = &fstest.MapFile{Data: []byte("module " + programPath + "\ngo 1.25.0\n")}
 	module["go.work"] = &fstest.MapFile{Data: fmt.Appendf(nil, "go 1.26.0\nuse .\nuse %q\nuse %q\n",
 		root, filepath.Join(root, "runtime", "registry"))}
 	dir := builddir.New(t)

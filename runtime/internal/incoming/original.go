@@ -55,14 +55,14 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 // stored it. The message keeps its id and its key. The error is as for Reread, and concerns only a
 // body that needs a decoder, since the stored JSON may lack some of that body's values.
 func (r Reader) Refresh(ctx context.Context, stored *outbox.Message) (*outbox.Message, error) {
+	r.useSubscriber(ctx)
 	m, err := r.Reread(ctx, stored)
-	if errors.Is(err, external.ErrUnreadable) {
-		o := OriginalOf(stored)
-		if o == nil || !o.Decoded {
-			return stored, nil
-		}
+	o := OriginalOf(stored)
+	canDecode := o != nil && o.Decoded && o.Sum == received.Checksum(stored) &&
+		r.decoderOf(stored) != nil
 
-		// The formats may no longer find the type, the id or the key, but the row has all three.
+	// The formats may no longer find the type, the id or the key, but the row has all three.
+	if canDecode && (m == stored || errors.Is(err, external.ErrUnreadable)) {
 		body := *stored
 		body.Payload, body.ContentType = o.Body(), o.Message.ContentType
 		body.Received = nil
@@ -70,7 +70,16 @@ func (r Reader) Refresh(ctx context.Context, stored *outbox.Message) (*outbox.Me
 			m, err = known, failure
 		}
 	}
-	if err != nil || m == stored {
+
+	// An event that has moved to a JSON topic has no definition any more.
+	hasLeftCodec := func(t outbox.PayloadType) bool {
+		return t.Name == stored.Type && t.Schema.Codec == "" && t.Topic != stored.Topic
+	}
+	switch {
+	case errors.Is(err, external.ErrUnreadable) &&
+		(!canDecode || slices.ContainsFunc(r.types, hasLeftCodec)):
+		return stored, nil
+	case err != nil, m == stored:
 		return stored, err
 	}
 

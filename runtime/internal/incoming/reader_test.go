@@ -1,6 +1,7 @@
 package incoming
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -99,6 +100,61 @@ func TestTombstoneGetsItsFramedKeyAsPayload(t *testing.T) {
 		}
 		if err != nil || string(m.Payload) != want || m.Key != key {
 			t.Errorf("got %s with key %q and error %v, want %s", m.Payload, m.Key, err, want)
+		}
+	}
+}
+
+func TestWaitingMessageIsDecodedAgainUnderItsIDAndKey(t *testing.T) {
+	release := func(value string, f Format) (*Reader, context.Context) {
+		f.Topic, f.WireType, f.External = cmp.Or(f.Topic, "orders"), "Placed", true
+		r := New([]string{"orders"}, []Format{f}, nil)
+		r.Decoders = map[string]Decoder{
+			"orders": func(_ context.Context, m *outbox.Message) ([]byte, error) {
+				return fmt.Appendf(nil, `{"id":%q,"body":%q}`, value, m.Payload), nil
+			},
+		}
+		return &r, WithSubscriber(t.Context(), &r)
+	}
+	kind, id, gone := []string{"header.kind"}, []string{"body.id"}, []string{"header.gone"}
+	old, ctx := release("old", Format{Event: "order.placed@1", Type: kind, ID: id, Key: id})
+	m, foreign := arrived("orders", headers{"kind": "Placed"}, "x")
+	m, _ = old.Decode(ctx, m)
+	m, err := old.Identify(m, foreign)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, f := range []Format{
+		{Event: "order.placed@1", Type: kind, ID: id, Key: id},
+		{Event: "order.placed@2", Type: kind, ID: id, Key: id},
+		{Event: "order.placed@1", Type: kind, ID: gone, Key: gone},
+		{Event: "order.placed@1", Type: gone, ID: id, Key: id},
+		{Event: "order.placed@1", Topic: "other", Type: kind, ID: id, Key: id},
+	} {
+		next, ctx := release("new", f)
+		got, err := next.Refresh(ctx, parked(t, m))
+		if err != nil || got.ID != m.ID || got.Key != "old" || got.TypeName() != f.Event ||
+			string(got.Payload) != `{"id":"new","body":"x"}` {
+			t.Errorf("%+v: got %s with key %s and payload %s, and %v", f, got.TypeName(), got.Key,
+				got.Payload, err)
+		}
+	}
+}
+
+func TestWaitingMessageOfAnEventThatHasLeftItsCodecStaysReadable(t *testing.T) {
+	var failure error
+	r := New[Format](nil, nil, nil)
+	r.Decoders = map[string]Decoder{"orders": func(context.Context, *outbox.Message) ([]byte, error) {
+		return []byte("{}"), failure
+	}}
+	ctx := WithSubscriber(t.Context(), &r)
+	m, _ := r.Identify(r.Decode(ctx, &outbox.Message{Type: "order.placed", Topic: "orders"}))
+
+	failure = outbox.ErrPermanent
+	for topic, want := range map[string]error{"orders": external.ErrUnreadable, "json": nil} {
+		r.types = []outbox.PayloadType{{EventType: outbox.EventType{Name: m.Type, Topic: topic}}}
+		if got, err := r.Refresh(ctx, parked(t, m)); !errors.Is(err, want) || got.ID != m.ID {
+			t.Errorf("on the topic %s: got %v, want %v", topic, err, want)
 		}
 	}
 }

@@ -38,7 +38,7 @@ type release struct {
 }
 
 // deployWithCodecs checks that whatever either release enqueues is published by either relay, and
-// read by either consumer.
+// read by either consumer, even after the other consumer has stored it.
 func deployWithCodecs(events [2]any, mutant int) error {
 	if err := cmp.Or(casesErr, clientErr); err != nil {
 		return err
@@ -91,12 +91,15 @@ func (relay release) deliver(data []byte, consumers [2]release, mayDrop bool) (e
 	if err != nil {
 		return err
 	}
-	for _, c := range consumers {
+	for i, c := range consumers {
 		decoded, decodeErr := c.Decode(ctx, m)
 		got, readErr := rewrite(c.event, decoded)
 		want, _ := rewrite(c.event, data)
 		if relay.Schema.Framing == "none" {
 			want, _ = rewrite(c.event, withoutUnknownFields(data, relay.event, c.event))
+		}
+		if relay.Schema.Codec == "avro" && !sameJSON(got, want) {
+			want, _ = rewrite(c.event, withDefaults(data, relay.event))
 		}
 		if mayDrop && !sameJSON(got, want) {
 			kept, _ := rewrite(relay.event, data)
@@ -108,6 +111,9 @@ func (relay release) deliver(data []byte, consumers [2]release, mayDrop bool) (e
 		}
 		if err := cmp.Or(decodeErr, readErr); err != nil || !sameJSON(got, want) {
 			return fmt.Errorf("%T reads %s as %s (error %v)", c.event, decoded, got, err)
+		}
+		if err := c.handleStored(m, consumers[1-i], decoded); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -121,6 +127,21 @@ func withoutUnknownFields(data []byte, writer, reader any) []byte {
 	for _, name := range payload.Names(writer) {
 		if !slices.Contains(payload.Names(reader), name) {
 			delete(members, name)
+		}
+	}
+	data, _ = json.Marshal(members)
+	return data
+}
+
+// withDefaults adds the default, or else null, of each of the writer's fields that a payload lacks.
+// Avro has no absent fields, so a reader that does not declare one gets it as a rest member.
+func withDefaults(data []byte, writer any) []byte {
+	var members, defaults map[string]json.RawMessage
+	filled, _ := rewrite(writer, data) // The gate lets either release read the other's payloads.
+	_, _ = json.Unmarshal(data, &members), json.Unmarshal(filled, &defaults)
+	for _, name := range payload.Names(writer) {
+		if members[name] == nil {
+			members[name] = defaults[name]
 		}
 	}
 	data, _ = json.Marshal(members)

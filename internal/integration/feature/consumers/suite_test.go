@@ -63,6 +63,7 @@ func testEngine[Tx any](t *testing.T, e engine[Tx]) {
 
 		"lone messages share their statements": (*suite[Tx]).testLoneMessagesShareStatements,
 		"lone message gets a successor":        (*suite[Tx]).testLoneMessageGetsASuccessor,
+		"waiting messages are decoded again":   (*suite[Tx]).testWaitingMessagesAreDecodedAgain,
 		"deaf handler is abandoned":            (*suite[Tx]).testDeafHandlerIsAbandoned,
 
 		"independent consumers fail separately":  (*suite[Tx]).testIndependentFailure,
