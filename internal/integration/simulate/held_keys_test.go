@@ -89,3 +89,16 @@ func TestOldEventWithoutAKeyThatAwaitsARetryCanBeHurried(t *testing.T) {
 		w.Status().Has(`some await a retry`, `events retry-now --topic charges`)
 	})
 }
+
+func TestStatusSaysThatAnEventWaitsForANewerRelay(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		store := w.Single()
+		w.Start()
+		simulate.Pass(5 * time.Second)
+		store.Event(outbox.After(time.Hour), outbox.HoldingKey())
+		store.Exec("UPDATE outbox SET last_error = 'outboxregistry: encode charge.created@1: " +
+			"it needs a release with a newer schema.definition'")
+		w.Status().Has(`an event waits for a newer relay`, `events list --topic charges`).
+			Lacks(`retry-now`)
+	})
+}

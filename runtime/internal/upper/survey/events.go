@@ -19,6 +19,9 @@ type EventCount struct {
 	storage.EventCount
 	Refused int    // the held keys whose event has failed, and is not dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
+	// NeedsRelease is the error of an event that only another release's relay can encode, or "".
+	// Such an event does not count as refused.
+	NeedsRelease string
 	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
 	Retrying bool
 }
@@ -61,7 +64,7 @@ func markRetrying(ctx context.Context, store storage.Operator, counts []EventCou
 		storage.FindEventsParams{State: storage.StatePending, Limit: 100})
 	retrying := map[string]bool{}
 	for _, e := range first.Events {
-		if operation.AwaitsRetry(&e) && isRefused(&e) {
+		if operation.AwaitsRetry(&e) && isRefused(&e) && !needsRelease(&e) {
 			retrying[e.Topic] = true
 		}
 	}
@@ -74,6 +77,12 @@ func markRetrying(ctx context.Context, store storage.Operator, counts []EventCou
 // attemptBegun matches the text that a relay stores as an event's error when it counts an attempt
 // in advance, as it does for each event that a vanished relay may have had in flight.
 var attemptBegun = regexp.MustCompile(`attempt \d+ began and has not ended`)
+
+// needsRelease reports whether a relay holds an event because its codec lacks the event's schema.
+// The text is that of the codec in runtime/registry, in all of its releases.
+func needsRelease(e *storage.EventStatus) bool {
+	return strings.Contains(e.Error, ": it needs a release ")
+}
 
 // isRefused reports whether a pending event has failed, even if its retry is already running. An
 // event that has only waited for its consumers' capacity, as in a burst, has not failed.
@@ -112,6 +121,9 @@ func (r *Reader) countHeldKeys(
 	err = operation.EachPage(ctx, r.store, p, func(page []storage.EventStatus) (bool, error) {
 		for _, e := range page {
 			c := groups[group{e.Shard, int32(e.Version), e.Topic, e.Type}]
+			if c != nil && needsRelease(&e) {
+				c.NeedsRelease = operation.MessageError(&e.Message, e.Error, false)
+			}
 			if c == nil || e.Key == "" || r.unordered[e.TypeName()] {
 				continue
 			}
@@ -126,7 +138,7 @@ func (r *Reader) countHeldKeys(
 			}
 			held[key] = true
 			c.Holding++
-			if isRefused(&e) {
+			if isRefused(&e) && !needsRelease(&e) {
 				c.Refused++
 				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
 			}

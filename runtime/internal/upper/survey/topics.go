@@ -34,6 +34,7 @@ type Totals struct {
 	Held                   int           // the keys whose later events wait
 	Refused                int           // the keys that a refused event holds
 	Refusal                string        // the error of one of those events
+	NeedsRelease           string        // see EventCount
 	Retrying               bool          // an old event awaits a retry
 	Oldest                 time.Duration // of the pending events
 }
@@ -44,6 +45,7 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Refused += e.Refused
 	t.Retrying = t.Retrying || e.Retrying
 	t.Refusal = cmp.Or(t.Refusal, e.Refusal)
+	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
 	switch e.State {
 	case storage.StatePending:
 		t.Pending += e.Events
@@ -129,9 +131,14 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.Oldest > waitTimeout && t.Retrying:
 		add("events have been pending for up to "+operation.Age(t.Oldest)+
 			", and some await a retry", "events retry-now"+topic, "pending", false)
-	case t.Oldest > waitTimeout:
+	case t.Oldest > waitTimeout && t.NeedsRelease == "":
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
+	}
+	if t.NeedsRelease != "" {
+		add("an event waits for a newer relay; deploy the release that enqueued it, or give up "+
+			"on it with events park", "events list"+topic, "pending", false)
+		all[len(all)-1].Error = t.NeedsRelease
 	}
 	if t.Dead > 0 {
 		add(fmt.Sprint("dead letters: ", t.Dead), "dead replay"+topic, "dead", false)

@@ -144,7 +144,7 @@ func (c Checker) Publishing(ctx context.Context) {
 		if i >= 0 {
 			c.Warn("publishing",
 				fmt.Sprintf("topic %s accepts no events: %s", t.Name, s.Unreachable[i].Error))
-		} else if t.Refused > 0 {
+		} else if t.Refused > 0 || t.NeedsRelease != "" {
 			c.Warn("publishing",
 				fmt.Sprintf("topic %s has refused events; events list gives the reason", t.Name))
 		}
