@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/registry/internal/convert"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -155,6 +156,9 @@ func (c *Codec) decode(ctx context.Context, m *outbox.Message, header string) ([
 	body := m.Payload
 	switch {
 	case header != "":
+		if err := convert.CheckSize(body); err != nil {
+			return nil, err
+		}
 		body = append([]byte(header), body...)
 	case len(body) > 0 && body[0] == 0:
 	case json.Valid(body):

@@ -33,7 +33,8 @@
 //
 // The option json_name is not used. An open enum keeps an unknown number as a string, such as "7".
 // These imports need no reference: google/protobuf, google/type, and Confluent's meta.proto and
-// decimal.proto.
+// decimal.proto. Nor does an import that supplies only options, although a registry needs it for
+// [Codec.Register]. Files can be proto2, proto3, or of the editions 2023 and 2024.
 //
 // # JSON Schema
 //

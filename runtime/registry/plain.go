@@ -134,6 +134,9 @@ func (c *plainCodec) decode(ctx context.Context, m *outbox.Message) ([]byte, err
 	case events == nil:
 		return nil, errors.New("its type does not name an event that has a Protobuf definition")
 	}
+	if err := convert.CheckSize(m.Payload); err != nil {
+		return nil, err
+	}
 	r, err := c.readers.get(ctx, names, forever,
 		func(ctx context.Context) (*reader, error) { return newPlainReader(ctx, events) })
 	if err != nil {

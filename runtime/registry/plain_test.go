@@ -129,10 +129,10 @@ func TestUnreadablePlainMessagesArePermanentFailures(t *testing.T) {
 func TestCheckComparesAPlainEventWithItsDefinition(t *testing.T) {
 	t.Setenv(addressVariable, "")
 	for definition, want := range map[string]string{
-		plainDefinition:                "[] <nil>",
-		message("int32 b = 1;"):        "r@1, message R: a would be dropped",
-		message("Missing a = 1;"):      "the schema.definition of r@1 is invalid",
-		`import "x.proto";message R{}`: "needs schema.references",
+		plainDefinition:                               "[] <nil>",
+		message("int32 b = 1;"):                       "r@1, message R: a would be dropped",
+		message("Missing a = 1;"):                     "the schema.definition of r@1 is invalid",
+		`import "x.proto";message R{optional X a=1;}`: `the import "x.proto" is missing`,
 	} {
 		codec := FromEnv([]outbox.PayloadType{plainType(t, definition)})
 		if got := fmt.Sprint(codec.Check(t.Context())); !strings.Contains(got, want) {

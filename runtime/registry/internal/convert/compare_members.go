@@ -66,6 +66,7 @@ func (c comparison) members(ours, theirs shape.Field) (all differences) {
 	case theirs.Absent == shape.Required:
 		all.add(true, "", "can be absent %s", c.sides("but not"))
 	case isPacked(ours.Type, theirs.Type, shape.TextField): // the text can be null
+	case withoutNull(theirs.Type).Kind == shape.JSON && theirs.Absent == shape.Null: // a Value
 	case theirs.Absent == shape.Null && ours.Type.Kind == shape.Nullable:
 		all.add(true, "", both)
 	case theirs.Absent == shape.Defaulted:

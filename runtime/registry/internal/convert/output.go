@@ -20,9 +20,17 @@ type output struct {
 	limit, depth int
 }
 
-func newOutput(body []byte) (output, error) {
+// CheckSize returns an error if a body is too large to decode.
+func CheckSize(body []byte) error {
 	if len(body) > maxBytes {
-		return output{}, errTooLarge
+		return errTooLarge
+	}
+	return nil
+}
+
+func newOutput(body []byte) (output, error) {
+	if err := CheckSize(body); err != nil {
+		return output{}, err
 	}
 	return output{
 		json:  make([]byte, 0, min(4*len(body)+64, 64<<10)),
@@ -140,15 +148,20 @@ func (o *output) decimal(data []byte, scale int) error {
 		n.Sub(new(big.Int).Lsh(big.NewInt(1), uint(8*len(data))), n)
 		sign = "-"
 	}
-	digits := n.String()
-	if scale > 0 {
-		digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
-		digits = digits[:len(digits)-scale] + "." + digits[len(digits)-scale:]
-	} else if n.Sign() != 0 {
-		digits += strings.Repeat("0", -scale)
-	}
-	o.name(sign + digits)
+	o.name(sign + withPoint(n.String(), scale))
 	return nil
+}
+
+// withPoint divides an integer by 10^scale. The integer has no sign and no leading zeros.
+func withPoint(digits string, scale int) string {
+	switch {
+	case scale > 0:
+		digits = strings.Repeat("0", max(0, scale+1-len(digits))) + digits
+		return digits[:len(digits)-scale] + "." + digits[len(digits)-scale:]
+	case digits == "0":
+		return digits
+	}
+	return digits + strings.Repeat("0", -scale)
 }
 
 // wholeDecimal writes a two's complement integer as a JSON number.

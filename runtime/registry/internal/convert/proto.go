@@ -3,20 +3,15 @@ package convert
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
-	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/outboxgen/outboxgen/internal/googletype"
 	"github.com/outboxgen/outboxgen/internal/shape"
 )
 
@@ -33,6 +28,7 @@ type protoMessage struct {
 	shape      *shape.Type
 	known      knownType        // zero for an ordinary message
 	removed    map[string]int32 // the numbers of former fields
+	isAdapted  bool             // the fields that no event reads have no readBy
 }
 
 // protoField copies the properties that every message needs, since the compiler's descriptors
@@ -53,51 +49,33 @@ type protoField struct {
 	listsEntries bool // the field is a list that has the encoding of a map
 	conflicts    bool // a value cannot be read with the recorded schema
 	emptyIsNull  bool // every event that reads the list or map refuses an empty one
+	omitsUnset   bool // it is a Value, and every event that reads it lets it be absent
 	readBy       eventNames
 }
 
+// isValue reports whether the field is a single google.protobuf.Value, for which null differs from
+// being unset.
+func (f *protoField) isValue() bool {
+	return f.message != nil && !f.isList && f.message.descriptor.FullName() == dynamicValue
+}
+
 // ParseProtobuf compiles a .proto file. It and its references may also be file descriptors in
-// base64, as some clients register them.
+// base64, as some clients register them. A text needs only the imports that declare its fields'
+// types.
 func ParseProtobuf(ctx context.Context, text string, references []Source) (Schema, error) {
 	const root = "(registered).proto"
-	sources := slices.Concat([]Source{{root, text}}, references, builtInFiles)
-	find := func(path string) (protocompile.SearchResult, error) {
-		i := slices.IndexFunc(sources, func(s Source) bool { return s.Name == path })
-		if text := googletype.File(path); i < 0 && text != "" {
-			return protoSource(path, text)
-		}
-		if i < 0 {
-			return protocompile.SearchResult{}, fmt.Errorf("import %q: %w", path, fs.ErrNotExist)
-		}
-		file := new(descriptorpb.FileDescriptorProto)
-		data, err := base64.StdEncoding.DecodeString(sources[i].Text)
-		if err != nil || proto.Unmarshal(data, file) != nil {
-			return protoSource(path, sources[i].Text)
-		}
-		file.Name = &path
-		nameFields(file.MessageType)
-		return protocompile.SearchResult{Proto: file}, nil
-	}
-	c := protocompile.Compiler{
-		Resolver: protocompile.WithStandardImports(protocompile.ResolverFunc(find)),
-	}
+	sources := &protoSources{all: slices.Concat([]Source{{root, text}}, references, builtInFiles)}
+	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(sources)}
 	files, err := c.Compile(ctx, root)
+	if missing := sources.missing.Load(); err != nil && missing != nil {
+		return nil, fmt.Errorf("%w (the import %q is missing)", err, *missing)
+	}
 	if err != nil {
 		return nil, err
 	}
 	f := &protoFile{file: files[0], messages: map[protoreflect.FullName]*protoMessage{}}
 	f.addAll(f.file.Messages())
 	return f, nil
-}
-
-// nameFields sets JSON names, which protoc can omit. The compiler would take them to be equal.
-func nameFields(messages []*descriptorpb.DescriptorProto) {
-	for _, m := range messages {
-		for _, f := range m.Field {
-			f.JsonName = cmp.Or(f.JsonName, f.Name)
-		}
-		nameFields(m.NestedType)
-	}
 }
 
 // Record implements Schema. The encoding starts with the indexes that lead to the message.

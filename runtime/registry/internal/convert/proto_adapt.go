@@ -64,6 +64,11 @@ func (m *protoMessage) has(name string) bool {
 
 func (a *protoAdapter) message(m, reader *protoMessage, ours *shape.Type) *protoMessage {
 	key := protoAdaptation{m, reader, ours}
+	if m.descriptor.FullName() == googleDecimal && withoutNull(ours).Kind == shape.Decimal {
+		c := *m // An event that declares a string gets the writer's spelling.
+		c.known.collapse = collapseDecimalText
+		return &c
+	}
 	if m.known.shape == nil && packedTag(withoutNull(ours), m.shape) != "" {
 		// A variant's message lacks the tag, which is no sign of a renamed field.
 		defer func(before bool) { a.unmatched = before }(a.unmatched)
@@ -76,6 +81,7 @@ func (a *protoAdapter) message(m, reader *protoMessage, ours *shape.Type) *proto
 		return a.copies[key]
 	}
 	c, hasUnread := *m, false
+	c.isAdapted = true
 	a.copies[key], c.fields, ours = &c, nil, withoutNull(ours)
 	for _, original := range m.fields {
 		f, r := *original, reader.numbered(original)
@@ -94,6 +100,8 @@ func (a *protoAdapter) message(m, reader *protoMessage, ours *shape.Type) *proto
 		}
 		if member := ours.Field(f.name); member != nil {
 			f.emptyIsNull = member.NeverEmpty && (f.readBy == nil || f.emptyIsNull)
+			f.omitsUnset = f.isValue() && member.Absent == shape.Optional &&
+				(f.readBy == nil || f.omitsUnset)
 			f.readBy = f.readBy.with(f.name)
 			a.field(&f, r, withoutNull(member.Type))
 		} else {

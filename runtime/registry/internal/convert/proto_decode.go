@@ -19,14 +19,21 @@ func (f *protoFile) Decode(body []byte) ([]byte, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	d := protoDecoder{out}
+	d := protoDecoder{output: out}
 	if err := cmp.Or(d.message(m, body), d.reserve(0)); err != nil {
 		return nil, "", err
 	}
 	return d.json, string(m.descriptor.FullName()), nil
 }
 
-type protoDecoder struct{ output }
+type protoDecoder struct {
+	output
+	// hasNonFinite reports that the current field has a Value that is NaN or infinite. Its JSON is a
+	// string, which a reader could not tell from a Value that is a string.
+	hasNonFinite bool
+}
+
+var errNonFinite = errors.New("has a google.protobuf.Value that is NaN or infinite")
 
 // wireValue is one value on the wire.
 type wireValue struct {
@@ -124,7 +131,7 @@ func (d *protoDecoder) message(m *protoMessage, b []byte) error {
 		return err
 	}
 	for i, f := range m.fields {
-		if (f.oneof != nil || f.conflicts) && parts[i] == nil {
+		if (f.oneof != nil || f.conflicts || f.omitsUnset) && parts[i] == nil {
 			continue
 		}
 		if f.conflicts {
@@ -132,7 +139,7 @@ func (d *protoDecoder) message(m *protoMessage, b []byte) error {
 		}
 		err := d.member(f.name)
 		offset := len(d.json)
-		if err := cmp.Or(err, d.field(f, parts[i])); err != nil {
+		if err := cmp.Or(err, d.field(f, parts[i]), d.checkFinite(m, f)); err != nil {
 			return within(f.name, err)
 		}
 		if err := f.readBy.repeat(&d.output, f.name, offset); err != nil {
@@ -145,11 +152,25 @@ func (d *protoDecoder) message(m *protoMessage, b []byte) error {
 	return err
 }
 
+// checkFinite follows the decoding of a field. It refuses the field if an event reads it, and
+// leaves the decision to an enclosing message if the events do not declare the fields of m.
+func (d *protoDecoder) checkFinite(m *protoMessage, f *protoField) error {
+	if d.hasNonFinite && f.readBy != nil {
+		return errNonFinite
+	}
+	d.hasNonFinite = d.hasNonFinite && !m.isAdapted
+	return nil
+}
+
 // unwrapped writes a message that stands for one of its fields.
 func (d *protoDecoder) unwrapped(m *protoMessage, parts [][]byte) error {
 	for i, f := range m.fields {
 		if f.oneof == nil || parts[i] != nil && f.Enum() == nil {
-			return d.field(f, parts[i])
+			err := d.field(f, parts[i])
+			if f.oneof != nil && f.kind == protoreflect.DoubleKind && d.json[len(d.json)-1] == '"' {
+				d.hasNonFinite = true
+			}
+			return err
 		}
 	}
 	d.raw("null")

@@ -22,17 +22,19 @@ func (m *protoMessage) encode(b []byte, v any) (_ []byte, err error) {
 		return nil, err
 	}
 	for name, number := range m.removed {
-		if i, isRenamed := m.byNumber[protowire.Number(number)]; isRenamed && object[name] != nil {
-			object[m.fields[i].name] = object[name]
+		value, isPresent := object[name]
+		if i, isRenamed := m.byNumber[protowire.Number(number)]; isRenamed && isPresent {
+			object[m.fields[i].name] = value
 		}
 		delete(object, name)
 	}
 	used, chosen := 0, []protoreflect.OneofDescriptor(nil)
 	for _, f := range m.fields {
-		switch member := object[f.name]; {
-		case member == nil && f.required:
+		member := object[f.name]
+		switch isSet := member != nil || f.isValue() && m.hasNullValue(object, f); {
+		case !isSet && f.required:
 			err = errMissing
-		case member == nil:
+		case !isSet:
 		case f.oneof != nil && slices.Contains(chosen, f.oneof):
 			err = errors.New("another member of its oneof is also set")
 		default:
@@ -53,6 +55,19 @@ func (m *protoMessage) encode(b []byte, v any) (_ []byte, err error) {
 	return b, refuseOthers(object, func(name string) bool {
 		return m.descriptor.Fields().ByName(protoreflect.Name(name)) != nil
 	})
+}
+
+// hasNullValue reports whether an object's nil for the Value f stands for null, and not for an unset
+// field. The field is unset if it is absent, or if another member of its oneof has a value. Of
+// several nulls in a oneof, the first is set.
+func (m *protoMessage) hasNullValue(object map[string]any, f *protoField) bool {
+	_, isPresent := object[f.name]
+	displaces := func(g *protoField) bool {
+		value, has := object[g.name]
+		isEarlierNull := has && g.isValue() && g.Index() < f.Index()
+		return g.oneof == f.oneof && (value != nil || isEarlierNull)
+	}
+	return isPresent && (f.oneof == nil || !slices.ContainsFunc(m.fields, displaces))
 }
 
 func (f *protoField) encode(b []byte, v any) ([]byte, error) {

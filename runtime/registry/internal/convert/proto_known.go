@@ -1,9 +1,11 @@
 package convert
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +34,10 @@ type knownFields struct {
 	Value            string
 }
 
-const dynamicValue = "google.protobuf.Value"
+const (
+	dynamicValue  = "google.protobuf.Value"
+	googleDecimal = "google.type.Decimal"
+)
 
 func knownTypeOf(d protoreflect.MessageDescriptor) knownType {
 	of := func(k shape.Kind) *shape.Type { return &shape.Type{Kind: k} }
@@ -45,7 +50,7 @@ func knownTypeOf(d protoreflect.MessageDescriptor) knownType {
 		return knownType{of(shape.Date), expandDate, collapseDate}
 	case "confluent.type.Decimal":
 		return knownType{of(shape.Decimal), expandDecimal, collapseDecimal}
-	case "google.type.Decimal":
+	case googleDecimal:
 		return wrapper(of(shape.Decimal), "value")
 	case "google.protobuf.Struct":
 		return wrapper(&shape.Type{Kind: shape.Map, Elem: of(shape.JSON)}, "fields")
@@ -141,6 +146,30 @@ func expandDecimal(v any) (map[string]any, error) {
 func collapseDecimal(o *output, f knownFields) bool {
 	data, err := fromBase64(f.Value)
 	return err == nil && o.decimal(data, f.Scale) == nil
+}
+
+// decimalText matches the sign, whole part, fraction and exponent of a google.type.Decimal.
+var decimalText = regexp.MustCompile(`^(?:\+|(-))?(\d*)\.?(\d*)(?:[eE]([+-]?\d+))?$`)
+
+// collapseDecimalText writes any spelling of a google.type.Decimal as a payload.Decimal with the
+// same significant digits. The type defines an empty text as zero.
+func collapseDecimalText(o *output, f knownFields) bool {
+	parts := decimalText.FindStringSubmatch(cmp.Or(f.Value, "0"))
+	if parts == nil || parts[2]+parts[3] == "" {
+		return false
+	}
+	sign, digits := parts[1], strings.TrimLeft(parts[2]+parts[3], "0")
+	exponent, _ := strconv.ParseInt(cmp.Or(parts[4], "0"), 10, 32) // a larger one is clamped
+	scale := int64(len(parts[3])) - exponent
+
+	if digits == "" && (scale < 0 || scale > maxDigits-int64(len("-0."))) {
+		scale = 0
+	}
+	if scale > maxDigits || scale < -maxDigits {
+		return false
+	}
+	o.name(sign + withPoint(cmp.Or(digits, "0"), int(scale)))
+	return true
 }
 
 // rewrite replaces the object that starts at an offset with its collapsed form, if it has one.

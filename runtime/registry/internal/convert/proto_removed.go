@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"maps"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -23,7 +24,9 @@ func NoteRemoved(s Schema, removed map[string]int32) {
 		return byOwner[strings.TrimPrefix(string(d.FullName()), pkg+".")]
 	}
 	for _, m := range s.(*protoFile).messages {
-		m.removed = membersOf(m.descriptor)
+		// Messages of several packages can share a name, and only one may have lost the field.
+		m.removed = maps.Clone(membersOf(m.descriptor))
+		maps.DeleteFunc(m.removed, func(name string, _ int32) bool { return m.has(name) })
 		for _, f := range m.fields {
 			if f.Enum() != nil {
 				f.removed = membersOf(f.Enum())
