@@ -11,7 +11,8 @@ import (
 // fit together.
 func check(c *draft, list *diag.List) {
 	k := &checker{
-		draft: c, list: list, typesByName: map[string]*typeDraft{},
+		checkedProtos: map[string]bool{},
+		draft:         c, list: list, typesByName: map[string]*typeDraft{},
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
 		collisions: map[[2]diag.Pos]bool{}, spellings: c.Go.Initialisms,
 	}
@@ -65,15 +66,16 @@ var checks = []func(*checker){
 type checker struct {
 	*draft
 	spellings
-	list         *diag.List
-	typesByName  map[string]*typeDraft // those that have a name in the catalogue
-	draftOf      map[*Type]*typeDraft
-	jobsByName   map[string]*jobDraft
-	eventsByName map[string]*Event    // by what consumers call them
-	typeNames    []string             // in the order of the file, then those of the scalars
-	eventNames   []string             // the same names, in the order of the file
-	collisions   map[[2]diag.Pos]bool // reported already
-	searches     int                  // for a name that was meant
+	list          *diag.List
+	typesByName   map[string]*typeDraft // those that have a name in the catalogue
+	draftOf       map[*Type]*typeDraft
+	jobsByName    map[string]*jobDraft
+	eventsByName  map[string]*Event    // by what consumers call them
+	typeNames     []string             // in the order of the file, then those of the scalars
+	eventNames    []string             // the same names, in the order of the file
+	collisions    map[[2]diag.Pos]bool // reported already
+	checkedProtos map[string]bool      // see checkProto
+	searches      int                  // for a name that was meant
 }
 
 // maxSearches is how many unknown names of a catalogue get a suggestion: each is compared with all

@@ -114,6 +114,9 @@ func (k *checker) codec(e *eventDraft) {
 			"the subject %q names a schema context, which is not supported", s.Subject).
 			WithHelp("remove the context, and end SCHEMA_REGISTRY_URL with /contexts/.NAME"))
 	case s.Codec != "":
+		if s.Codec == "protobuf" {
+			k.checkProto(e)
+		}
 		if s.IsPlain() {
 			k.plainSchema(e)
 		} else {

@@ -2,12 +2,13 @@ package catalogue
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/internal/protoscan"
 	"github.com/outboxgen/outboxgen/gen/source"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // A topic with framing: none carries plain Protobuf. Its messages name neither their schema nor
@@ -46,7 +47,7 @@ func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 func (k *checker) plainSchema(e *eventDraft) {
 	s, pos := &e.Schema, cmp.Or(e.schemaWord.pos, e.Pos)
 	s.Subject = "" // a catalogue may keep it from the time when the topic had a registry
-	_, messages := protoscan.Messages(s.Definition)
+	messages := protoscan.Messages(s.Definition)
 	switch {
 	case e.External && slices.Contains(e.Places.Type, "attribute.record"):
 		k.add(diag.New(diag.WireFormat, e.Pos, "a plain Protobuf message does not name its record").
@@ -67,6 +68,26 @@ func (k *checker) plainSchema(e *eventDraft) {
 	case !slices.Contains(messages, s.Record):
 		k.add(diag.New(diag.WireFormat, pos, "the definition has no message %s", s.Record).
 			WithHelp("set schema.record to a full name, such as %s", e.defaultRecord(messages)))
+	}
+}
+
+// checkProto reports a recorded definition with which a service could not start. A registry
+// supplies imports and validates its schemas, but may know an edition that the codec does not.
+func (k *checker) checkProto(e *eventDraft) {
+	key := fmt.Sprint(e.Schema.Framing, e.Schema.Definition, e.SchemaReferences)
+	if k.checkedProtos[key] { // many events can share a large file
+		return
+	}
+	k.checkedProtos[key] = true
+
+	s := protoscan.Load(e.Schema.Definition, e.SchemaReferences)
+	check := s.CheckVersions
+	if e.Schema.IsPlain() {
+		check = s.Check
+	}
+	if m := check(); m != nil {
+		k.add(diag.New(diag.DefinitionInvalid, cmp.Or(e.schemaWord.pos, e.Pos), "%s", m.Text).
+			WithHelp("%s", m.Help))
 	}
 }
 

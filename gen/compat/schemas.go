@@ -13,11 +13,11 @@ import (
 // schemas compares recorded schemas, and names the subjects that a deploy needs. A service does not
 // start until a registered schema fits each event that the service writes.
 func (c *comparer) schemas() {
+	c.unrecordedImports()
 	for _, name := range keys(c.next.Events, nil) {
 		old, next := c.old.Events[name], c.next.Events[name]
 		at := []string{"events", name}
-		isRedefined := old.Definition != next.Definition ||
-			!slices.Equal(old.SchemaReferences, next.SchemaReferences)
+		isRedefined := isRedefined(old, next)
 		if isRedefined {
 			c.definition(name, below(at, "schema"), old, next)
 		}
@@ -42,6 +42,11 @@ func (c *comparer) schemas() {
 	}
 }
 
+func isRedefined(old, next lock.Event) bool {
+	return old.Definition != next.Definition ||
+		!slices.Equal(old.SchemaReferences, next.SchemaReferences)
+}
+
 // definition compares the recorded schemas of an event, which differ.
 func (c *comparer) definition(name string, at []string, old, next lock.Event) {
 	c.fine(at, name, fmt.Sprintf("the recorded schema of %s changes", name))
@@ -52,15 +57,18 @@ func (c *comparer) definition(name string, at []string, old, next lock.Event) {
 	case next.Definition == "":
 		conflicts = []string{"nothing is recorded any more, so later changes cannot be compared"}
 	case next.Codec == "protobuf":
-		conflicts, warnings = protoConflicts(old, next)
+		protos := compareProto(old, next)
+		conflicts, warnings = protos.conflicts, protos.warnings
 		if old.Framing != "" && next.Framing != "" {
-			conflicts = slices.Concat(conflicts, restoredFields(old, next), c.lostZeros(name))
+			conflicts = slices.Concat(conflicts, restoredFields(old, protos.pairs),
+				c.lostZeros(name, protos.pairs))
 		}
 	case next.Codec == "avro":
 		conflicts = avroConflicts(old, next)
 	}
 	for _, w := range warnings {
-		c.breaks(diag.NumberSameName, 0, at, name, "in the schema of "+name+", "+w.text, w.help)
+		c.breaks(w.rule, 0, at, name, "in the schema of "+name+", "+w.text, w.help)
+		c.last().Severity = diag.Warning
 	}
 	for _, conflict := range conflicts {
 		c.breaks(diag.WireSame, wire, at, name, "in the schema of "+name+", "+conflict,

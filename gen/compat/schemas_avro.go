@@ -13,6 +13,7 @@ import (
 // avroSchema is a name, a union or an object in an Avro schema, or a field of a record.
 type avroSchema struct {
 	kind     string // or the name of a type
+	fullName string // of a named type, once it is linked
 	branches []*avroSchema
 
 	Name, LogicalType      string
@@ -57,7 +58,7 @@ func (s *avroSchema) link(named map[string]*avroSchema, namespace string) *avroS
 	}
 	if s.Name != "" {
 		full := qualified(s.Name, *cmp.Or(s.Namespace, &namespace))
-		named[full] = s
+		named[full], s.fullName = s, strings.TrimPrefix(full, ".")
 		namespace = full[:strings.LastIndex(full, ".")]
 	} else if t := cmp.Or(named[qualified(s.kind, namespace)], named["."+s.kind]); t != nil {
 		return t
@@ -95,6 +96,10 @@ func avroConflicts(before, after lock.Event) (all []string) {
 	if oldErr != nil || nextErr != nil {
 		return []string{"an attribute has the wrong type, so the change cannot be checked"}
 	}
+	// The other branches of a top-level union belong to other events, or to none.
+	if was, is := old.branchOf(before), next.branchOf(after); was != nil && is != nil {
+		old, next = was, is
+	}
 	for _, path := range (avroPairs{}).unreadable("payload", old, next) {
 		all = append(all, fmt.Sprintf("new readers cannot read %s in old messages", path))
 	}
@@ -102,6 +107,20 @@ func avroConflicts(before, after lock.Event) (all []string) {
 		all = append(all, fmt.Sprintf("old readers cannot read %s in new messages", path))
 	}
 	return all
+}
+
+// branchOf returns the branch of a union that is an event's record, or nil.
+func (s *avroSchema) branchOf(e lock.Event) *avroSchema {
+	record := namedRecord(e)
+	if e.External["type"] == "attribute.record" {
+		record = e.WireType
+	}
+	for _, b := range s.branches {
+		if record != "" && b.fullName == record {
+			return b
+		}
+	}
+	return nil
 }
 
 var promotions = map[string][]string{

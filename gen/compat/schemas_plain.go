@@ -7,9 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/internal/protoscan"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // Without a registry, a relay and a reader have only their own release's definition. These are the
@@ -43,38 +44,35 @@ func NoteRemovals(old, next lock.Model) {
 // membersOf returns the numbers of the fields and enum values in an event's files, by names such as
 // Order.note. It also has each message and enum, with a final dot.
 func membersOf(e lock.Event) map[string]int32 {
+	types := map[string]*protoscan.Type{}
+	for _, r := range append(slices.Clone(e.SchemaReferences),
+		catalogue.SchemaReference{Text: e.Definition}) {
+		for _, t := range protoscan.Parse(r.Text).Types {
+			types[t.Local] = t
+		}
+	}
+
 	all := map[string]int32{}
-	for owner, n := range allNumberings(e) {
+	for owner, t := range types {
 		all[owner+"."] = 0
-		for _, m := range n.members {
-			all[owner+"."+m.name] = int32(m.number)
+		for _, m := range t.Members {
+			all[owner+"."+m.Name] = int32(m.Number)
 		}
 	}
 	return all
 }
 
-// allNumberings returns the messages and enums of an event's definition and references.
-func allNumberings(e lock.Event) map[string]*numbering {
-	all := map[string]*numbering{}
-	for _, r := range e.SchemaReferences {
-		maps.Copy(all, numberings(r.Text))
-	}
-	maps.Copy(all, numberings(e.Definition))
-	return all
-}
-
 // lostZeros describes the fields of an event that are optional in only one release's definition.
 // The other release's relay omits a zero, which the first release then reads as absent.
-func (c *comparer) lostZeros(name string) (all []string) {
-	before, after := allNumberings(c.old.Events[name]), allNumberings(c.next.Events[name])
-	for _, owner := range keys(before, nil) {
-		for _, old := range before[owner].members {
-			next := cmp.Or(after[owner], new(numbering)).byNumber[old.number]
+func (c *comparer) lostZeros(name string, pairs []typePair) (all []string) {
+	for _, p := range pairs {
+		for _, old := range p.old.Members {
+			next := p.next.Numbered(old.Number)
 			switch {
-			case next == nil, next.hasPresence == old.hasPresence:
-			case old.hasPresence && needsZero(c.old, name, old.name),
-				next.hasPresence && needsZero(c.next, name, next.name):
-				all = append(all, owner+" changes whether "+next.name+" is optional, so one "+
+			case next == nil, next.HasPresence == old.HasPresence:
+			case old.HasPresence && needsZero(c.old, name, old.Name),
+				next.HasPresence && needsZero(c.next, name, next.Name):
+				all = append(all, p.old.Local+" changes whether "+next.Name+" is optional, so one "+
 					"release would read the other's zero as absent")
 			}
 		}
@@ -101,18 +99,39 @@ func needsZero(m lock.Model, event, name string) bool {
 
 // restoredFields describes the fields and enum values that the old release's relay would drop from
 // a new event, or write with their former numbers.
-func restoredFields(old, next lock.Event) (all []string) {
-	if len(old.RemovedMembers) == 0 {
-		return nil
-	}
-	current := membersOf(next)
-	for _, member := range keys(old.RemovedMembers, nil) {
-		if _, isBack := current[member]; isBack {
-			all = append(all, "the removed "+member+" returns, but a relay of the old release "+
-				"would treat it as removed; use a new name")
+func restoredFields(old lock.Event, pairs []typePair) (all []string) {
+	for _, p := range pairs {
+		for _, m := range p.next.Members {
+			member := p.old.Local + "." + m.Name
+			if _, wasRemoved := old.RemovedMembers[member]; wasRemoved {
+				all = append(all, "the removed "+member+" returns, but a relay of the old release "+
+					"would treat it as removed; use a new name")
+			}
 		}
 	}
 	return all
+}
+
+// unrecordedImports warns once of each import that plain events begin to do without. The catalogue
+// is valid, so the import declares no field's type.
+func (c *comparer) unrecordedImports() {
+	var known []string
+	for _, name := range keys(c.next.Events, nil) {
+		old, next := c.old.Events[name], c.next.Events[name]
+		if next.Framing == "" || !isRedefined(old, next) {
+			continue
+		}
+		known = append(known, loadProto(old).Missing...)
+		for _, path := range without(loadProto(next).Missing, known) {
+			known = append(known, path)
+			c.breaks(diag.ReadersFirst, 0, []string{"events", name, "schema"}, name,
+				"the schema of "+name+" imports "+path+", which is not recorded; no field needs "+
+					"it, but a codec of release 0.6 does not start without it",
+				"upgrade runtime/registry in each service that uses the event, or add the file to "+
+					"schema.references")
+			c.last().Severity, c.last().was = diag.Warning, nowhere
+		}
+	}
 }
 
 // sameNumbers compares the definitions of an old plain event and another that reads its messages.
@@ -121,9 +140,13 @@ func (c *comparer) sameNumbers(former, name, remedy string) {
 	if old.Framing == "" || next.Framing == "" {
 		return
 	}
-	conflicts, _ := numberConflicts(old.Definition, next.Definition,
-		map[string]string{localRecord(old): localRecord(next)})
-	for _, conflict := range conflicts {
+	protos := newProtoComparison(old, next)
+	protos.add(typePair{
+		old:  findMessage(protos.old, cmp.Or(namedRecord(old), firstMessage(old.Definition))),
+		next: findMessage(protos.next, cmp.Or(namedRecord(next), firstMessage(next.Definition))),
+	})
+	protos.compareAll()
+	for _, conflict := range protos.conflicts {
 		c.breaks(diag.WireSame, wire, []string{"events", name, "schema"}, name,
 			fmt.Sprintf("the messages of %s are read as %s, but %s", former, name, conflict),
 			"keep the field numbers of "+former+", or "+remedy)
@@ -131,10 +154,4 @@ func (c *comparer) sameNumbers(former, name, remedy string) {
 			c.last().Severity = diag.Warning
 		}
 	}
-}
-
-// localRecord returns the name of an event's message without its package.
-func localRecord(e lock.Event) string {
-	pkg, names := protoscan.Messages(e.Definition)
-	return strings.TrimPrefix(cmp.Or(namedRecord(e), cmp.Or(names...)), pkg+".")
 }

@@ -3,67 +3,109 @@ package compat
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/gen/internal/protoscan"
+	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// numbering is the use that a Protobuf message or enum makes of its numbers.
-type numbering struct {
-	members  []numbered
-	byNumber map[int64]*numbered
-	reserved [][2]int64 // inclusive ranges
+// warning is a change that alters no value by itself, or that the files cannot show to be safe.
+type warning struct{ rule, text, help string }
+
+// protoComparison compares the Protobuf types that an event reaches in two releases. It pairs the
+// types by the numbers of the fields that lead to them, wherever the types are declared.
+type protoComparison struct {
+	old, next *protoscan.Schema
+	pairs     []typePair
+	isQueued  map[typePair]bool
+
+	conflicts []string // the changes that give a number another meaning, or would let others do so
+	warnings  []warning
 }
 
-type numbered struct {
-	number         int64
-	name, encoding string
-	oneof          string // "" outside a oneof
-	required       bool
-	hasPresence    bool // a writer encodes a zero too
+// typePair is a message or an enum of the old release, and the one that takes its place.
+type typePair struct {
+	old, next *protoscan.Type
+	// isMoved is set for a type that has another file or another enclosing message. It may be
+	// another team's type, so only the changes that alter values are conflicts.
+	isMoved bool
 }
 
-// warning is a change that is safe only if a number keeps its meaning, which the files cannot show.
-type warning struct{ text, help string }
+// removedField matches the number, name and type with which a derived file records a removed field.
+var removedField = regexp.MustCompile(`reserved (\d+);\s+reserved "(\w+)"; // was (.+)`)
 
-// protoConflicts compares the recorded .proto files of an event. See numberConflicts.
-func protoConflicts(old, next lock.Event) (all []string, warnings []warning) {
-	all, warnings = numberConflicts(old.Definition, next.Definition, nil)
+func newProtoComparison(old, next lock.Event) *protoComparison {
+	// A field that returns to a derived file is compared with its former declaration.
+	if strings.Contains(old.Definition, catalogue.NumbersComment) {
+		old.Definition = removedField.ReplaceAllString(old.Definition, "$0\n$3 $2 = $1;")
+	}
+	return &protoComparison{old: loadProto(old), next: loadProto(next),
+		isQueued: map[typePair]bool{}}
+}
+
+func loadProto(e lock.Event) *protoscan.Schema {
+	return protoscan.Load(e.Definition, e.SchemaReferences)
+}
+
+// compareProto compares the recorded .proto files of an event.
+func compareProto(old, next lock.Event) *protoComparison {
+	c := newProtoComparison(old, next)
 	was, is := firstMessage(old.Definition), firstMessage(next.Definition)
 	record := namedRecord(next)
 	if record == "" && next.External == nil && was != is {
-		all = append(all, fmt.Sprintf("the first message changes from %s to %s", was, is))
+		c.conflicts = append(c.conflicts,
+			fmt.Sprintf("the first message changes from %s to %s", was, is))
 	}
 	// Events can share a file, from which an edit may remove the message of one of them.
-	declares := func(e lock.Event) bool {
-		return slices.ContainsFunc(keys(numberings(e.Definition), nil),
-			func(name string) bool { return strings.HasSuffix("."+record, "."+name) })
+	if record != "" && findMessage(c.old, record) != nil && findMessage(c.next, record) == nil {
+		c.conflicts = append(c.conflicts, "the message "+record+" is removed")
 	}
-	if record != "" && declares(old) && !declares(next) {
-		all = append(all, "the message "+record+" is removed")
+
+	for _, root := range recordsOf(c.old, old) {
+		c.add(typePair{old: root, next: findMessage(c.next, root.Local)})
 	}
-	for _, before := range old.SchemaReferences {
-		for _, after := range next.SchemaReferences {
-			if before.Name == after.Name {
-				conflicts, more := numberConflicts(before.Text, after.Text, nil)
-				all, warnings = append(all, conflicts...), append(warnings, more...)
-			}
+	c.compareAll()
+	return c
+}
+
+// recordsOf returns an event's message. The lock does not name that of an external event with a
+// registry, so the result may be all the messages of its definition.
+func recordsOf(s *protoscan.Schema, e lock.Event) []*protoscan.Type {
+	record := namedRecord(e)
+	switch {
+	case record != "":
+	case e.External == nil:
+		record = firstMessage(e.Definition)
+	case slices.Contains(protoscan.Messages(e.Definition), e.WireType):
+		record = e.WireType
+	}
+	if t := findMessage(s, record); t != nil {
+		return []*protoscan.Type{t}
+	}
+	return s.Definition.Types
+}
+
+// findMessage returns the definition's type with a name, or nil. The name may have the definition's
+// package, another package or none.
+func findMessage(s *protoscan.Schema, name string) (found *protoscan.Type) {
+	for _, t := range s.Definition.Types {
+		if t.FullName() == name {
+			return t
+		}
+		isLonger := found == nil || len(t.Local) > len(found.Local)
+		if isLonger && strings.HasSuffix("."+name, "."+t.Local) {
+			found = t
 		}
 	}
-	return all, warnings
+	return found
 }
 
 // firstMessage returns the full name of the message that an event without a record has.
-func firstMessage(text string) string {
-	_, names := protoscan.Messages(text)
-	return cmp.Or(names...)
-}
+func firstMessage(text string) string { return cmp.Or(protoscan.Messages(text)...) }
 
 // namedRecord returns the value of an event's schema.record, or "".
 func namedRecord(e lock.Event) string {
@@ -74,188 +116,102 @@ func namedRecord(e lock.Event) string {
 	return record
 }
 
-// removedField matches the number, name and type with which a derived file records a removed field.
-var removedField = regexp.MustCompile(`reserved (\d+);\s+reserved "(\w+)"; // was (.+)`)
-
-// numberConflicts describes the changes between two .proto files that give a number another
-// meaning, or that would let a later change do so. It warns of renamed and restored fields.
-// readAs maps a message of the old file to the one that reads it, if that has another name.
-func numberConflicts(
-	oldText, nextText string, readAs map[string]string,
-) (all []string, warnings []warning) {
-	// A derived schema keeps the numbers of removed fields in its list, even if it reserves none.
-	_, oldList, wasDerived := strings.Cut(oldText, catalogue.NumbersComment)
-	_, nextList, isDerived := strings.Cut(nextText, catalogue.NumbersComment)
-	if wasDerived { // so that a field that returns is compared with its former declaration
-		oldText = removedField.ReplaceAllString(oldText, "$0\n$3 $2 = $1;")
+// add queues a pair, unless a side is missing. Each pair is compared once, since types can be
+// recursive.
+func (c *protoComparison) add(p typePair) {
+	if p.old != nil && p.next != nil && !c.isQueued[p] {
+		c.isQueued[p] = true
+		c.pairs = append(c.pairs, p)
 	}
+}
+
+// compareAll compares the queued pairs, and those that their fields lead to.
+func (c *protoComparison) compareAll() {
+	// A derived schema keeps the numbers of removed fields in its list, even if it reserves none.
+	_, oldList, wasDerived := strings.Cut(c.old.Definition.Text, catalogue.NumbersComment)
+	_, nextList, isDerived := strings.Cut(c.next.Definition.Text, catalogue.NumbersComment)
 	hasLists := wasDerived && isDerived
 	if hasLists && !strings.HasPrefix(strings.ReplaceAll(nextList, "\n", " "),
 		strings.ReplaceAll(oldList, "\n", " ")) {
-		return []string{"schema.numbers changes other than by adding names at its end"}, nil
+		c.conflicts = append(c.conflicts,
+			"schema.numbers changes other than by adding names at its end")
+		return
 	}
-	before, after := numberings(oldText), numberings(nextText)
-	for _, owner := range keys(before, nil) {
-		old, next := before[owner], after[cmp.Or(readAs[owner], owner)]
-		if next == nil {
-			continue
-		}
-		report := func(format string, args ...any) {
-			all = append(all, owner+" "+fmt.Sprintf(format, args...))
-		}
-		warn := func(text, help string) {
-			warnings = append(warnings, warning{owner + " " + text, help})
-		}
-		for _, m := range old.members {
-			byName := slices.IndexFunc(next.members, func(n numbered) bool {
-				return n.name == m.name
-			})
-			byNumber := slices.IndexFunc(next.members, func(n numbered) bool {
-				return n.number == m.number
-			})
-			switch {
-			case byName >= 0 && next.members[byName].number != m.number:
-				report("moves %s from number %d", m.name, m.number)
-			case byNumber >= 0 && next.members[byNumber].encoding != m.encoding:
-				report("reuses number %d for another type", m.number)
-			case byNumber >= 0 && byName < 0:
-				warn(fmt.Sprintf("renames number %d from %s to %s", m.number, m.name,
-					next.members[byNumber].name),
-					"if the meaning changes too, reserve the number and use a new one")
-			case byNumber < 0 && !hasLists && !next.reserves(m.number, m.number):
-				report("removes %s without reserving number %d", m.name, m.number)
-			}
-		}
-		for _, m := range next.members {
-			last := next.byNumber[m.number]
-			switch {
-			case next.reserves(m.number, m.number):
-				report("gives the reserved number %d to %s", m.number, m.name)
-			// Enum values have no encoding, and may share a number as aliases.
-			case m.encoding != "" && last.name != m.name:
-				report("gives number %d to both %s and %s", m.number, m.name, last.name)
-			// The list ties the number to this name, but the field's meaning may have changed.
-			case hasLists && old.reserves(m.number, m.number):
-				warn(fmt.Sprintf("restores the removed field %s as number %d", m.name, m.number),
-					"use a new name unless the field has its former type and meaning")
-			}
-		}
-		for _, conflict := range presenceConflicts(old, next) {
-			report("%s", conflict)
-		}
-		for _, r := range old.reserved {
-			if !hasLists && !next.reserves(r[0], r[1]) {
-				report("frees or reuses a reserved number from %d to %d", r[0], r[1])
-			}
+
+	for n := 0; n < len(c.pairs); n++ {
+		p := c.pairs[n]
+		c.compareOldMembers(p, hasLists)
+		c.compareNextMembers(p, hasLists)
+		c.comparePresence(p)
+		if !hasLists {
+			c.compareReserved(p)
 		}
 	}
-	return all, warnings
 }
 
-// presenceConflicts describes the changes to which fields a message must or can have together.
-func presenceConflicts(old, next *numbering) (all []string) {
-	for i, m := range next.members {
-		was := old.byNumber[m.number]
-		if was == nil && m.required {
-			all = append(all, "adds the required field "+m.name)
-		}
-		// A reader keeps only one member of a oneof.
-		regrouped := func(n numbered) bool {
-			other := old.byNumber[n.number]
-			return was != nil && other != nil && m.excludes(n) != was.excludes(*other)
-		}
-		if slices.ContainsFunc(next.members[:i], regrouped) {
-			all = append(all, "changes which fields share a oneof with "+m.name)
-		}
+func (c *protoComparison) report(p typePair, format string, args ...any) {
+	text := p.old.Local + " " + fmt.Sprintf(format, args...)
+	if !slices.Contains(c.conflicts, text) { // a type can be in several pairs
+		c.conflicts = append(c.conflicts, text)
 	}
-	for _, m := range old.members {
-		if m.required && next.byNumber[m.number] == nil {
-			all = append(all, "removes the required field "+m.name)
-		}
-	}
-	return all
 }
 
-func (m numbered) excludes(other numbered) bool { return m.oneof != "" && m.oneof == other.oneof }
-
-// reserves reports whether all the numbers of a range are reserved.
-func (n *numbering) reserves(first, last int64) bool {
-	for _, r := range n.reserved {
-		if r[0] <= first && first <= r[1] {
-			return last <= r[1] || n.reserves(r[1]+1, last)
-		}
+func (c *protoComparison) warn(p typePair, rule, text, help string) {
+	if w := (warning{rule, p.old.Local + " " + text, help}); !slices.Contains(c.warnings, w) {
+		c.warnings = append(c.warnings, w)
 	}
-	return false
 }
 
-// numberings returns the messages and enums of a file by name. It does not validate the file, since
-// the registry does.
-func numberings(text string) map[string]*numbering {
-	all, scopes := map[string]*numbering{}, []string{""}
-	var words []string
-	oneofs := map[int]string{} // by the depth of the block
-	brackets, tokens := 0, protoscan.Tokens(text)
-	usualPresence := defaultPresence(tokens)
-	presence := usualPresence // of the current statement
-	for i, token := range tokens {
-		switch scope := scopes[len(scopes)-1]; {
-		case token == "[":
-			brackets++
-		case token == "]":
-			brackets--
-		case brackets > 0 && isPresenceValue(tokens, i):
-			presence = token != "IMPLICIT"
-		case brackets > 0:
-		case token == "{":
-			if len(words) == 2 && (words[0] == "message" || words[0] == "enum") {
-				scope = strings.TrimPrefix(scope+"."+words[1], ".")
-				all[scope] = &numbering{byNumber: map[int64]*numbered{}}
-			} else if len(words) == 0 || words[0] != "oneof" {
-				scope += "{}" // the block's numbers are not those of the enclosing message
-			}
-			scopes = append(scopes, scope)
-			delete(oneofs, len(scopes))
-			if len(words) == 2 && words[0] == "oneof" {
-				oneofs[len(scopes)] = words[1]
-			}
-			words = nil
-		case token == "}":
-			scopes, words = scopes[:max(1, len(scopes)-1)], nil
-		case token == ";":
-			if all[scope] != nil {
-				all[scope].add(words, oneofs[len(scopes)], presence)
-			}
-			words, presence = nil, usualPresence
-		default:
-			words = append(words, token)
-		}
+// reportUnreserved reports a change that would let a later change reuse a number.
+func (c *protoComparison) reportUnreserved(p typePair, format string, args ...any) {
+	if p.isMoved {
+		c.warn(p, diag.WireSame, fmt.Sprintf(format, args...),
+			"reserve the number in "+p.next.FullName())
+	} else {
+		c.report(p, format, args...)
 	}
-	return all
 }
 
-// defaultPresence reports whether a file's fields have presence without a label. In an edition
-// they do, unless the file's option says otherwise.
-func defaultPresence(tokens []string) (hasPresence bool) {
-	depth := 0
-	for i, token := range tokens {
+func (c *protoComparison) compareOldMembers(p typePair, hasLists bool) {
+	for _, m := range p.old.Members {
+		byName := slices.IndexFunc(p.next.Members,
+			func(n protoscan.Member) bool { return n.Name == m.Name })
+		byNumber := slices.IndexFunc(p.next.Members,
+			func(n protoscan.Member) bool { return n.Number == m.Number })
 		switch {
-		case token == "[":
-			depth++
-		case token == "]":
-			depth--
-		case i == 0:
-			hasPresence = token == "edition"
-		case depth == 0 && isPresenceValue(tokens, i):
-			return token != "IMPLICIT"
+		case byName >= 0 && p.next.Members[byName].Number != m.Number:
+			c.report(p, "moves %s from number %d", m.Name, m.Number)
+		case byNumber >= 0 && !c.pairTypes(p, m, p.next.Members[byNumber]):
+			c.report(p, "reuses number %d for another type", m.Number)
+		case byNumber >= 0 && byName < 0:
+			c.warn(p, diag.NumberSameName, fmt.Sprintf("renames number %d from %s to %s", m.Number,
+				m.Name, p.next.Members[byNumber].Name),
+				"if the meaning changes too, reserve the number and use a new one")
+		case byNumber < 0 && !hasLists && !p.next.Reserves(m.Number, m.Number):
+			c.reportUnreserved(p, "removes %s without reserving number %d", m.Name, m.Number)
 		}
 	}
-	return hasPresence
 }
 
-// isPresenceValue reports whether a token is the value of the option features.field_presence.
-func isPresenceValue(tokens []string, i int) bool {
-	return i >= 2 && strings.HasSuffix(tokens[i-2], "field_presence") &&
-		slices.Contains([]string{"IMPLICIT", "EXPLICIT", "LEGACY_REQUIRED"}, tokens[i])
+// pairTypes reports whether two members with the same number can have the same encoding. If their
+// types are messages or enums, it queues those types.
+func (c *protoComparison) pairTypes(p typePair, old, next protoscan.Member) bool {
+	was, is := c.old.Resolve(p.old, old), c.next.Resolve(p.next, next)
+	areKnown := was != nil && is != nil
+	if areKnown && p.isMoved { // only their members count
+		next.TypeName = old.TypeName
+	}
+	if encodingOf(old) != encodingOf(next) || areKnown && was.IsEnum != is.IsEnum {
+		return false
+	}
+
+	if areKnown {
+		c.add(typePair{was, is, was.File.Path != is.File.Path || was.Local != is.Local})
+	} else if was != nil {
+		c.warn(p, diag.WireSame, "gives "+next.Name+" a type from a file that is not recorded, so "+
+			"its numbers cannot be compared", "add that file to schema.references")
+	}
+	return true
 }
 
 // sameEncoding maps types and labels to one that Protobuf encodes in the same way.
@@ -264,33 +220,70 @@ var sameEncoding = map[string]string{
 	"sint64": "sint32", "sfixed32": "fixed32", "sfixed64": "fixed64",
 }
 
-// add notes the numbers of a statement. hasPresence is the setting of an edition's field.
-func (n *numbering) add(words []string, oneof string, hasPresence bool) {
-	for i, word := range words {
-		number, err := strconv.ParseInt(word, 0, 32)
-		if word == "max" {
-			number, err = math.MaxInt32, nil
+// encodingOf returns a text that differs for members that do not have the same encoding. It has
+// only the last part of a type's name.
+func encodingOf(m protoscan.Member) (text string) {
+	for _, part := range append(strings.Split(m.Label, "<"), m.TypeName) {
+		if same, ok := sameEncoding[part]; ok {
+			part = same
 		}
+		text += unqualified(part) + " "
+	}
+	return text
+}
+
+func (c *protoComparison) compareNextMembers(p typePair, hasLists bool) {
+	for _, m := range p.next.Members {
+		last := p.next.Numbered(m.Number)
 		switch {
-		case err != nil, i == 0, words[0] == "option":
-		case words[0] == "reserved" && words[i-1] == "to" && n.reserved != nil:
-			n.reserved[len(n.reserved)-1][1] = number
-		case words[0] == "reserved":
-			n.reserved = append(n.reserved, [2]int64{number, number})
-		case i >= 2 && words[i-1] == "=":
-			m := numbered{number: number, name: words[i-2], oneof: oneof}
-			m.required = words[0] == "required"
-			isSingular := i == 3 // it has only a type and a name
-			m.hasPresence = m.required || words[0] == "optional" || oneof != "" ||
-				hasPresence && isSingular
-			for _, part := range words[:i-2] {
-				if same, ok := sameEncoding[part]; ok {
-					part = same
-				}
-				m.encoding += part[strings.LastIndex(part, ".")+1:]
-			}
-			n.members = append(n.members, m)
-			n.byNumber[number] = &m
+		case p.next.Reserves(m.Number, m.Number):
+			c.report(p, "gives the reserved number %d to %s", m.Number, m.Name)
+		// Enum values may share a number as aliases.
+		case !p.next.IsEnum && last.Name != m.Name:
+			c.report(p, "gives number %d to both %s and %s", m.Number, m.Name, last.Name)
+		// The list ties the number to this name, but the field's meaning may have changed.
+		case hasLists && p.old.Reserves(m.Number, m.Number):
+			c.warn(p, diag.NumberSameName,
+				fmt.Sprintf("restores the removed field %s as number %d", m.Name, m.Number),
+				"use a new name unless the field has its former type and meaning")
+		}
+	}
+}
+
+// comparePresence reports the changes to which fields a message must or can have together.
+func (c *protoComparison) comparePresence(p typePair) {
+	excludes := func(a, b protoscan.Member) bool { return a.Oneof != "" && a.Oneof == b.Oneof }
+	for i, m := range p.next.Members {
+		was := p.old.Numbered(m.Number)
+		if was == nil && m.Label == "required" {
+			c.report(p, "adds the required field %s", m.Name)
+		}
+		// A reader keeps only one member of a oneof.
+		regrouped := func(n protoscan.Member) bool {
+			other := p.old.Numbered(n.Number)
+			return other != nil && excludes(m, n) != excludes(*was, *other)
+		}
+		if was != nil && slices.ContainsFunc(p.next.Members[:i], regrouped) {
+			c.report(p, "changes which fields share a oneof with %s", m.Name)
+		}
+	}
+	for _, m := range p.old.Members {
+		if m.Label == "required" && p.next.Numbered(m.Number) == nil {
+			c.report(p, "removes the required field %s", m.Name)
+		}
+	}
+}
+
+func (c *protoComparison) compareReserved(p typePair) {
+	const format = "frees or reuses a reserved number from %d to %d"
+	for _, r := range p.old.Reserved {
+		isInRange := func(m protoscan.Member) bool { return r[0] <= m.Number && m.Number <= r[1] }
+		switch {
+		case p.next.Reserves(r[0], r[1]):
+		case slices.ContainsFunc(p.next.Members, isInRange):
+			c.report(p, format, r[0], r[1])
+		default:
+			c.reportUnreserved(p, format, r[0], r[1])
 		}
 	}
 }

@@ -118,6 +118,7 @@ const (
 
 	DebeziumUnsupported = "DEBEZIUM_UNSUPPORTED"
 	WireFormat          = "WIRE_FORMAT"
+	DefinitionInvalid   = "DEFINITION_INVALID"
 
 	MigrationNeeded    = "MIGRATION_NEEDED"
 	MigrationDuplicate = "MIGRATION_DUPLICATE"
@@ -343,6 +344,8 @@ var rules = []Rule{
 	{ReconcileInvalid, CategoryModel, Error,
 		"reconcile needs valid names, an event key and a longer relay.retention"},
 	{WireFormat, CategoryModel, Error, "an invalid wire type, envelope or external event"},
+	{DefinitionInvalid, CategoryModel, Error,
+		"a Protobuf definition has a mistake, an unknown edition or a type from a missing import"},
 	{DebeziumUnsupported, CategoryModel, Error,
 		"relay.mode debezium needs PostgreSQL, max_bytes and no retry policies"},
 

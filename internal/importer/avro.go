@@ -67,7 +67,7 @@ func (c *converter) avroFiles(roots []*node) {
 	if records == nil {
 		c.fail(roots[0].pos(), "no events found; expected an Avro record, or a union of records")
 	}
-	c.recordEvents(codecAvro, records, used, c.avroRecord)
+	c.recordEvents(codecAvro, c.chooseRecords(records, records, used), c.avroRecord)
 }
 
 // avroMessage makes the Avro schema of an AsyncAPI message its payload.

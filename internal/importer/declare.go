@@ -23,6 +23,7 @@ type declaration struct {
 	tag      string        // of a tagged union
 	tags     []string      // the tag of each variant
 	open     bool
+	reserved []string // the names of former fields or enum values
 }
 
 // typeRef is a type as a field uses it.

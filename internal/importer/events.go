@@ -21,8 +21,9 @@ type event struct {
 	topic         string // "" for the default
 	shape         shape
 	payload       typeRef
-	codec, record string // of Avro and Protobuf, which have no shape
-	isPlain       bool   // its topic has framing: none
+	codec, record string      // of Avro and Protobuf, which have no shape
+	isPlain       bool        // its topic has framing: none
+	definition    *definition // of the record, if that comes from an .avsc or .proto file
 
 	isMessage     bool // the document describes a message, not only its payload
 	hasAttributes bool // the document says that it is a CloudEvent
@@ -258,8 +259,12 @@ func (e *event) render(jsonCase string, isExternal bool) *source.Node {
 	switch d := e.ownStruct(); {
 	case d != nil:
 		set(n, "payload", renderFields(d.fields, jsonCase))
+		setTexts(n, "reserved", d.reserved)
 	case e.payload.text == emptyRecord.text:
 		set(n, "payload", mapping())
+		if e.definition != nil && e.codec == codecProtobuf {
+			setTexts(n, "reserved", reservedFieldNames(e.definition.statement, nil))
+		}
 	default:
 		set(n, "payload", text(e.payload.String()))
 	}

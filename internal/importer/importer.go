@@ -44,6 +44,10 @@ type Options struct {
 	// is assumed for any other.
 	Framing string
 
+	// Messages names the Protobuf messages and Avro records that become events, with or without
+	// their package. With nil, the importer chooses.
+	Messages []string
+
 	Include  []string // the absolute directories in which Protobuf imports are sought first
 	Record   bool     // whether Avro and Protobuf events get a schema.definition
 	Existing []byte   // the catalogue to update, or nil
@@ -117,6 +121,7 @@ type converter struct {
 
 	definitions map[string][]*definition // of Avro and Protobuf, by full name
 	avroNames   map[*node]*definition
+	seen        []string // the full names of the records that are events unless the team objects
 
 	existing *source.Node // the root of Options.Existing, or nil
 	recorded recordedSchemas
@@ -150,6 +155,7 @@ func (c *converter) convert(roots []*node) []File {
 		}
 	}
 	c.findAllEvents(roots)
+	c.checkChosen(roots[0])
 	topics := c.settleWire()
 	for _, e := range c.events {
 		if e.codec == "" {

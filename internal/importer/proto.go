@@ -18,10 +18,11 @@ message google.protobuf.Empty {}
 message google.protobuf.FieldMask { repeated string paths = 1; }
 enum google.protobuf.NullValue { NULL_VALUE = 0; }`
 
-// protoFiles adds an event for each top-level message that no other message or RPC uses.
+// protoFiles adds the events of .proto files. A message that another message or an RPC uses is
+// usually no event.
 func (c *converter) protoFiles(roots []*node) {
 	defined := map[*document]bool{}
-	var messages, all []*definition
+	var messages, tops, all []*definition
 	for _, root := range roots {
 		all = append(all, c.defineProto(root.doc, defined)...)
 	}
@@ -36,10 +37,14 @@ func (c *converter) protoFiles(roots []*node) {
 	}
 	used := map[*definition]bool{}
 	for _, d := range all {
-		if !d.statement.isEnum() {
-			c.noteUses(d, used)
-			if s := d.statement; s.parent.parent == nil && slices.Contains(roots, s.parent.at) {
-				messages = append(messages, d)
+		if d.statement.isEnum() {
+			continue
+		}
+		c.noteUses(d, used)
+		if slices.Contains(roots, d.at.doc.root) {
+			messages = append(messages, d)
+			if d.statement.parent.parent == nil {
+				tops = append(tops, d)
 			}
 		}
 	}
@@ -49,7 +54,7 @@ func (c *converter) protoFiles(roots []*node) {
 	if messages == nil {
 		c.fail(roots[0].pos(), "no events found; expected a Protobuf message")
 	}
-	c.recordEvents(codecProtobuf, messages, used, c.protoMessage)
+	c.recordEvents(codecProtobuf, c.chooseRecords(messages, tops, used), c.protoMessage)
 }
 
 // noteUses marks the types of a message's fields, other than the messages that enclose them.

@@ -36,6 +36,7 @@ var (
 	fieldSyntax = regexp.MustCompile(`^(?:(optional|required|repeated) )?` +
 		`([\w.]+(?: \.[\w.]*|\b\. [\w.]+)*) (\w+) = \w+$`)
 	mapSyntax    = regexp.MustCompile(`^(map) < \w+ , ([\w. ]+) > (\w+) = \w+$`)
+	reservedName = regexp.MustCompile(`^["']?[A-Za-z_]\w*["']?$`) // an edition has no quotes
 	symbolSyntax = regexp.MustCompile(`^\w+ = (- ?)?\w+$`)
 )
 
@@ -45,19 +46,54 @@ func (s *statement) head() string {
 	return head
 }
 
-// option returns the value of an option in brackets or in the statement's block, or "".
+// option returns the value of an option in brackets or in the statement's block, or "". A name such
+// as features.field_presence is also found in the form features = {field_presence: IMPLICIT}.
 func (s *statement) option(name string) string {
-	for _, inner := range s.body {
-		if inner.token(0) == "option" && inner.token(1) == name {
-			return inner.token(3)
+	for _, inner := range append([]*statement{s}, s.body...) {
+		if inner != s && inner.token(0) != "option" {
+			continue
 		}
-	}
-	for i, t := range s.tokens {
-		if (t == "[" || t == ",") && s.token(i+1) == name && s.token(i+2) == "=" {
-			return s.token(i + 3)
+		for i, t := range inner.tokens {
+			startsOption := t == "[" || t == "," || i == 0 && t == "option"
+			if !startsOption || inner.token(i+2) != "=" {
+				continue
+			}
+			if inner.token(i+1) == name {
+				return inner.valueAt(i + 3)
+			}
+			if member, isInside := strings.CutPrefix(name, inner.token(i+1)+"."); isInside {
+				if n := slices.Index(inner.tokens[i:], member); n >= 0 {
+					return inner.valueAt(i + n + 2)
+				}
+			}
 		}
 	}
 	return ""
+}
+
+// valueAt returns a token. If it is a string, it is joined with the strings that follow it.
+func (s *statement) valueAt(i int) string {
+	isString := func(t string) bool { return t != "" && (t[0] == '"' || t[0] == '\'') }
+	value := s.token(i)
+	for i++; isString(value) && isString(s.token(i)); i++ {
+		value = value[:len(value)-1] + s.token(i)[1:]
+	}
+	return value
+}
+
+// reservedNames returns the names that a message or an enum reserves.
+func (s *statement) reservedNames() (names []string) {
+	for _, inner := range s.body {
+		if inner.token(0) != "reserved" || !reservedName.MatchString(inner.token(1)) {
+			continue
+		}
+		for _, t := range inner.tokens[1:] {
+			if reservedName.MatchString(t) {
+				names = append(names, strings.Trim(t, `"'`))
+			}
+		}
+	}
+	return names
 }
 
 // protoFields returns the fields of a message, including those of its oneofs.
@@ -124,7 +160,21 @@ func (c *converter) protoMessage(def *definition) typeRef {
 		for _, f := range fields {
 			d.fields = append(d.fields, c.protoField(f, def, taken))
 		}
+		d.reserved = reservedFieldNames(def.statement, d.fields)
 	})
+}
+
+// reservedFieldNames returns the names that a message's reserved fields have in a catalogue. It
+// leaves out a name that one of the current fields has there.
+func reservedFieldNames(message *statement, fields []*field) (names []string) {
+	for _, reserved := range message.reservedNames() {
+		name := fieldName(reserved)
+		hasName := func(f *field) bool { return f.name == name || f.jsonName == name }
+		if !slices.ContainsFunc(fields, hasName) && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 func (c *converter) protoField(p protoField, owner *definition, taken names) *field {
@@ -167,7 +217,7 @@ func (c *converter) protoField(p protoField, owner *definition, taken names) *fi
 			f.setDefault(protoZero(t, symbols), symbols)
 		}
 	case v == "" || inOneof || strings.Contains(v, `\`):
-		f.required = false
+		f.nullable = builtIn == "google.protobuf.Value" // which can be null as well as unset
 	default:
 		if v[0] == '"' || v[0] == '\'' {
 			v = v[1 : len(v)-1]

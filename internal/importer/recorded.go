@@ -16,7 +16,7 @@ import (
 
 // recordSchema adds an event's schema and its references to the event's YAML.
 func (c *converter) recordSchema(rendered *source.Node, e *event) {
-	r := referenceList{c, mapping(), map[*node]bool{}}
+	r := referenceList{c, mapping(), map[*node]bool{}, e.isPlain}
 	at, name, data := e.at, e.record+".avsc", c.sources[e.at.doc.name]
 	if d := c.lookup(e.record, e.at); d != nil && e.codec == codecAvro {
 		at, data = d.at, r.avro(d)
@@ -135,8 +135,9 @@ func (c *converter) ownFile(doc *document, content string) string {
 // referenceList collects the schemas that another schema uses, each after those that it needs.
 type referenceList struct {
 	*converter
-	texts *source.Node // by name
-	seen  map[*node]bool
+	texts   *source.Node // by name
+	seen    map[*node]bool
+	isPlain bool // no registry needs the references
 }
 
 // proto adds the imports of a file, except those that the codec and registries supply.
@@ -152,6 +153,9 @@ func (r referenceList) proto(doc *document) {
 			continue
 		}
 		switch n := r.importProto(doc, s); {
+		case n == nil && r.isPlain:
+			r.assumed(s.at, "%q was not found, so it is assumed to supply only options; if a "+
+				"field needs its types, add --include, or generate will fail", name)
 		case n == nil:
 			r.assumed(s.at, "%q was not found, so register will fail unless it is recorded; "+
 				"add --include", name)

@@ -53,16 +53,12 @@ func (c *converter) lookup(full string, from *node) *definition {
 	return all[max(0, slices.IndexFunc(all, isLocal))]
 }
 
-// recordEvents adds an event for each record that no other uses, or else for all of them.
+// recordEvents adds an event for each record.
 func (c *converter) recordEvents(
-	codec string, all []*definition, used map[*definition]bool, typeOf func(*definition) typeRef,
+	codec string, records []*definition, typeOf func(*definition) typeRef,
 ) {
-	isUsed := func(d *definition) bool { return used[d] }
-	if unused := slices.DeleteFunc(slices.Clone(all), isUsed); len(unused) > 0 {
-		all = unused
-	}
-	for _, d := range all {
-		e := &event{at: d.at, doc: docOf(d.at)}
+	for _, d := range records {
+		e := &event{at: d.at, doc: docOf(d.at), definition: d}
 		e.setRecord(codec, d, typeOf(d))
 		if c.spend(d.at, 1000) {
 			c.addEvent(e, d.short, scopeOf(d.full)+"."+eventName(d.short))
@@ -117,6 +113,9 @@ func (c *converter) enumOf(def *definition, symbols []string, open bool) typeRef
 			values = append(values, text(symbol))
 		}
 		d.open = open || c.External
+		if def.statement != nil {
+			d.reserved = def.statement.reservedNames()
+		}
 		d.setEnum(values, func(symbol string, _ names) string {
 			return exported(strings.TrimPrefix(symbol, prefix))
 		})

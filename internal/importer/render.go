@@ -43,6 +43,17 @@ func setText(n *source.Node, key, value string) {
 	}
 }
 
+// setTexts sets a key to a list, unless that is empty.
+func setTexts(n *source.Node, key string, values []string) {
+	items := list()
+	for _, value := range values {
+		items.Items = append(items.Items, text(value))
+	}
+	if len(values) > 0 {
+		set(n, key, items)
+	}
+}
+
 // typed returns the short form of a field if it has no other keys, and otherwise the long form.
 func typed(typeText string, keys []source.Pair) *source.Node {
 	t := text(typeText)
@@ -72,6 +83,7 @@ func (c *converter) catalogue(first *node, topics *source.Node) *source.Node {
 		set(root, "topics", topics)
 	}
 	c.nameTypes()
+	c.dropDeleted()
 	events, types := mapping(), mapping()
 	for _, e := range c.events {
 		rendered := e.render(jsonCase, c.External)
@@ -128,6 +140,7 @@ func (d *declaration) render(jsonCase string) *source.Node {
 	if d.open {
 		set(n, "open", plain("true"))
 	}
+	setTexts(n, "reserved", d.reserved)
 	return n
 }
 

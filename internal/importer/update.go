@@ -89,6 +89,7 @@ func (u updater) sections() {
 			put(ensure(u.old, "types"), e[0].Value, old)
 		}
 		u.fields(old, e[1], "fields")
+		u.addReserved(old, e[1])
 		u.variants(child(old, "union", "of"), child(e[1], "union", "of"))
 		for _, key := range []string{"enum", "union", "type"} {
 			switch was, is := spelling(child(old, key)), spelling(child(e[1], key)); {
@@ -149,6 +150,28 @@ func (u updater) event(name string, fresh *yaml.Node) {
 		u.warn(stale, "the recorded schema is unchanged; add --record to replace it")
 	}
 	u.fields(old, fresh, "payload")
+	u.addReserved(cmp.Or(child(u.old, "types", childText(old, "payload")), old),
+		cmp.Or(child(u.fresh, "types", childText(fresh, "payload")), fresh))
+}
+
+// addReserved adds the names that a fresh event or type reserves to those of the existing one. It
+// leaves out a name that the team has given to a field.
+func (u updater) addReserved(old, fresh *yaml.Node) {
+	names := child(fresh, "reserved")
+	if names == nil {
+		return
+	}
+	for _, name := range names.Content {
+		kept := cmp.Or(child(old, "reserved"),
+			&yaml.Node{Kind: yaml.SequenceNode, Style: yaml.FlowStyle})
+		isKept := slices.ContainsFunc(kept.Content,
+			func(n *yaml.Node) bool { return n.Value == name.Value })
+		field := cmp.Or(child(old, "fields", name.Value), child(old, "payload", name.Value))
+		if !isKept && field == nil {
+			kept.Content = append(kept.Content, scalarNode(name.Value))
+			put(old, "reserved", kept)
+		}
+	}
 }
 
 // fields updates the fields under a key. They are matched by their names in JSON.
@@ -243,15 +266,18 @@ func (u updater) field(name, existing, imported *yaml.Node) *yaml.Node {
 	if was == is && childText(old, "const") == childText(fresh, "const") {
 		return existing
 	}
-	// A service may always set a field that Protobuf lets it omit.
 	isOther := func(e *event) bool { return e.codec != codecProtobuf }
-	if was+"?" == is && !u.External && !slices.ContainsFunc(u.events, isOther) {
+	isProtobuf := !slices.ContainsFunc(u.events, isOther)
+	// A service may always set a field that Protobuf lets it omit.
+	if was+"?" == strings.TrimSuffix(is, "|null") && !u.External && isProtobuf {
 		return existing
 	}
+	// Releases up to 0.6 imported a google.protobuf.Value as json?, which has another Go type.
+	isFormerValue := isProtobuf && was == "json?" && is == "json?|null"
 	base := strings.Trim(was, "[]?")
 	refined := []string{"uuid", "decimal", "timestamp", "date", "duration"}
 	isShared := strings.Contains(was, ".")
-	if child(old, "encode") != nil || isShared || u.standsForUnsigned(was, is) ||
+	if child(old, "encode") != nil || isShared || isFormerValue || u.standsForUnsigned(was, is) ||
 		slices.Contains(refined, base) && strings.Replace(was, base, "string", 1) == is ||
 		child(u.old, "types", base) != nil && child(u.fresh, "types", base) == nil {
 		u.warn(name, keptType, name.Value, was, is)

@@ -48,6 +48,9 @@ func (c *converter) update(root *source.Node) []File {
 			files[i].Data, _ = source.Format(f.Name, files[i].Data)
 		}
 	}
+	if !bytes.Equal(files[0].Data, c.Existing) { // A file without changes keeps its bytes.
+		files[0].Data = c.appendSeen(files[0].Data)
+	}
 	return files
 }
 

@@ -20,6 +20,7 @@ func (c *converter) write(root *source.Node) ([]File, diag.List) {
 	}
 	setText(root, "service", c.Service)
 	files, dir := split(c.Name, root), maps.Clone(c.recorded.onDisk)
+	files[0].Data = c.appendSeen(files[0].Data)
 	for _, f := range files {
 		dir[f.Name] = &fstest.MapFile{Data: f.Data}
 	}
@@ -33,8 +34,10 @@ func (c *converter) write(root *source.Node) ([]File, diag.List) {
 	return files, nil
 }
 
+// isHarmless reports whether an import can continue. Only generate fetches imports, and an update
+// is the way to record a file that a definition has begun to need.
 func isHarmless(d diag.Diagnostic) bool {
-	return d.Severity != diag.Error || d.Rule == diag.ImportCopy // generate fetches imports.
+	return d.Severity != diag.Error || d.Rule == diag.ImportCopy || d.Rule == diag.DefinitionInvalid
 }
 
 // split formats a catalogue. If it is too large for one file, it includes its declarations.

@@ -1,0 +1,79 @@
+// Package protoscan reads the declarations of .proto files for the compiler and the importer, which
+// cannot depend on a Protobuf library. It reads any text as well as it can. [Schema.Check] finds
+// the common mistakes, and only the codec compiles a file in full.
+package protoscan
+
+import "strings"
+
+// File is a .proto file.
+type File struct {
+	Path    string // by which it is imported; "" for an event's definition
+	Text    string
+	Package string
+	Version string // the value of syntax or edition, or ""
+	Imports []Import
+	Types   []*Type // in the order of the file
+
+	mistake string // the first statement that is not valid, or ""
+}
+
+// Import is an import of types. It is not one of edition 2024's imports of options.
+type Import struct {
+	Path     string
+	IsPublic bool
+}
+
+// Type is a message or an enum.
+type Type struct {
+	File     *File
+	Local    string // its name without the package, such as Order.Line
+	IsEnum   bool
+	Members  []Member
+	Reserved [][2]int64 // inclusive ranges
+}
+
+// Member is a field or an enum value.
+type Member struct {
+	Name   string
+	Number int64
+	// Label is optional, required, repeated or "". For a map it has the key's type: map<string.
+	Label       string
+	TypeName    string // as the file spells it; of a map, that of its values
+	Oneof       string // "" outside a oneof
+	HasPresence bool   // a writer encodes a zero too
+}
+
+// FullName returns the type's name with its package.
+func (t *Type) FullName() string { return qualify(t.File.Package, t.Local) }
+
+// Numbered returns the last member with a number, or nil.
+func (t *Type) Numbered(number int64) *Member {
+	for i := len(t.Members) - 1; i >= 0; i-- {
+		if t.Members[i].Number == number {
+			return &t.Members[i]
+		}
+	}
+	return nil
+}
+
+// Reserves reports whether all the numbers of a range are reserved.
+func (t *Type) Reserves(first, last int64) bool {
+	for _, r := range t.Reserved {
+		if r[0] <= first && first <= r[1] {
+			return last <= r[1] || t.Reserves(r[1]+1, last)
+		}
+	}
+	return false
+}
+
+func qualify(scope, name string) string { return strings.TrimPrefix(scope+"."+name, ".") }
+
+// Messages returns the full names of a file's messages, in the order of the file.
+func Messages(text string) (names []string) {
+	for _, t := range Parse(text).Types {
+		if !t.IsEnum {
+			names = append(names, t.FullName())
+		}
+	}
+	return names
+}

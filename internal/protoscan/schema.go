@@ -1,0 +1,149 @@
+package protoscan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/internal/googletype"
+)
+
+// Schema is an event's definition, with the files that it imports directly or through others.
+type Schema struct {
+	Definition *File
+	// Missing lists the imports that are neither among the references nor built in.
+	Missing []string
+
+	files  []*File            // starting with Definition
+	byPath map[string]*File   // nil for a missing file
+	byName map[string][]*Type // by full name
+}
+
+// reference has the fields of catalogue.SchemaReference.
+type reference = struct {
+	Name string `json:"name"`
+	Text string `json:"text"`
+}
+
+// Load reads a definition, and those of its references that it imports.
+func Load[R ~reference](definition string, references []R) *Schema {
+	texts := map[string]string{}
+	for _, r := range references {
+		texts[reference(r).Name] = reference(r).Text
+	}
+
+	s := &Schema{Definition: Parse(definition), byPath: map[string]*File{},
+		byName: map[string][]*Type{}}
+	s.files = []*File{s.Definition}
+	for n := 0; n < len(s.files); n++ {
+		for _, t := range s.files[n].Types {
+			s.byName[t.FullName()] = append(s.byName[t.FullName()], t)
+		}
+		for _, i := range s.files[n].Imports {
+			s.add(i.Path, cmp.Or(texts[i.Path], builtInFile(i.Path)))
+		}
+	}
+	return s
+}
+
+func (s *Schema) add(path, text string) {
+	if _, isKnown := s.byPath[path]; isKnown {
+		return
+	}
+	if text == "" {
+		s.byPath[path] = nil
+		s.Missing = append(s.Missing, path)
+		return
+	}
+	f := Parse(text)
+	f.Path = path
+	s.byPath[path] = f
+	s.files = append(s.files, f)
+}
+
+// Resolve returns the type of a field of owner. It returns nil for a scalar or an enum value, and
+// if no file that the owner's file imports declares the type.
+func (s *Schema) Resolve(owner *Type, m Member) *Type {
+	if m.IsScalar() {
+		return nil
+	}
+	scope := owner.FullName()
+	name, isAbsolute := strings.CutPrefix(m.TypeName, ".")
+	if isAbsolute {
+		scope = ""
+	}
+	for {
+		for _, t := range s.byName[qualify(scope, name)] {
+			if t.File == owner.File || s.imports(owner.File, t.File) {
+				return t
+			}
+		}
+		if scope == "" {
+			return nil
+		}
+		scope = scope[:max(0, strings.LastIndex(scope, "."))]
+	}
+}
+
+// imports reports whether a file can use the types of another, which it imports directly or through
+// public imports.
+func (s *Schema) imports(user, target *File) bool {
+	visible := []*File{user}
+	for n := 0; n < len(visible); n++ {
+		for _, i := range visible[n].Imports {
+			f := s.byPath[i.Path]
+			if f != nil && (n == 0 || i.IsPublic) && !slices.Contains(visible, f) {
+				visible = append(visible, f)
+			}
+		}
+	}
+	return slices.Contains(visible, target)
+}
+
+var scalars = strings.Fields(`bool string bytes float double int32 int64 uint32 uint64 sint32 sint64
+	fixed32 fixed64 sfixed32 sfixed64`)
+
+// IsScalar reports whether the member is an enum value, or a field that names no message or enum.
+func (m Member) IsScalar() bool { return m.TypeName == "" || slices.Contains(scalars, m.TypeName) }
+
+// builtInFile returns the declarations of a file that the codec supplies, or "".
+func builtInFile(path string) string {
+	name, isStandard := strings.CutPrefix(path, standardDirectory)
+	if body, found := standardFiles[name]; isStandard && found {
+		return `syntax = "proto3"; package google.protobuf; ` + body
+	}
+	return cmp.Or(googletype.File(path), confluentFiles[path])
+}
+
+const standardDirectory = "google/protobuf/"
+
+// standardFiles leaves out the types that describe schemas, such as those of descriptor.proto.
+var standardFiles = map[string]string{
+	"api.proto": "", "compiler/plugin.proto": "", "descriptor.proto": "", "type.proto": "",
+	"source_context.proto": "", "cpp_features.proto": "", "go_features.proto": "",
+	"java_features.proto": "",
+
+	"any.proto":        "message Any { string type_url = 1; bytes value = 2; }",
+	"duration.proto":   "message Duration { int64 seconds = 1; int32 nanos = 2; }",
+	"empty.proto":      "message Empty {}",
+	"field_mask.proto": "message FieldMask { repeated string paths = 1; }",
+	"timestamp.proto":  "message Timestamp { int64 seconds = 1; int32 nanos = 2; }",
+	"struct.proto": `message Struct { map<string, Value> fields = 1; }
+		message Value { oneof kind { NullValue null_value = 1; double number_value = 2;
+			string string_value = 3; bool bool_value = 4; Struct struct_value = 5;
+			ListValue list_value = 6; } }
+		enum NullValue { NULL_VALUE = 0; }
+		message ListValue { repeated Value values = 1; }`,
+	"wrappers.proto": `message BoolValue { bool value = 1; }
+		message StringValue { string value = 1; } message BytesValue { bytes value = 1; }
+		message FloatValue { float value = 1; } message DoubleValue { double value = 1; }
+		message Int32Value { int32 value = 1; } message UInt32Value { uint32 value = 1; }
+		message Int64Value { int64 value = 1; } message UInt64Value { uint64 value = 1; }`,
+}
+
+var confluentFiles = map[string]string{
+	"confluent/type/decimal.proto": `syntax = "proto3"; package confluent.type;
+		message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`,
+	"confluent/types/decimal.proto": `import public "confluent/type/decimal.proto";`,
+	"confluent/meta.proto":          `syntax = "proto3"; package confluent;`,
+}
