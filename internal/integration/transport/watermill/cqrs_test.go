@@ -167,7 +167,7 @@ func TestServersWatermillExchangesEventsOnNATS(t *testing.T) {
 		stream, err := streams.StreamNameBySubject(t.Context(), "hotel.events")
 		check(t, err)
 		_, err = streams.CreateConsumer(t.Context(), stream, jetstream.ConsumerConfig{
-			Durable: oldGroup + "-hotel_events", FilterSubject: "hotel.events",
+			Durable: oldGroup + "-hotel_events", FilterSubject: "hotel.events", MaxAckPending: -1,
 			DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: 2,
 		})
 		check(t, err)
