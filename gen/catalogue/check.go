@@ -5,14 +5,15 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // check resolves what a draft refers to by name, completes its Catalogue, and reports what does not
 // fit together.
 func check(c *draft, list *diag.List) {
 	k := &checker{
-		checkedProtos: map[string]bool{},
-		draft:         c, list: list, typesByName: map[string]*typeDraft{},
+		protos: map[protoKey]*protoscan.Schema{},
+		draft:  c, list: list, typesByName: map[string]*typeDraft{},
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
 		collisions: map[[2]diag.Pos]bool{}, spellings: c.Go.Initialisms,
 	}
@@ -66,16 +67,16 @@ var checks = []func(*checker){
 type checker struct {
 	*draft
 	spellings
-	list          *diag.List
-	typesByName   map[string]*typeDraft // those that have a name in the catalogue
-	draftOf       map[*Type]*typeDraft
-	jobsByName    map[string]*jobDraft
-	eventsByName  map[string]*Event    // by what consumers call them
-	typeNames     []string             // in the order of the file, then those of the scalars
-	eventNames    []string             // the same names, in the order of the file
-	collisions    map[[2]diag.Pos]bool // reported already
-	checkedProtos map[string]bool      // see checkProto
-	searches      int                  // for a name that was meant
+	list         *diag.List
+	typesByName  map[string]*typeDraft // those that have a name in the catalogue
+	draftOf      map[*Type]*typeDraft
+	jobsByName   map[string]*jobDraft
+	eventsByName map[string]*Event    // by what consumers call them
+	typeNames    []string             // in the order of the file, then those of the scalars
+	eventNames   []string             // the same names, in the order of the file
+	collisions   map[[2]diag.Pos]bool // reported already
+	protos       map[protoKey]*protoscan.Schema
+	searches     int // for a name that was meant
 }
 
 // maxSearches is how many unknown names of a catalogue get a suggestion: each is compared with all

@@ -117,9 +117,7 @@ func (k *checker) codec(e *eventDraft) {
 		if s.Codec == "protobuf" {
 			k.checkProto(e)
 		}
-		if s.IsPlain() {
-			k.plainSchema(e)
-		} else {
+		if !s.IsPlain() {
 			s.Subject = cmp.Or(s.Subject, e.Topic+"-value")
 		}
 		if e.External && s.Codec != "json_schema" &&

@@ -3,6 +3,7 @@ package catalogue
 import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/source"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // A draft is a catalogue that has been read but not yet resolved: it refers to things by name, and
@@ -104,6 +105,8 @@ type eventDraft struct {
 	reservedWords []word
 	previousWords []word
 	headerPairs   []source.Pair
+
+	plainProto *protoscan.Schema // the recorded definition of a plain Protobuf event, or nil
 }
 
 type consumerDraft struct {

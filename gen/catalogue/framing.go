@@ -2,13 +2,11 @@ package catalogue
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // A topic with framing: none carries plain Protobuf. Its messages name neither their schema nor
@@ -43,11 +41,10 @@ func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 }
 
 // plainSchema checks the schema of an event on a plain topic, and sets the record of a recorded
-// definition. deriveSchemas derives any other definition.
-func (k *checker) plainSchema(e *eventDraft) {
+// definition, which has the messages. deriveSchemas derives any other definition.
+func (k *checker) plainSchema(e *eventDraft, messages []string) {
 	s, pos := &e.Schema, cmp.Or(e.schemaWord.pos, e.Pos)
 	s.Subject = "" // a catalogue may keep it from the time when the topic had a registry
-	messages := protoscan.Messages(s.Definition)
 	switch {
 	case e.External && slices.Contains(e.Places.Type, "attribute.record"):
 		k.add(diag.New(diag.WireFormat, e.Pos, "a plain Protobuf message does not name its record").
@@ -68,26 +65,6 @@ func (k *checker) plainSchema(e *eventDraft) {
 	case !slices.Contains(messages, s.Record):
 		k.add(diag.New(diag.WireFormat, pos, "the definition has no message %s", s.Record).
 			WithHelp("set schema.record to a full name, such as %s", e.defaultRecord(messages)))
-	}
-}
-
-// checkProto reports a recorded definition with which a service could not start. A registry
-// supplies imports and validates its schemas, but may know an edition that the codec does not.
-func (k *checker) checkProto(e *eventDraft) {
-	key := fmt.Sprint(e.Schema.Framing, e.Schema.Definition, e.SchemaReferences)
-	if k.checkedProtos[key] { // many events can share a large file
-		return
-	}
-	k.checkedProtos[key] = true
-
-	s := protoscan.Load(e.Schema.Definition, e.SchemaReferences)
-	check := s.CheckVersions
-	if e.Schema.IsPlain() {
-		check = s.Check
-	}
-	if m := check(); m != nil {
-		k.add(diag.New(diag.DefinitionInvalid, cmp.Or(e.schemaWord.pos, e.Pos), "%s", m.Text).
-			WithHelp("%s", m.Help))
 	}
 }
 

@@ -19,8 +19,8 @@ var lints = []func(*linter){
 	(*linter).empty, (*linter).docs, (*linter).tense, (*linter).unhandled, (*linter).money,
 	(*linter).unused, (*linter).loops, (*linter).forgotten, (*linter).numbers, (*linter).keys,
 	(*linter).headers, (*linter).queues, (*linter).jobs, (*linter).endpoints,
-	(*linter).subjects, (*linter).unrecorded, (*linter).closedEnums, (*linter).deprecatedEvents,
-	(*linter).schemaNames, (*linter).soften,
+	(*linter).subjects, (*linter).unrecorded, (*linter).droppedFields, (*linter).closedEnums,
+	(*linter).deprecatedEvents, (*linter).schemaNames, (*linter).soften,
 	(*linter).silence, // the last
 }
 

@@ -121,9 +121,11 @@ func (c *comparer) unrecordedImports() {
 		if next.Framing == "" || !isRedefined(old, next) {
 			continue
 		}
-		known = append(known, loadProto(old).Missing...)
 		for _, path := range without(loadProto(next).Missing, known) {
 			known = append(known, path)
+			if slices.Contains(loadProto(old).Missing, path) {
+				continue
+			}
 			c.breaks(diag.ReadersFirst, 0, []string{"events", name, "schema"}, name,
 				"the schema of "+name+" imports "+path+", which is not recorded; no field needs "+
 					"it, but a codec of release 0.6 does not start without it",
@@ -142,8 +144,8 @@ func (c *comparer) sameNumbers(former, name, remedy string) {
 	}
 	protos := newProtoComparison(old, next)
 	protos.add(typePair{
-		old:  findMessage(protos.old, cmp.Or(namedRecord(old), firstMessage(old.Definition))),
-		next: findMessage(protos.next, cmp.Or(namedRecord(next), firstMessage(next.Definition))),
+		old:  findMessage(protos.old, cmp.Or(namedRecord(old), firstMessage(protos.old))),
+		next: findMessage(protos.next, cmp.Or(namedRecord(next), firstMessage(protos.next))),
 	})
 	protos.compareAll()
 	for _, conflict := range protos.conflicts {

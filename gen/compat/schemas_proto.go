@@ -54,7 +54,7 @@ func loadProto(e lock.Event) *protoscan.Schema {
 // compareProto compares the recorded .proto files of an event.
 func compareProto(old, next lock.Event) *protoComparison {
 	c := newProtoComparison(old, next)
-	was, is := firstMessage(old.Definition), firstMessage(next.Definition)
+	was, is := firstMessage(c.old), firstMessage(c.next)
 	record := namedRecord(next)
 	if record == "" && next.External == nil && was != is {
 		c.conflicts = append(c.conflicts,
@@ -79,8 +79,8 @@ func recordsOf(s *protoscan.Schema, e lock.Event) []*protoscan.Type {
 	switch {
 	case record != "":
 	case e.External == nil:
-		record = firstMessage(e.Definition)
-	case slices.Contains(protoscan.Messages(e.Definition), e.WireType):
+		record = firstMessage(s)
+	case slices.Contains(s.Definition.Messages(), e.WireType):
 		record = e.WireType
 	}
 	if t := findMessage(s, record); t != nil {
@@ -105,7 +105,7 @@ func findMessage(s *protoscan.Schema, name string) (found *protoscan.Type) {
 }
 
 // firstMessage returns the full name of the message that an event without a record has.
-func firstMessage(text string) string { return cmp.Or(protoscan.Messages(text)...) }
+func firstMessage(s *protoscan.Schema) string { return cmp.Or(s.Definition.Messages()...) }
 
 // namedRecord returns the value of an event's schema.record, or "".
 func namedRecord(e lock.Event) string {

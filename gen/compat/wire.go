@@ -60,7 +60,7 @@ func namesDefaultRecord(old, next lock.Event) bool {
 	if old.Schema == next.Schema {
 		return false
 	}
-	record := firstMessage(old.Definition)
+	record := firstMessage(loadProto(old))
 	if old.Codec == "avro" {
 		root, _ := parseAvro(old, old) // An invalid schema has no name.
 		record = strings.TrimPrefix(qualified(root.Name, *cmp.Or(root.Namespace, new(string))), ".")

@@ -151,6 +151,7 @@ const (
 	LintIDPII             = "LINT_ID_PII"
 	LintSubject           = "LINT_SUBJECT"
 	LintSchemaUnrecorded  = "LINT_SCHEMA_UNRECORDED"
+	LintDefinitionField   = "LINT_DEFINITION_FIELD"
 	LintSchemaPackage     = "LINT_SCHEMA_PACKAGE"
 	LintEnumClosed        = "LINT_ENUM_CLOSED"
 	LintEventDeprecated   = "LINT_EVENT_DEPRECATED"
@@ -391,6 +392,8 @@ var rules = []Rule{
 	{LintIDPII, CategoryLint, Warning,
 		"an external event whose id, key or type comes from personal data"},
 	{LintSubject, CategoryLint, Warning, "an event or job with personal data but no subject"},
+	{LintDefinitionField, CategoryLint, Warning,
+		"a field of a plain Protobuf event that its definition lacks"},
 	{LintSchemaUnrecorded, CategoryLint, Info,
 		"an Avro or Protobuf event without a recorded schema"},
 	{LintSchemaPackage, CategoryLint, Info, "exported schemas that declare the same name"},

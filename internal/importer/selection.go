@@ -21,7 +21,9 @@ var seenLine = regexp.MustCompile(`(?m)^[ \t]*` + seenComment + `(.*)$`)
 // chooseRecords returns the records that become events. Without Options.Messages, these are the top
 // records that no other uses, or else all of them, and those that have an event already. tops is a
 // part of all.
-func (c *converter) chooseRecords(all, tops []*definition, used map[*definition]bool) []*definition {
+func (c *converter) chooseRecords(
+	all, tops []*definition, used map[*definition]bool,
+) []*definition {
 	isUsed := func(d *definition) bool { return used[d] }
 	if unused := slices.DeleteFunc(slices.Clone(tops), isUsed); len(unused) > 0 {
 		tops = unused
@@ -157,7 +159,7 @@ func (c *converter) knownRecords() map[string]bool {
 		known[name] = true
 	}
 	for text := range definitions {
-		for _, record := range protoscan.Messages(text) {
+		for _, record := range protoscan.Parse(text).Messages() {
 			known[record] = true
 		}
 	}

@@ -85,6 +85,7 @@ func (t *Type) findMisuse() string {
 	}
 
 	const maxNumber, firstInternal, lastInternal = 1<<29 - 1, 19000, 19999
+	isProto2 := t.File.Version == "" || t.File.Version == "proto2"
 	names, numbers := map[string]bool{}, map[int64]string{}
 	for _, m := range t.Members {
 		isInternal := firstInternal <= m.Number && m.Number <= lastInternal
@@ -99,8 +100,11 @@ func (t *Type) findMisuse() string {
 				m.Name)
 		case m.Number < 1, m.Number > maxNumber, isInternal:
 			return fmt.Sprintf("gives %s the number %d, which no field can have", m.Name, m.Number)
-		case m.Label == "required" && t.File.Version == "proto3":
-			return "has the required field " + m.Name + ", which proto3 does not allow"
+		case m.Label == "" && m.Oneof == "" && isProto2:
+			return "needs the label optional for " + m.Name + ", because the file is proto2"
+		case m.Label == "required" && !isProto2,
+			m.Label == "optional" && !isProto2 && t.File.Version != "proto3":
+			return fmt.Sprintf("cannot have the %s field %s in %s", m.Label, m.Name, t.File.Version)
 		}
 		names[m.Name], numbers[m.Number] = true, m.Name
 	}

@@ -68,9 +68,9 @@ func (t *Type) Reserves(first, last int64) bool {
 
 func qualify(scope, name string) string { return strings.TrimPrefix(scope+"."+name, ".") }
 
-// Messages returns the full names of a file's messages, in the order of the file.
-func Messages(text string) (names []string) {
-	for _, t := range Parse(text).Types {
+// Messages returns the full names of the file's messages, in the order of the file.
+func (f *File) Messages() (names []string) {
+	for _, t := range f.Types {
 		if !t.IsEnum {
 			names = append(names, t.FullName())
 		}

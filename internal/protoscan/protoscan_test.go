@@ -11,8 +11,9 @@ var references = []reference{
 	{"all.proto", `import public "money.proto";`},
 	{"some.proto", `import "money.proto";`},
 	{"rules.proto", `import "gone.proto"; extend google.protobuf.FieldOptions { Gone r = 9; }`},
-	{"broken.proto", `import "gone.proto"; message Broken { Gone g = 1; }`},
+	{"broken.proto", `import "gone.proto"; message Broken { optional Gone g = 1; }`},
 	{"loop.proto", `import "loop.proto";`},
+	{"old.proto", `message Old { bool a = 1; }`},
 	{"future.proto", `edition = "2099";`},
 }
 
@@ -23,7 +24,8 @@ func TestValidFilesHaveNoMistake(t *testing.T) {
 			repeated .common.Money b = 2; map<int32, common . Money> c = 0x3; common
 			.Money d = 4; optional common. Money e = 5; }`,
 		`import "buf/validate/validate.proto"; import "rules.proto"; option (a.b) = { c: "};" };
-			message A { option (m) = { x: [{y: 1}] }; string a = 1 [(f) = { in: ["]"] }, (g).h = 1];; }
+			message A { option (m) = { x: [{y: 1}] };
+			string a = 1 [(f) = { in: ["]"] }, (g).h = 1];; }
 			service S { rpc Do(Gone) returns (stream Gone) { option (http) = { get: "/" }; } }`,
 		`edition = "2024"; import option "o.proto"; export message A { local enum E { X = -1;
 			option allow_alias = true; Y = - 1; reserved Z; } reserved max, b; E max_e = 1; }`,
@@ -34,7 +36,7 @@ func TestValidFilesHaveNoMistake(t *testing.T) {
 			import "confluent/types/decimal.proto"; message A { google.type.Money a = 1;
 			google.protobuf.FileDescriptorSet b = 2; confluent.type.Decimal c = 3; } // end`,
 	} {
-		if m := Load(text, references).Check(); m != nil {
+		if m := Load(`syntax = "proto3"; `+text, references).Check(); m != nil {
 			t.Errorf("%s: got %s, want no mistake", text, m.Text)
 		}
 	}
@@ -48,7 +50,8 @@ func TestMistakesAreNamed(t *testing.T) {
 		{`import option "money.proto"; message A { common.Money m = 1; }`, "neither it nor"},
 		{`import "some.proto"; message A { common.Money m = 1; }`, "neither it nor"},
 		{`message A { google.protobuf.Timestamp t = 1; }`, "neither it nor"},
-		{`import "google/protobuf/type.proto"; message A { google.protobuf.Any a = 1; }`, "neither"},
+		{`import "google/protobuf/type.proto"; message A { google.protobuf.Any a = 1; }`,
+			"neither it nor"},
 		{`import "future.proto";`, `future.proto has the syntax or edition "2099"`},
 		{`import "loop.proto";`, "loop.proto imports itself"},
 		{`import "money.proto"; package common; message Money {}`, "declares already"},
@@ -60,11 +63,13 @@ func TestMistakesAreNamed(t *testing.T) {
 		{`message A { int32 a = 1; int32 a = 2; }`, "two members named a"},
 		{`message A { int32 a = 7; reserved 5 to max; }`, "the reserved number 7"},
 		{`message A { int32 a = 19000; }`, "which no field can have"},
-		{`syntax = "proto3"; enum E { X = 1; }`, "must start with a value"},
-		{`syntax = "proto3"; message A { required bool a = 1; }`, "required field a"},
+		{`enum E { X = 1; }`, "must start with a value"},
+		{`message A { required bool a = 1; }`, "required field a"},
+		{`import "old.proto";`, "needs the label optional"},
 		{strings.Repeat("message A {", 100_000), "not valid Protobuf"},
 	} {
-		if got := fmt.Sprint(Load(c[0], references).Check()); !strings.Contains(got, c[1]) {
+		m := Load(`syntax = "proto3"; `+c[0], references).Check()
+		if got := fmt.Sprint(m); !strings.Contains(got, c[1]) {
 			t.Errorf("%.80s: got %s, want %s", c[0], got, c[1])
 		}
 	}

@@ -144,9 +144,10 @@ func TestWaitingMessageIsDecodedAgainUnderItsIDAndKey(t *testing.T) {
 func TestWaitingMessageOfAnEventThatHasLeftItsCodecStaysReadable(t *testing.T) {
 	var failure error
 	r := New[Format](nil, nil, nil)
-	r.Decoders = map[string]Decoder{"orders": func(context.Context, *outbox.Message) ([]byte, error) {
+	decode := func(context.Context, *outbox.Message) ([]byte, error) {
 		return []byte("{}"), failure
-	}}
+	}
+	r.Decoders = map[string]Decoder{"orders": decode}
 	ctx := WithSubscriber(t.Context(), &r)
 	m, _ := r.Identify(r.Decode(ctx, &outbox.Message{Type: "order.placed", Topic: "orders"}))
 

@@ -28,8 +28,8 @@ func (f *protoFile) Decode(body []byte) ([]byte, string, error) {
 
 type protoDecoder struct {
 	output
-	// hasNonFinite reports that the current field has a Value that is NaN or infinite. Its JSON is a
-	// string, which a reader could not tell from a Value that is a string.
+	// hasNonFinite reports that the current field has a Value that is NaN or infinite. Its JSON is
+	// a string, which a reader could not tell from a Value that is a string.
 	hasNonFinite bool
 }
 

@@ -57,9 +57,9 @@ func (m *protoMessage) encode(b []byte, v any) (_ []byte, err error) {
 	})
 }
 
-// hasNullValue reports whether an object's nil for the Value f stands for null, and not for an unset
-// field. The field is unset if it is absent, or if another member of its oneof has a value. Of
-// several nulls in a oneof, the first is set.
+// hasNullValue reports whether an object's nil for the Value f stands for null, and not for an
+// unset field. The field is unset if it is absent, or if another member of its oneof has a value.
+// Of several nulls in a oneof, the first is set.
 func (m *protoMessage) hasNullValue(object map[string]any, f *protoField) bool {
 	_, isPresent := object[f.name]
 	displaces := func(g *protoField) bool {

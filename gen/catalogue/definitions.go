@@ -1,0 +1,99 @@
+package catalogue
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
+)
+
+// The codec compiles a Protobuf definition only when the service starts. These checks find the
+// common reasons for a failure before the deploy.
+
+// checkProto checks an event's recorded definition. A registry supplies imports and validates its
+// schemas, but may know an edition that the codec does not.
+func (k *checker) checkProto(e *eventDraft) {
+	pos := cmp.Or(e.schemaWord.pos, e.Pos)
+	key := protoKey{e.Schema.Framing, e.Schema.Definition, fmt.Sprint(e.SchemaReferences)}
+	s := k.protos[key]
+	if s == nil {
+		s = protoscan.Load(e.Schema.Definition, e.SchemaReferences)
+		k.protos[key] = s
+		check := s.CheckVersions
+		if e.Schema.IsPlain() {
+			check = s.Check
+		}
+		if m := check(); m != nil {
+			k.add(diag.New(diag.DefinitionInvalid, pos, "%s", m.Text).WithHelp("%s", m.Help))
+		}
+	}
+
+	if e.Schema.IsPlain() {
+		e.plainProto = s
+		k.plainSchema(e, s.Definition.Messages())
+	}
+}
+
+// protoKey identifies the files of a definition, which many events can share.
+type protoKey struct{ framing, definition, references string }
+
+// droppedFields reports the plain events whose relay would refuse to start, because their
+// definition cannot hold one of their fields.
+func (l *linter) droppedFields() {
+	for _, e := range l.eventDrafts {
+		if e.plainProto == nil || e.External {
+			continue
+		}
+		for _, t := range e.plainProto.Definition.Types {
+			if t.FullName() != e.Schema.Record {
+				continue
+			}
+			if text := findDropped(e.plainProto, t, e.Fields, map[[2]any]bool{}); text != "" {
+				l.list.Add(diag.New(diag.LintDefinitionField, e.Pos,
+					"%s, so a relay of %s does not start", text, e.TypeName()).
+					WithHelp("add the field to the definition, or run outboxgen import --update " +
+						"to remove it from the catalogue"))
+			}
+		}
+	}
+}
+
+// findDropped describes a field, at any depth, that a message has no place for, or returns "". It
+// skips the messages that hold JSON in the way that derived schemas do.
+func findDropped(
+	s *protoscan.Schema, t *protoscan.Type, fields []*Field, seen map[[2]any]bool,
+) string {
+	isPacking := func(m protoscan.Member) bool { return strings.HasPrefix(m.Name, "outboxgen_") }
+	isStruct := !t.IsEnum && t.File.Package != "google.protobuf"
+	if !isStruct || slices.ContainsFunc(t.Members, isPacking) {
+		return ""
+	}
+
+	for _, f := range fields {
+		if f.Rest || f.Whole {
+			continue
+		}
+		n := slices.IndexFunc(t.Members,
+			func(m protoscan.Member) bool { return m.Name == f.JSONName })
+		if n < 0 {
+			return "the message " + t.Local + " has no field " + f.JSONName
+		}
+
+		// A list of entries can stand for a map, whose values then are not the entries.
+		m, ours := t.Members[n], f.Type
+		if ours.Kind == KindList || ours.Kind == KindMap && m.Label != "repeated" {
+			ours = *ours.Elem
+		}
+		theirs := s.Resolve(t, m)
+		if pair := [2]any{ours.Named, theirs}; ours.Named != nil && theirs != nil && !seen[pair] {
+			seen[pair] = true
+			if text := findDropped(s, theirs, ours.Named.Fields, seen); text != "" {
+				return text
+			}
+		}
+	}
+	return ""
+}
