@@ -31,6 +31,7 @@ var All = []Scenario{
 	{"protobuf", plainProtobuf},
 	{"pubsub", pubSub},
 	{"stored", storedMessages},
+	{"stored-released", waitingAgainstRelease},
 	{"released", againstRelease},
 	{"jobs", noOpJobs},
 	{"jobs-tx", transactionalJobs},

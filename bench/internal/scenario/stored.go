@@ -61,7 +61,18 @@ func storedMessages(ctx context.Context, l *lab.Lab) (r report.Result, err error
 }
 
 // againstRelease compares healthy delivery with that of a release, which it takes from git.
-func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
+func againstRelease(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	return drainAgainstRelease(ctx, l, "broker", "healthy delivery")
+}
+
+// waitingAgainstRelease is againstRelease for a backlog of waiting messages.
+func waitingAgainstRelease(ctx context.Context, l *lab.Lab) (report.Result, error) {
+	return drainAgainstRelease(ctx, l, "waiting", "waiting messages")
+}
+
+func drainAgainstRelease(
+	ctx context.Context, l *lab.Lab, backlog, what string,
+) (r report.Result, err error) {
 	err = withDrainers(l, "drainer", func(d drainers) error {
 		today, released, err := d.buildBoth(ctx)
 		if err != nil {
@@ -69,12 +80,12 @@ func againstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error
 		}
 		for _, shape := range backlogShapes(l) {
 			rates, err := interleave(lab.Pick(l, 9, 1),
-				d.variant(ctx, released, shape, "broker"), d.variant(ctx, today, shape, "broker"))
+				d.variant(ctx, released, shape, backlog), d.variant(ctx, today, shape, backlog))
 			if err != nil {
 				return err
 			}
 			r.Claims = append(r.Claims, report.Claim{
-				What:   fmt.Sprintf("healthy delivery against %s: %s", lastRelease, shape.name),
+				What:   fmt.Sprintf("%s against %s: %s", what, lastRelease, shape.name),
 				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(0.95),
 				Detail: perSecond(rates[1]) + " against " + perSecond(rates[0]),
 			})
