@@ -5,13 +5,15 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // check resolves what a draft refers to by name, completes its Catalogue, and reports what does not
 // fit together.
 func check(c *draft, list *diag.List) {
 	k := &checker{
-		draft: c, list: list, typesByName: map[string]*typeDraft{},
+		protos: map[protoKey]*protoscan.Schema{},
+		draft:  c, list: list, typesByName: map[string]*typeDraft{},
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
 		collisions: map[[2]diag.Pos]bool{}, spellings: c.Go.Initialisms,
 	}
@@ -73,7 +75,8 @@ type checker struct {
 	typeNames    []string             // in the order of the file, then those of the scalars
 	eventNames   []string             // the same names, in the order of the file
 	collisions   map[[2]diag.Pos]bool // reported already
-	searches     int                  // for a name that was meant
+	protos       map[protoKey]*protoscan.Schema
+	searches     int // for a name that was meant
 }
 
 // maxSearches is how many unknown names of a catalogue get a suggestion: each is compared with all

@@ -114,9 +114,10 @@ func (k *checker) codec(e *eventDraft) {
 			"the subject %q names a schema context, which is not supported", s.Subject).
 			WithHelp("remove the context, and end SCHEMA_REGISTRY_URL with /contexts/.NAME"))
 	case s.Codec != "":
-		if s.IsPlain() {
-			k.plainSchema(e)
-		} else {
+		if s.Codec == "protobuf" {
+			k.checkProto(e)
+		}
+		if !s.IsPlain() {
 			s.Subject = cmp.Or(s.Subject, e.Topic+"-value")
 		}
 		if e.External && s.Codec != "json_schema" &&

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/internal/protoscan"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
@@ -42,11 +41,10 @@ func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 }
 
 // plainSchema checks the schema of an event on a plain topic, and sets the record of a recorded
-// definition. deriveSchemas derives any other definition.
-func (k *checker) plainSchema(e *eventDraft) {
+// definition, which has the messages. deriveSchemas derives any other definition.
+func (k *checker) plainSchema(e *eventDraft, messages []string) {
 	s, pos := &e.Schema, cmp.Or(e.schemaWord.pos, e.Pos)
 	s.Subject = "" // a catalogue may keep it from the time when the topic had a registry
-	_, messages := protoscan.Messages(s.Definition)
 	switch {
 	case e.External && slices.Contains(e.Places.Type, "attribute.record"):
 		k.add(diag.New(diag.WireFormat, e.Pos, "a plain Protobuf message does not name its record").

@@ -32,6 +32,7 @@ var All = []Scenario{
 	{"protobuf", plainProtobuf},
 	{"pubsub", pubSub},
 	{"stored", storedMessages},
+	{"stored-released", waitingAgainstRelease},
 	{"released", againstRelease},
 	{"jobs", noOpJobs},
 	{"jobs-tx", transactionalJobs},
