@@ -33,9 +33,9 @@ func TestInboxShowGivesTheNextRetry(t *testing.T) {
 		replica.Stop()
 		store.Exec("UPDATE inbox_hold SET due_at = 946692000000000") // 02:00
 
-		const retry = `next retry 2000-01-01T02:00:00Z in 1h\S*`
+		const retry = `next retry 2000-01-01T02:00:00Z in 11\dm`
 		w.Command(0, "inbox show "+ids[0].String()).Has(retry + `\n`)
-		w.Command(0, "inbox show "+ids[1].String()).Has(retry + ` starting with an earlier message`)
+		w.Command(0, "inbox show "+ids[1].String()).Has(retry + `, starting with an earlier message`)
 		w.Command(0, "inbox show --json "+ids[0].String()).Has(`"next_at":"2000-01-01T02:00:00Z"`)
 
 		w.Command(0, "inbox park --consumer capturer"+write)
