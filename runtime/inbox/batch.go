@@ -43,6 +43,7 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	if !ok {
 		return i.recordSharedFailure(ctx, m, i.failure(m, false, ctx.Err()))
 	}
+
 	switch len(result.batch) {
 	case 0:
 	case 1:
@@ -59,13 +60,17 @@ func (i *Inbox[Tx]) handleInBatch(ctx context.Context, m *outbox.Message) (Outco
 	if result.failed != nil {
 		return i.recordSharedFailure(ctx, m, result.failed)
 	}
+
 	outcome, failed := i.applyAlone(ctx, m, i.callHandler)
 	if failed == nil {
 		return outcome, nil
 	}
+
 	// The handler is slow, so the message may wait in the database, where it gets a whole timeout.
-	if result.wasSlow && !failed.Called && ctx.Err() == context.DeadlineExceeded {
-		failed.Called, failed.Err = true, fmt.Errorf("%w: %w", errShortOfTime, failed.Err)
+	timedOutBeforeCall := !failed.Called && ctx.Err() == context.DeadlineExceeded
+	if result.wasSlow && timedOutBeforeCall {
+		failed.Called = true
+		failed.Err = fmt.Errorf("%w: %w", errShortOfTime, failed.Err)
 	}
 	return i.recordSharedFailure(ctx, m, failed)
 }

@@ -50,12 +50,14 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 	if err := i.repay(ctx); err != nil {
 		return OutcomeFailed, i.failure(m, false, err)
 	}
+
 	a := i.enter(ctx, p)
 	defer i.attempts.leave(a) // a handler may end the goroutine
 	begun, err := i.beginAttempt(ctx, p)
 	if !begun.Begun {
 		err = cmp.Or(err, i.refund(ctx, i.attempts.leave(a)...))
 	}
+
 	if err == nil && !begun.Begun {
 		release, refusal := i.isolate(ctx, m)
 		if refusal != nil {
@@ -63,10 +65,12 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 		}
 		defer release()
 		p.Below = i.config.MaxAttempts
-		if err = i.refundOverlapped(ctx, p); err == nil {
+		err = i.refundOverlapped(ctx, p)
+		if err == nil {
 			begun, err = i.beginAttempt(ctx, p)
 		}
 	}
+
 	switch {
 	case errors.Is(err, storage.ErrUnsupported): // the store cannot count attempts in advance
 		return i.applyOrRecordFailure(ctx, m, i.callHandler)
@@ -75,6 +79,7 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 	case !begun.Begun:
 		return i.failInterrupted(ctx, m)
 	}
+
 	outcome, failed := i.applyAlone(ctx, m, i.callHandler)
 	refunds := i.attempts.leave(a)
 	// The refund has its own transaction: the handler may have changed its role or search path.
@@ -82,6 +87,7 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 		refunds = append(refunds, endOf(p))
 	}
 	_ = i.refund(ctx, refunds...)
+
 	if failed != nil {
 		return i.recordFailure(ctx, m, failed)
 	}

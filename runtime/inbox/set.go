@@ -43,6 +43,7 @@ func (i *Inbox[Tx]) handleInSet(
 		defer close(d.run.done)
 		i.sets.await(d.run)
 	}
+
 	switch {
 	case d.outcome == OutcomeParked:
 		return i.parkCommitted(ctx, m, i.failure(m, true, d.err))
@@ -52,6 +53,7 @@ func (i *Inbox[Tx]) handleInSet(
 		d.run.retried = true
 		return OutcomeFailed, i.failure(m, false, errHeldBack)
 	}
+
 	d.run.retried = true
 	outcome, failed := i.applyAlone(ctx, m, i.callHandler)
 	if failed == nil {

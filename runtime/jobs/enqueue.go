@@ -116,6 +116,7 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 		refs, err := recordJobs(recorder, optionsOf(ctx, opts), args)
 		return refs[0], err
 	}
+
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return Ref{}, err
@@ -124,6 +125,7 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 	if err != nil {
 		return Ref{}, err
 	}
+
 	d.note(ctx)
 	enclosing.CheckEmit(ctx, d.spec.Type)
 	enclosing.CheckEnqueue(ctx, tx)

@@ -26,9 +26,12 @@ func (w worker) run(ctx context.Context) {
 		if common != nil {
 			common.Publisher.Enter(w.config.Concurrency)
 		}
+
 		spanCtx, span := w.startSpan(ctx, a)
-		topic, began := a.Events[0].Topic, time.Now()
+		topic := a.Events[0].Topic
+		began := time.Now()
 		outcomes = w.chargeAndPublish(spanCtx, a)
+
 		if w.config.Observer != nil && outcomes[0].Result != ledger.NotTried {
 			w.config.observe(metrics.PublishTime, time.Since(began).Seconds(), topic)
 		}
@@ -47,6 +50,7 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 	for _, e := range a.Events {
 		applyPolicy(e.Item)
 	}
+
 	if a.Charge && w.mayPublish(ctx) {
 		e := a.Events[0]
 		if err := w.chargeInAdvance(ctx, e.Item); err != nil {
@@ -56,6 +60,7 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 		}
 		a.Charged()
 	}
+
 	if !w.mayPublish(ctx) {
 		return a.NotTried()
 	}

@@ -43,9 +43,11 @@ func (s *Subscriber) moveToStoreLane(ctx context.Context, l *lanes, d *Delivery)
 		outcome, err := s.callUntilStarted(ctx, d, l.isStopped)
 		return s.ackOrRetry(ctx, l, d, outcome, err)
 	}
+
 	s.failing.in(ctx).Remove(failureKey(d))
 	routed := *d
-	routed.route, routed.began = route{store: store, isKnown: true}, time.Time{}
+	routed.route = route{store: store, isKnown: true}
+	routed.began = time.Time{}
 	if m, ok := d.Receipt.(*held); ok {
 		m.setRoute(routed.route)
 	}

@@ -69,12 +69,15 @@ func (s *Subscriber) store(
 		s.budget.cannotStore.Store(true)
 		return false
 	}
+
 	next := l.successors(d)
 	tries := delivery.Tries{Attempts: d.Attempt, Since: s.failing.in(ctx).Since(failureKey(d))}
 	n, err := s.retrier.Store(delivery.WithHistory(ctx, tries), d.Message, cause, delay,
 		messagesOf(next)...)
+
 	// An outage is the one failure that holds up every key anyway, so it stays within the limit.
-	if n > 0 || err != nil || !missedHandler(cause) {
+	isOutage := n == 0 && err == nil && missedHandler(cause)
+	if !isOutage {
 		s.budget.cannotStore.Store(n == 0 || err != nil)
 	}
 	if err != nil && s.failing.mayLog() {
@@ -84,6 +87,7 @@ func (s *Subscriber) store(
 	if n == 0 {
 		return false
 	}
+
 	l.removeStored(d, next[:n-1])
 	s.counts.stored.Add(int64(n))
 	for _, stored := range slices.Insert(next[:n-1], 0, d) {

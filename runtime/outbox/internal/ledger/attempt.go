@@ -79,6 +79,7 @@ func (a *Attempt) Charged() {
 func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	now := time.Now()
 	if ended != nil {
 		l.endAttempt(ended, outcomes, now)
@@ -87,8 +88,10 @@ func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 		l.report()
 		now = time.Now() // a breaker's timer may have fired while the lock was released
 	}
+
 	for ; !l.closed; now = time.Now() {
-		if l.workers > l.Workers && l.workers > l.staff(now) {
+		isSurplus := l.workers > l.Workers && l.workers > l.staff(now)
+		if isSurplus {
 			break
 		}
 		if a := l.beginAttempt(now); a != nil {
@@ -99,6 +102,7 @@ func (l *Ledger) Next(ended *Attempt, outcomes []Outcome) *Attempt {
 		l.wake.Wait()
 		l.idleWorkers--
 	}
+
 	l.workers--
 	l.callMore(now)
 	return nil
@@ -154,7 +158,8 @@ func (l *Ledger) endAttempt(a *Attempt, outcomes []Outcome, now time.Time) {
 	if a.probe && !a.trial {
 		t.probing = false
 	}
-	mute, silent := 0, 0
+
+	var mute, silent int
 	for i, e := range a.Events {
 		e.lane.out = false
 		l.judge(a, e, &outcomes[i])
@@ -179,8 +184,11 @@ func (l *Ledger) endAttempt(a *Attempt, outcomes []Outcome, now time.Time) {
 	if mute == 0 {
 		return
 	}
-	blame := t.answers != a.answers && t.unanswered == a.unanswered && mute == 1 && silent == 1 &&
-		!a.probe // a probe may have been sent just before an outage ended
+
+	onlyOneTimedOut := mute == 1 && silent == 1
+	othersWereAnswered := t.answers != a.answers && t.unanswered == a.unanswered
+	// A probe may have been sent just before an outage ended.
+	blame := onlyOneTimedOut && othersWereAnswered && !a.probe
 	t.unanswered += uint64(mute)
 	l.postponeUnanswered(a, outcomes, blame, now)
 }

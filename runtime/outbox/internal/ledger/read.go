@@ -194,16 +194,21 @@ func (l *Ledger) SetWatermark(p *Plan, r storage.WatermarkResult) (usable bool) 
 func (l *Ledger) Accept(p Plan, read storage.ReadResult, charged map[int64]bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	items, ends := read.Items, read.Ends
+
+	items := read.Items
+	ends := read.Ends
 	if ends == nil {
 		ends = make([]storage.ReadEnd, len(p.shards))
 	}
+
 	for i, s := range p.shards {
 		n := 0
 		for n < len(items) && items[n].Shard == s.Shard {
 			n++
 		}
-		if l.shards[s.Shard] == s && !s.leaving {
+
+		stillOwned := l.shards[s.Shard] == s && !s.leaving
+		if stillOwned {
 			s.cover(p, p.Reads[i], items[:n], ends[i])
 			for j := range items[:n] {
 				l.acceptItem(s, &items[j], charged[items[j].Seq], p.At)
