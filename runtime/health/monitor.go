@@ -23,7 +23,7 @@ import (
 // Monitor watches the work that runs under its Context. The zero value is ready to use.
 type Monitor struct {
 	// Grace is how long work may overrun its limit before it counts as stuck. It must allow for
-	// closing an unresponsive connection and recording the failure. Defaults to one minute.
+	// closing an unresponsive connection and recording the failure. Defaults to 1 minute.
 	Grace time.Duration
 
 	mu       sync.Mutex

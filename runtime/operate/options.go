@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -16,6 +17,30 @@ import (
 
 const directUsage = "listen for notifications through a proxy that never shares server connections"
 
+// zeroDefaults says, by flag, which default the runtime uses if the program leaves the flag's
+// fields at zero. The help prints these texts, and the manual's settings are made from the help.
+var zeroDefaults = map[string]string{
+	"api-listen": "127.0.0.1:8080",
+	"consumer-concurrency": "16, or enough for three batches or sets if that is more; " +
+		"at least 64 with several stores",
+	"drain-timeout": "30s for consumers and endpoints, and 20s for jobs; " +
+		"for the relay, --publish-timeout plus the greater of that timeout and 1/3 of --lease",
+	"handle-timeout":      "5m",
+	"job-timeout":         "1m",
+	"lease":               "30s",
+	"max-attempts":        "12",
+	"max-held-bytes":      "16 MiB",
+	"max-in-flight":       "4096, or 1024 for each of several stores",
+	"max-waiting":         "200000",
+	"max-waiting-bytes":   "256 MiB",
+	"min-read-interval":   "15ms, or --poll-interval if that is shorter",
+	"poll-interval":       "1s; for jobs, at most a third of --lease",
+	"publish-concurrency": "64, or 4 if the transport publishes in batches",
+	"publish-timeout":     "10s, or a third of --lease if that is shorter",
+	"stuck-after":         "1m",
+	"workers":             "each queue's own number",
+}
+
 // defineOptions defines the flags of the long-running commands. They write to the configuration, so
 // an option that is not given keeps the program's value.
 func (c *call) defineOptions() {
@@ -24,7 +49,7 @@ func (c *call) defineOptions() {
 	f.StringVar(&c.Service.Listen, "listen", c.Service.Listen,
 		"serve /healthz, /readyz and /metrics on this `address`, or off")
 	f.StringVar(&c.Service.API.Listen, "api-listen", c.Service.API.Listen,
-		"serve the endpoints on this `address` (default 127.0.0.1:8080)")
+		"serve the endpoints on this `address`")
 	f.StringVar(&c.args.logFormat, "log-format", "", "log in this `format`: text or json")
 	f.StringVar(&c.args.logLevel, "log-level", "",
 		"lowest `level` to log: debug, info, warn or error")
@@ -54,7 +79,7 @@ func (c *call) defineOptions() {
 	f.IntVar(&subscriber.MaxWaiting, "max-waiting", subscriber.MaxWaiting,
 		"maximum number of a consumer's messages that wait in the database; -1 for none")
 	f.Int64Var(&subscriber.MaxWaitingBytes, "max-waiting-bytes", subscriber.MaxWaitingBytes,
-		"maximum size of their payloads")
+		"maximum total size of the payloads of a consumer's messages that wait in the database")
 	f.IntVar(&subscriber.MaxHeldBytes, "max-held-bytes", subscriber.MaxHeldBytes,
 		"size of the messages that a subscriber keeps in memory")
 	f.BoolVar(&c.Service.KeepSlowSets, "keep-slow-sets", c.Service.KeepSlowSets,
@@ -107,6 +132,22 @@ func (c *call) durationFlag(name, usage string, fields ...*time.Duration) {
 		}
 		return nil
 	})
+
+	isSet := func(field *time.Duration) bool { return *field != 0 }
+	if len(fields) == 1 && isSet(fields[0]) {
+		c.flags.Lookup(name).DefValue = fields[0].String()
+	} else if slices.ContainsFunc(fields, isSet) {
+		c.flags.Lookup(name).DefValue = "set by this program"
+	}
+}
+
+// describeDefault adds the runtime's default to a flag's help. If the program has set a value,
+// package flag prints that value instead.
+func describeDefault(f *flag.Flag) {
+	isZero := slices.Contains([]string{"", "0", "0s"}, f.DefValue)
+	if text := zeroDefaults[f.Name]; text != "" && isZero {
+		f.Usage += " (default " + text + ")"
+	}
 }
 
 func (c *call) namesFlag(names *[]string, name, usage string) {
@@ -124,6 +165,7 @@ func (c *call) parseOptions() error {
 	variables := map[string]string{}
 	c.flags.VisitAll(func(f *flag.Flag) {
 		if f.Name != "json" {
+			describeDefault(f)
 			variables[f.Name] = variable(f)
 			f.Usage += " [$" + variables[f.Name] + "]"
 		}

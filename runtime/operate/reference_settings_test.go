@@ -2,13 +2,16 @@ package operate
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"maps"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/refdoc"
 )
@@ -19,6 +22,54 @@ const settingsPage = "../../docs/reference/settings.md"
 var roleTitles = map[string]string{
 	"Relay": "Relay", "Subscriber": "Consumers", "KeepSlowSets": "Consumers",
 	"Jobs": "Jobs", "Workers": "Jobs", "API": "Endpoints",
+}
+
+var (
+	flagName = regexp.MustCompile(`--[a-z-]+`)
+	number   = regexp.MustCompile(`\d+`)
+)
+
+func TestHelpHasTheDefaultsThatTheFieldsDocument(t *testing.T) {
+	checked := 0
+	callWithFlags(t, "run").flags.VisitAll(func(f *flag.Flag) {
+		if !isSetting(f) {
+			return
+		}
+		_, _, inHelp := refdoc.Flag(f)
+		for path, inComment := range fieldsSetBy(t, f.Name) {
+			for _, want := range number.FindAllString(strings.ReplaceAll(inComment, ",", ""), -1) {
+				checked++
+				if !slices.Contains(number.FindAllString(inHelp, -1), want) {
+					t.Errorf("--%s has the default %q, but %s has %q",
+						f.Name, inHelp, path, inComment)
+				}
+			}
+		}
+	})
+	if checked == 0 {
+		t.Error("found no default in the comments of the fields")
+	}
+}
+
+func TestHelpPrefersTheDefaultsOfTheProgram(t *testing.T) {
+	var config Config
+	config.Service.Subscriber.HandleTimeout = time.Minute
+	config.Service.Subscriber.MaxWaiting = 7
+	var help strings.Builder
+	c := newCall(config, Process{Args: []string{"--help"}, Stdout: &help}, command{name: "run"})
+	if err := c.parseOptions(); !errors.Is(err, errHelp) {
+		t.Fatalf("run --help: %v", err)
+	}
+
+	for _, want := range []string{
+		"handler [$OUTBOXGEN_HANDLE_TIMEOUT] (default 1m0s)\n",
+		"none [$OUTBOXGEN_MAX_WAITING] (default 7)\n",
+		"leases (default 30s) [$OUTBOXGEN_LEASE]\n",
+	} {
+		if !strings.Contains(help.String(), want) {
+			t.Errorf("the help lacks %q:\n%s", want, &help)
+		}
+	}
 }
 
 func TestSettingsReferenceIsCurrent(t *testing.T) {
@@ -45,22 +96,16 @@ func describeSetting(t *testing.T, f *flag.Flag) (title string, row []string) {
 	name, meaning, initial := refdoc.Flag(f)
 	meaning, _, _ = strings.Cut(meaning, " [$")
 	names := []string{name, refdoc.Code(variable(f))}
-	var defaults []string
 	fields := fieldsSetBy(t, f.Name)
 	for _, path := range slices.Sorted(maps.Keys(fields)) {
 		names = append(names, refdoc.Code(path))
 		part, _, _ := strings.Cut(path, ".")
 		title = roleTitles[part]
-		if stated := fields[path]; stated != "" && len(fields) > 1 {
-			defaults = append(defaults, title+": "+stated)
-		} else if stated != "" {
-			defaults = append(defaults, stated)
-		}
 	}
 	if len(fields) > 1 {
 		title = "Several roles"
 	}
-	initial = cmp.Or(initial, strings.Join(defaults, "<br>"), "not set")
+	initial = cmp.Or(flagName.ReplaceAllString(initial, "`$0`"), "not set")
 	return cmp.Or(title, "Process"), []string{strings.Join(names, "<br>"), meaning, initial}
 }
 
