@@ -46,6 +46,7 @@ nav:
       - guides/endpoints.md
       - guides/transactions.md
       - guides/evolution.md
+      - guides/schema-migrations.md
       - guides/personal-data.md
       - guides/testing-your-service.md
       - guides/database-sql.md
@@ -78,6 +79,7 @@ nav:
   - Reference:
       - reference/catalogue.md
       - reference/cli.md
+      - reference/json-output.md
       - reference/settings.md
       - reference/rules.md
       - reference/metrics.md

@@ -91,10 +91,10 @@ func Example_consumerMiddleware() {
 		return next(ctx)
 	}
 	consumer := events.NewShipping(store, shipping{}).Use(inbox.Timeout(10*time.Second), report)
-	set := handlers(store, provider).Bind(store)
-	set.Consumer("shipping").Inbox = consumer
+	bound := handlers(store, provider).Bind(store)
+	bound.Consumer("shipping").Inbox = consumer
 
-	_, err := set.Consumer("shipping").Inbox.Handle(ctx, &messages[0])
+	_, err := bound.Consumer("shipping").Inbox.Handle(ctx, &messages[0])
 	check(err)
 	// Output:
 	// published order.placed

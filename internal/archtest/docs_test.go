@@ -41,6 +41,25 @@ func TestMarkdownLinksResolve(t *testing.T) {
 	}
 }
 
+func TestIndexListsEveryPage(t *testing.T) {
+	const index = "docs/README.md"
+	listed := map[string]bool{index: true}
+	for _, link := range captures(linkTarget, readProse(t, index)) {
+		file, _, _ := strings.Cut(link, "#")
+		listed[path.Join("docs", file)] = true
+	}
+
+	pages := findFiles(t, `^docs/.*\.md$`)
+	if len(pages) == 0 {
+		t.Error("found no pages")
+	}
+	for _, page := range pages {
+		if !listed[page] {
+			t.Errorf("%s has no link to %s", index, page)
+		}
+	}
+}
+
 func TestFailuresPageCitesExistingTests(t *testing.T) {
 	page := readProse(t, "docs/internals/failures.md")
 	check := func(cited *regexp.Regexp, exists func(name string) bool) {
