@@ -32,7 +32,7 @@
 //
 // Handlers and Transact run with autocommit off. Other enqueues check their transaction with SET
 // TRANSACTION READ WRITE, which the server rejects inside one. A connection from [Watch] turns
-// autocommit off only when it must; package runtime/internal/mysqlwatch explains why that is safe.
+// autocommit off itself, in fewer round trips; package runtime/internal/mysqlwatch explains how.
 //
 // # Transactions that end early
 //

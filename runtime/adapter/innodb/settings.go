@@ -64,8 +64,10 @@ func (s settings) isolation() string {
 	return cmp.Or(s["transaction_isolation"], s["tx_isolation"])
 }
 
+func (s settings) isMariaDB() bool { return strings.Contains(s["version"], "MariaDB") }
+
 func (s settings) risks() []string {
-	if strings.Contains(s["version"], "MariaDB") {
+	if s.isMariaDB() {
 		return s.broken(warnings)
 	}
 	return append(s.broken(warnings), s.broken([]rule{gapLocks})...)

@@ -1,7 +1,6 @@
 package mysqlwatch
 
 import (
-	"cmp"
 	"context"
 	"database/sql/driver"
 	"errors"
@@ -19,8 +18,21 @@ func (c Connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	alwaysReuse := func(context.Context) error { return nil }
-	return &Conn{Conn: sqlconn.Wrap(conn, alwaysReuse, func() {})}, nil
+	watched := &Conn{Conn: sqlconn.New(conn, alwaysReuse, func() {}), isBare: isBare(conn)}
+	_, resets := conn.(driver.SessionResetter)
+	_, validates := conn.(driver.Validator)
+	return sqlconn.Offer(watched, resets, validates), nil
+}
+
+// isBare reports whether conn is go-sql-driver's own, whose transactions consist only of their
+// statements. Another wrapper may rely on seeing BeginTx, Commit and Rollback.
+func isBare(conn driver.Conn) bool {
+	if ours, ok := conn.(*sqlconn.Conn); ok {
+		conn = ours.Conn
+	}
+	return reflect.TypeOf(conn).String() == "*mysql.mysqlConn"
 }
 
 // ExecContext implements driver.ExecerContext.
@@ -44,43 +56,6 @@ func (c *Conn) QueryContext(
 	return c.watchRows(c.Conn.QueryContext(ctx, text, args))
 }
 
-// BeginTx implements driver.ConnBeginTx.
-func (c *Conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
-	c.failure, c.Delayed, c.Guarded = nil, "", !c.Deferred
-	inner, err := c.Conn.BeginTx(ctx, o)
-	if err != nil || !c.Deferred {
-		return inner, err
-	}
-	return tx{inner, c}, nil
-}
-
-type tx struct {
-	driver.Tx
-	conn *Conn
-}
-
-// Commit fails if the transaction has ended since the last check. That can happen because
-// database/sql closes unread rows just before it commits.
-func (t tx) Commit() error {
-	c, ctx := t.conn, context.Background()
-	if c.Deferred {
-		err := c.Check(ctx)
-		if err == nil { // Check keeps a failure only if it has ended the transaction
-			err = cmp.Or(c.failure, c.send(ctx, c.Delayed))
-		}
-		if err != nil {
-			return errors.Join(err, t.Rollback())
-		}
-	}
-	c.Deferred = false
-	return t.Tx.Commit()
-}
-
-func (t tx) Rollback() error {
-	t.conn.Deferred = false
-	return t.Tx.Rollback()
-}
-
 type contextStmt interface {
 	driver.Stmt
 	driver.StmtExecContext
@@ -95,15 +70,53 @@ type stmt struct {
 
 // PrepareContext implements driver.ConnPrepareContext.
 func (c *Conn) PrepareContext(ctx context.Context, text string) (driver.Stmt, error) {
-	inner, err := c.Conn.PrepareContext(ctx, text)
+	inner, err := c.prepare(ctx, text)
 	if err != nil {
 		return nil, c.note(err)
 	}
+	return stmt{inner, c, text}.withConversions(), nil
+}
+
+func (c *Conn) prepare(ctx context.Context, text string) (contextStmt, error) {
+	inner, err := c.Conn.PrepareContext(ctx, text)
+	if err != nil {
+		return nil, err
+	}
 	if inner, ok := inner.(contextStmt); ok {
-		return stmt{inner, c, text}, nil
+		return inner, nil
 	}
 	return nil, errors.Join(inner.Close(),
 		errors.New("outbox: a driver whose statements take no context cannot be watched"))
+}
+
+// withConversions returns s with those methods of the inner statement that convert arguments.
+func (s stmt) withConversions() driver.Stmt {
+	checker, checks := s.contextStmt.(driver.NamedValueChecker)
+	converter, converts := s.contextStmt.(columnConverter)
+	switch {
+	case checks && converts:
+		return struct {
+			stmt
+			driver.NamedValueChecker
+			columnConverter
+		}{s, checker, converter}
+	case checks:
+		return struct {
+			stmt
+			driver.NamedValueChecker
+		}{s, checker}
+	case converts:
+		return struct {
+			stmt
+			columnConverter
+		}{s, converter}
+	}
+	return s
+}
+
+// columnConverter is driver.ColumnConverter. A field with that name would hide the method.
+type columnConverter interface {
+	ColumnConverter(index int) driver.ValueConverter
 }
 
 func (s stmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
@@ -119,39 +132,4 @@ func (s stmt) QueryContext(ctx context.Context, args []driver.NamedValue) (drive
 		return nil, err
 	}
 	return s.conn.watchRows(s.contextStmt.QueryContext(ctx, args))
-}
-
-type fullRows interface {
-	driver.RowsNextResultSet
-	driver.RowsColumnTypeDatabaseTypeName
-	driver.RowsColumnTypeNullable
-	driver.RowsColumnTypePrecisionScale
-}
-
-// rows notices a deadlock that follows the first rows of a locking read.
-type rows struct {
-	fullRows
-	conn *Conn
-}
-
-func (c *Conn) watchRows(inner driver.Rows, err error) (driver.Rows, error) {
-	if err != nil || !c.Deferred {
-		return inner, c.note(err)
-	}
-	if inner, ok := inner.(fullRows); ok {
-		return rows{inner, c}, nil
-	}
-	c.failure = errors.New("outbox: a query may have ended the transaction")
-	return inner, nil
-}
-
-func (r rows) Next(dest []driver.Value) error { return r.conn.note(r.fullRows.Next(dest)) }
-func (r rows) NextResultSet() error           { return r.conn.note(r.fullRows.NextResultSet()) }
-func (r rows) Close() error                   { return r.conn.note(r.fullRows.Close()) }
-
-func (r rows) ColumnTypeScanType(index int) reflect.Type {
-	if typed, ok := r.fullRows.(driver.RowsColumnTypeScanType); ok {
-		return typed.ColumnTypeScanType(index)
-	}
-	return reflect.TypeFor[any]()
 }

@@ -1,11 +1,20 @@
-// Package mysqlwatch shows the statements of a MySQL connection to the store, so that the store
-// guards only the transactions that need it.
+// Package mysqlwatch shows the statements of a MySQL or MariaDB connection to the store, so that
+// the guard of a transaction costs no round trips while all its statements are plain.
 //
 // The guard is a savepoint and autocommit = 0. With it, nothing commits by accident after a
-// transaction has ended early, and the lost savepoint reveals that end. A plain query or data
-// change can end a transaction only by failing. A watched connection therefore defers the guard
-// until another kind of statement comes, or until a failure turns out to have ended the
-// transaction. From then on, the session is in the same state as an ordinary connection's.
+// transaction has ended early, and the lost savepoint reveals that end.
+//
+// On MySQL, a plain query or data change can end a transaction only by failing. A watched
+// connection therefore defers the guard until another kind of statement comes, or until a failure
+// turns out to have ended the transaction.
+//
+// MariaDB needs the guard from the start. Its DELETE IGNORE can roll back and report success, and
+// any statement can run one through a trigger or function. It also refuses a savepoint once the
+// transaction has used an Aria table. But MariaDB has compound statements, so the guard travels
+// with START TRANSACTION, and its check travels with COMMIT.
+//
+// On both servers, the deferral ends before the first statement that is not plain. From then on,
+// the session is in the same state as an ordinary connection's.
 package mysqlwatch
 
 import (
@@ -16,24 +25,27 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/sqlconn"
 )
 
 // Conn is a watched connection. The lock that database/sql has for each connection protects it.
 type Conn struct {
 	*sqlconn.Conn
-	// Deferred is set while a store's transaction runs without its guard, and with autocommit on.
+	// IsMariaDB is set by the store, together with Deferred.
+	IsMariaDB bool
+	// Deferred is set while a store's transaction leaves its guard to the connection.
 	Deferred bool
-	// Guarded is set if the latest transaction had its guard, which turns autocommit off.
+	// Guarded is set if the latest transaction has turned autocommit off, and not on again.
 	Guarded bool
 	// Restored is set from the time that the store restores the session until the next statement
 	// that could change a setting or take a named lock.
 	Restored bool
-	// Delayed, unless it is empty, is a statement that is sent before the guard or the commit.
+	// Delayed, unless it is empty, is a statement that is sent when the deferral ends.
 	Delayed string
 
+	isBare  bool
 	failure error // of a statement, until it is known whether the transaction survived
+	refusal error // of the statements that end the deferral
 }
 
 // Do calls f if conn is watched, and reports whether it is. It looks inside otelsql's wrappers.
@@ -54,45 +66,7 @@ func Do(conn *sql.Conn, f func(*Conn)) (isWatched bool) {
 	return isWatched
 }
 
-// Check sends the guard if a failed statement has ended the transaction.
-func (c *Conn) Check(ctx context.Context) error {
-	if !c.Deferred || c.failure == nil {
-		return nil
-	}
-	// Outside a transaction, a savepoint ends with its statement, and so cannot be released.
-	err := c.send(ctx, handlertx.Save, handlertx.Release)
-	if err != nil && strings.Contains(err.Error(), "Error 1305") {
-		c.Delayed = "" // its rows belonged to the lost transaction
-		return c.guard(ctx)
-	}
-	if err == nil {
-		c.failure = nil
-	}
-	return err
-}
-
-// guard sends the statements that an ordinary connection would have sent by now. The savepoint
-// precedes the SET, so that it is lost if the transaction has already ended.
-func (c *Conn) guard(ctx context.Context) error {
-	c.Restored = false
-	err := c.send(ctx, c.Delayed, handlertx.Save, "SET SESSION autocommit = 0")
-	c.Deferred, c.Guarded = err != nil, err == nil
-	return c.note(err)
-}
-
-func (c *Conn) send(ctx context.Context, statements ...string) error {
-	for _, statement := range statements {
-		if statement == "" {
-			continue
-		}
-		if _, err := c.Conn.ExecContext(ctx, statement, nil); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// note returns err, and remembers it if it may have ended a transaction without a guard.
+// note returns err, and remembers it if it may have ended a transaction during the deferral.
 func (c *Conn) note(err error) error {
 	if c.Deferred && err != nil && err != driver.ErrSkip && err != io.EOF {
 		c.failure = err
@@ -113,7 +87,7 @@ func (c *Conn) precede(ctx context.Context, statement string) error {
 	if err := c.Check(ctx); err != nil || !c.Deferred || kind != other {
 		return err
 	}
-	return c.guard(ctx)
+	return c.endDeferral(ctx)
 }
 
 type kind int
@@ -126,10 +100,11 @@ const (
 )
 
 // comments matches white space and comments. Only a line feed ends a comment on one line.
-const comments = `(?:\s|(?:--|#)[^\n]*\n|/\*[^*]*\*/)*`
+const comments = `(?:\s|(?:--|#)[^\n]*\n|/\*(?:[^*]|\*+[^*/])*\*+/)*`
 
-// setsUserVariables matches a SET in which no comma can be followed by a system variable.
-const setsUserVariables = `SET\s+@\w(?:[^,]|,\s*(?:@\w|[\d']))*$`
+// setsUserVariables matches a SET in which no comma can be followed by a system variable: each is
+// followed by a user variable, a value, or a word that a parenthesis shows to be in an expression.
+const setsUserVariables = `SET\s+@\w(?:[^,]|,\s*(?:@\w|-?\d|['?(]|NULL\b|\w+\s*[()]))*$`
 
 var (
 	plainStart = regexp.MustCompile(`^` + comments +
@@ -138,6 +113,8 @@ var (
 		`(?:(?:SHOW\s+(?:COUNT\(\*\)\s+)?(?:WARNINGS|ERRORS)|GET\s+(?:CURRENT\s+)?DIAGNOSTICS)\b|` +
 		`SELECT\s+(?:@@(?:\w+\.)?(?:WARNING|ERROR)_COUNT|ROW_COUNT\(\))(?:\s+AS\s+\w+)?` +
 		`\s*;?` + comments + `$)`)
+	// hidesRollback matches the only statement that is known to roll back and report success.
+	hidesRollback = regexp.MustCompile(`(?s)DELETE\b.*IGNORE\b`)
 	// noStatement allows a tracing comment, which otelsql puts after the last semicolon.
 	noStatement = regexp.MustCompile(`^\s*(?:/\*[^*;]*\*/\s*)?$`)
 )
@@ -151,7 +128,7 @@ func kindOf(statement string) kind {
 		return other
 	case diagnostics.MatchString(text):
 		return diagnostic
-	case !plainStart.MatchString(text):
+	case !plainStart.MatchString(text), hidesRollback.MatchString(text):
 		return other
 	case strings.Contains(text, "GET_LOCK"):
 		return locking

@@ -8,13 +8,59 @@ import (
 )
 
 // Wrap returns a connection that calls checkReuse before the pool uses it again, and closed after
-// Close. It passes on the optional interfaces of database/sql, and otherwise does what that package
-// does without them.
-func Wrap(c driver.Conn, checkReuse func(context.Context) error, closed func()) *Conn {
+// Close.
+func Wrap(c driver.Conn, checkReuse func(context.Context) error, closed func()) driver.Conn {
+	_, validates := c.(driver.Validator)
+	return Offer(New(c, checkReuse, closed), true, validates)
+}
+
+// New is like Wrap, for a caller that embeds the result and then calls Offer.
+func New(c driver.Conn, checkReuse func(context.Context) error, closed func()) *Conn {
 	return &Conn{c, checkReuse, closed}
 }
 
-// Conn is the result of Wrap.
+// methods are those of Conn whose mere presence does not change what database/sql does.
+type methods interface {
+	driver.Conn
+	driver.ConnBeginTx
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.NamedValueChecker
+	driver.Pinger
+}
+
+// limited hides a connection's other methods.
+type limited struct{ methods }
+
+func (l limited) Raw() driver.Conn { return l.methods }
+
+// Offer returns c with or without the methods ResetSession and IsValid. If a connection has both,
+// database/sql keeps it after a cancelled transaction, and relies on them to find that it is dead.
+func Offer(c interface {
+	methods
+	driver.SessionResetter
+	driver.Validator
+}, resets, validates bool) driver.Conn {
+	switch {
+	case resets && validates:
+		return c
+	case resets:
+		return struct {
+			limited
+			driver.SessionResetter
+		}{limited{c}, c}
+	case validates:
+		return struct {
+			limited
+			driver.Validator
+		}{limited{c}, c}
+	}
+	return limited{c}
+}
+
+// Conn passes on the optional interfaces of database/sql, and otherwise does what that package does
+// without them.
 type Conn struct {
 	driver.Conn
 	checkReuse func(context.Context) error

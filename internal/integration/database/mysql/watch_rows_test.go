@@ -242,7 +242,9 @@ func TestWatchedPoolKeepsTheSameRowsAfterEachMishap(t *testing.T) {
 				for _, m := range mishaps {
 					handlers := [][]step{{nil}, {{m}, nil}, {nil}}
 					results[m.name] = w.play(run, handlers, option)
-					w.equal(m.name, w.play(run, handlers, option, watch), results[m.name])
+					for _, pool := range []string{watch, watchWrapped} {
+						w.equal(m.name+", "+pool, w.play(run, handlers, option, pool), results[m.name])
+					}
 				}
 				// The comparison would also pass if no mishap had any effect.
 				for _, m := range mishaps {

@@ -51,7 +51,8 @@ func TestWatchedPoolSendsNoGuardForPlainStatements(t *testing.T) {
 	// SHOW STATUS is not plain, so the first transaction after it has the two SETs.
 	once := w.statementsOf(transact)
 	w.equal("a further Transact", w.statementsOf(func() { transact(); transact() })-once, 3)
-	w.equal("a batch, apart from its handlers", w.statementsOf(batch)-10, 7)
+	want := map[mysqlenv.Flavour]int{mysqlenv.MySQL: 7, mysqlenv.MariaDB: 6}[mysqlenv.Default()]
+	w.equal("a batch, apart from its handlers", w.statementsOf(batch)-10, want)
 }
 
 func TestWatchedTransactRestoresASessionThatOthersHaveChanged(t *testing.T) {
@@ -211,6 +212,8 @@ func TestWatchedPoolChangesNoArgumentOrResult(t *testing.T) {
 		{fails, "SELECT @@error_count"}, {fails, "SELECT ROW_COUNT()"},
 		{fails, "GET DIAGNOSTICS CONDITION 1 @n = MYSQL_ERRNO", "SELECT @n"},
 		{writes, "SELECT ROW_COUNT(), 1"}, {writes, "SET @n = ROW_COUNT()", "SELECT @n"},
+		{writes, "SET @n = GREATEST(0, ROW_COUNT())", "SELECT @n"},
+		{writes, "/** comment */ SELECT ROW_COUNT()"},
 	} {
 		result := func(options ...string) (text string) {
 			own := w.with(append(options, "multiStatements=true", "parseTime=true")...)

@@ -4,6 +4,7 @@ package mysql_test
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -47,14 +48,23 @@ func worldIn(t *testing.T, database mysqlenv.Database, fixture string) *world {
 	return w.with()
 }
 
-// watch is an option of with that chooses a watched pool.
-const watch = "watch"
+// These options of with choose a watched pool. The second puts another wrapper inside, through
+// which transactions must begin and end.
+const (
+	watch        = "watch"
+	watchWrapped = "watch wrapped"
+)
 
 // with returns the same database through another pool, with DSN options.
 func (w *world) with(options ...string) *world {
 	if i := slices.Index(options, watch); i >= 0 {
 		pool := watchedpool.Open(w.T, w.database.With(slices.Concat(options[:i], options[i+1:])...))
 		return &world{w.T, w.database, pool, events.NewStore(pool)}
+	}
+	if i := slices.Index(options, watchWrapped); i >= 0 {
+		other := *w
+		other.database.DSN = w.database.With(slices.Concat(options[:i], options[i+1:])...)
+		return other.watching(func(c driver.Conn) driver.Conn { return tracedConn{c.(contextConn)} })
 	}
 	pool := w.database.Open(w.T, options...)
 	return &world{w.T, w.database, pool, events.NewStore(pool)}
