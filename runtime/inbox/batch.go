@@ -215,7 +215,8 @@ func (i *Inbox[Tx]) batchRefusal() error {
 // Settings are reset between the handlers of a batch, and PostgreSQL cannot list the custom ones
 // that must be restored. On a pool with hooks, such as AfterConnect, each message therefore has its
 // own transaction unless KeepSettings is called, without arguments if the hooks set none. Do not
-// call it if a hook derives settings from the context of a message.
+// call it if a hook derives settings from the context of a message. On any pool, also name the
+// custom settings that a wrapper of the store sets in InTx, or a batch loses them.
 func (i *Inbox[Tx]) KeepSettings(names ...string) *Inbox[Tx] {
 	i.settings = append([]string{}, names...)
 	return i
