@@ -19,7 +19,7 @@ func (q *queue) sweepDead(ctx context.Context) (int, error) {
 		return 0, nil
 	}
 	jobs, err := q.pastRetention(ctx)
-	if len(jobs) > 0 && q.hasHooks() {
+	if err == nil && len(jobs) > 0 && q.hasHooks() {
 		var due []*jobstore.Record
 		due, err = jobrows.DeathsDue(ctx, q.r.db.Editor(), q.Name)
 		for _, r := range due {
