@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [gate, databases, handlers, transports, simulation, sweep, compiler, installation, upgrades]
+        stage: [gate, databases, handlers, transports, simulation, sweep, engines, compiler, installation, upgrades]
     env:
       OUTBOXGEN_TEST_SIZE: ${{ github.event_name == 'schedule' && 'full' || '' }}
       OUTBOXGEN_TEST_TURN: all # the jobs run side by side, so they have time for every server and release

@@ -92,8 +92,10 @@
 //   - a single failure of a call that the story always makes has appeared in a log or an error,
 //     unless silentCalls gives a reason.
 //
-// On PostgreSQL and MySQL, the sweep cuts the connection at each round trip of a handler's
-// transaction and of Transact, and makes the first three checks.
+// On PostgreSQL and MySQL, the sweep fails the calls that pass through an engine's own code. It
+// works below the driver: the server refuses a statement, or the connection is cut. Further stories
+// have what only servers do, such as late commits. A run gets the first three checks, and a refusal
+// must also have been reported.
 //
 // # Time
 //

@@ -50,6 +50,15 @@ func (q *memoryQueue) add(m outbox.Message) {
 	})
 }
 
+// repeatNewest adds a duplicate of the newest message, which edit may change.
+func (q *memoryQueue) repeatNewest(edit func(*outbox.Message)) {
+	q.mu.Lock()
+	m := q.newest
+	q.mu.Unlock()
+	edit(&m)
+	q.add(m)
+}
+
 func (q *memoryQueue) length() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -86,6 +95,9 @@ func (c queueClient) Publisher(context.Context, transport.Topology) (outbox.Publ
 func (c queueClient) Publish(_ context.Context, m *outbox.Message) error {
 	if err := c.w.failureOf("publish " + labelOf(m)); err != nil {
 		return err
+	}
+	if m.Key == filler {
+		return nil
 	}
 	return c.call("Publish", func() { c.w.queue.add(copyOf(m)) })
 }

@@ -56,6 +56,9 @@ func (w *trial) checkEffects() {
 		got[label[:1]] = append(got[label[:1]], label)
 	}
 	must(w.T, rows.Err())
+	if w.optional != "" && w.timesApplied(w.optional) > 0 {
+		w.expected = append(w.expected, w.optional)
+	}
 	for _, label := range w.expected {
 		want[label[:1]] = append(want[label[:1]], label)
 	}

@@ -26,6 +26,10 @@ const (
 	// empty marks a call that finds or changes no row. A poll thus fails once while it has nothing
 	// to do, and once when it has found work.
 	empty = ",empty"
+	// refused marks a statement that a server refuses, while its connection survives.
+	refused = ",refused"
+	// unsent marks a request whose connection is cut before the server has it.
+	unsent = ",unsent"
 )
 
 // injector fails chosen calls of a story, and records the calls that follow. A call is named by its
@@ -68,6 +72,11 @@ func (in *injector) strikes(name string) bool {
 	return false
 }
 
+// isPastTargets reports whether the injector had calls to fail, and has failed them all.
+func (in *injector) isPastTargets() bool {
+	return len(in.targets) > 0 && len(in.failures()) == len(in.targets)
+}
+
 // failures returns the value of struck.
 func (in *injector) failures() []string {
 	in.mu.Lock()
@@ -90,7 +99,8 @@ var typeNoise = strings.NewReplacer("[...]", "", "(*", "", ")", "")
 
 // Write receives the texts in which the service can report a failure.
 func (in *injector) Write(text []byte) (int, error) {
-	if bytes.Contains(text, []byte(errInjected.Error())) {
+	// Logs can leave out the text of PostgreSQL's errors, but keep the code of a refusal.
+	if bytes.Contains(text, []byte(errInjected.Error())) || bytes.Contains(text, []byte("42601)")) {
 		in.isReported.Store(true)
 	}
 	return len(text), nil
@@ -120,7 +130,8 @@ func (in *injector) recorded() []string {
 const runtimePackages = "github.com/outboxgen/outboxgen/runtime/"
 
 // plumbing matches the packages that pass calls on for many callers.
-var plumbing = regexp.MustCompile(`/(adapter|dbcall|enclosing|handlertx|wake)[./]`)
+var plumbing = regexp.MustCompile(
+	`/(adapter|dbcall|enclosing|handlertx|wake|mysqlwatch|sqlconn|pgsession|autoinc|xid)[./]`)
 
 func callers() (all []runtime.Frame) {
 	var counters [128]uintptr

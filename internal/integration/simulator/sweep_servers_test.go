@@ -3,246 +3,196 @@
 package simulator
 
 import (
-	"context"
-	"database/sql"
-	"fmt"
-	"net"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
-
-	mysqldriver "github.com/go-sql-driver/mysql"
-	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/outboxgen/outboxgen/internal/fixtures"
-	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
-	databasesql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
-	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
-	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 )
 
-// TestSweepOnServers cuts the connection at each round trip of a handler's transaction and of
-// Transact, once before the server has the request, and once before the client has the answer.
+// TestSweepOnServers is TestSweep for PostgreSQL and MySQL, whose stories run in real time. It
+// fails the calls that pass through an engine's own code, and checks that the stories reach each
+// of the engine's queries.
 func TestSweepOnServers(t *testing.T) {
-	for name, server := range sweptServers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			e := server.engine(t)
-			var unique uniqueCalls
-			for _, s := range stories {
-				if !s.onServers {
-					continue
+	shared := new(load)
+	var engines sync.WaitGroup
+	defer engines.Wait()
+	for _, family := range []string{"postgresql", "mysql"} {
+		engines.Go(func() {
+			t.Run(family, func(t *testing.T) {
+				s := &serverSweep{
+					databases: databases{test: t}, load: shared,
+					slots: make(chan struct{}, runsPerServer),
 				}
-				run := func(t *testing.T, in *injector) { tell(t, e, false, s, in) }
-				healthy := &injector{records: true}
-				if !t.Run(s.name+"-healthy", func(t *testing.T) { run(t, healthy) }) {
-					continue
-				}
-				calls := unique.of(slices.DeleteFunc(healthy.recorded(),
-					func(call string) bool { return !strings.HasPrefix(call, roundTrip) }))
-				t.Run(s.name, func(t *testing.T) { sweep(t, calls, run, nil) })
+				s.run(t, family)
+			})
+		})
+	}
+}
+
+// serverSweep is the sweep of one engine.
+type serverSweep struct {
+	databases databases
+	load      *load
+	slots     chan struct{}
+	known     uniqueCalls // each after its scope
+	queries   sync.Map    // the names of the generated queries that stories have made
+
+	runs, hits atomic.Int64
+}
+
+// telling is a story on a server.
+type telling struct {
+	server sweptServer
+	story  story
+
+	isRecorded bool
+	calls      []string // to fail
+}
+
+func (tl *telling) name() string { return tl.server.name + "/" + tl.story.name }
+
+func (s *serverSweep) run(t *testing.T, family string) {
+	var tellings []*telling
+	for _, server := range sweptServers {
+		for _, story := range serverStories {
+			if server.family() == family && server.tells(story) {
+				tellings = append(tellings, &telling{server: server, story: story})
+			}
+		}
+	}
+
+	s.record(t, tellings)
+	if t.Failed() {
+		t.Fatal("a story fails although none of its calls does")
+	}
+	for _, tl := range tellings {
+		// The sweep on SQLite covers the calls to the broker.
+		tl.calls = slices.DeleteFunc(tl.calls, brokerCall.MatchString)
+		tl.calls = s.known.of(tl.server.scope(), tl.calls)
+	}
+	t.Run("queries", func(t *testing.T) { s.checkQueries(t, tellings) })
+
+	var running sync.WaitGroup
+	for _, tl := range tellings {
+		for _, call := range tl.calls {
+			s.start(&running, t, tl.name()+"/"+call, func(t *testing.T) { s.sweep(t, tl, call) })
+		}
+	}
+	running.Wait()
+
+	t.Logf("%d of %d runs made their calls", s.hits.Load(), s.runs.Load())
+	if s.runs.Load() >= 100 && 2*s.hits.Load() < s.runs.Load() {
+		t.Error("the names of the calls do not recur")
+	}
+}
+
+var brokerCall = regexp.MustCompile(`^(Publish|Fetch|Ack|Nack|Release|Extend)@`)
+
+// start runs a subtest as soon as a slot is free.
+func (s *serverSweep) start(running *sync.WaitGroup, t *testing.T, name string, f func(*testing.T)) {
+	s.slots <- struct{}{}
+	running.Go(func() {
+		defer func() { <-s.slots }()
+		t.Run(name, f)
+	})
+}
+
+// record runs each story without a failure, and adds the names of its calls to it.
+func (s *serverSweep) record(t *testing.T, tellings []*telling) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, tl := range tellings {
+		s.start(&running, t, tl.name()+"/healthy", func(t *testing.T) {
+			in := &injector{records: true}
+			w := s.tell(t, tl, in)
+			tl.isRecorded, tl.calls = true, in.recorded()
+			for query := range w.queries.Range {
+				s.queries.Store(query, nil)
 			}
 		})
 	}
 }
 
-// sweptServer is a database server with a driver.
-type sweptServer struct {
-	driver, fixture string
-	open            func(w *trial, url string) *process
+func (s *serverSweep) tell(t *testing.T, tl *telling, in *injector) *trial {
+	s.load.admit()
+	return tell(t, s.databases.engine(tl.server, s.load), false, tl.story, in)
 }
 
-var sweptServers = map[string]sweptServer{
-	"pgx":           {"pgx", "postgresql/payments", openSweptPgx},
-	"database-sql":  {"pgx", "postgresql/databasesql", openSweptDatabaseSQL},
-	"mysql":         {"mysql", "mysql/payments", openSweptMySQL(false)},
-	"watched-mysql": {"mysql", "mysql/payments", openSweptMySQL(true)},
+// sweep fails a call. If a refusal leads to unknown calls on its connection, each of those is
+// refused too in a further run.
+func (s *serverSweep) sweep(t *testing.T, tl *telling, call string) {
+	following := s.fail(t, tl, call)
+	following = slices.DeleteFunc(following,
+		func(next string) bool { return !strings.HasSuffix(next, refused) })
+	for _, next := range s.known.add(tl.server.scope(), following) {
+		t.Run(next, func(t *testing.T) { s.fail(t, tl, call, next) })
+	}
 }
 
-// engine lets the runs of t reuse their databases, because creating one takes longer than a story.
-func (s sweptServer) engine(t *testing.T) sweepEngine {
-	// The fixture for database/sql reconciles the table charges.
-	schema := strings.TrimRight(fixtures.Schema(s.fixture), "; \n") +
-		"; CREATE TABLE applied (seq SERIAL, label VARCHAR(40))" +
-		"; CREATE TABLE charges (id CHAR(36), created_at TIMESTAMP NULL)"
-	free := make(chan string, 64)
-	return func(w *trial) (*sql.DB, func(context.Context) *process) {
-		var url string
-		select {
-		case url = <-free:
-		default:
-			if s.driver == "mysql" {
-				url = mysqlenv.Migrated(t, schema).DSN
-			} else {
-				url = postgresenv.Migrated(t, schema).URL
-			}
+// fail runs a story in which some calls fail, and returns the calls that followed.
+//
+// Timing decides whether a run makes a call, so a run that did not is repeated. It also decides
+// whether a refusal is reported, because a process that is stopping keeps quiet. Only a refusal
+// that no run has reported is therefore an error.
+func (s *serverSweep) fail(t *testing.T, tl *telling, targets ...string) (following []string) {
+	const maxMisses, maxSilences = 2, 3
+	s.runs.Add(1)
+	misses, silences := 0, 0
+	for misses < maxMisses {
+		in := &injector{targets: targets, records: len(targets) == 1}
+		// The subtest has no name, so that -run selects it. It closes the run's connections.
+		if !t.Run("", func(t *testing.T) { s.tell(t, tl, in) }) {
+			return nil
 		}
-		outside, err := sql.Open(s.driver, url)
-		must(w.T, err)
-		limited(w, outside)
-		w.Cleanup(func() {
-			if w.Failed() { // otherwise the checks have found the other tables empty
-				return
-			}
-			for _, table := range []string{
-				"applied", "inbox", "inbox_attempt", "job", "job_tracked", "idempotency_key",
-			} {
-				_, err := outside.Exec("DELETE FROM " + table)
-				must(w.T, err)
-			}
-			free <- url
-		})
-		return outside, func(context.Context) *process { return s.open(w, url) }
-	}
-}
 
-func openSweptPgx(w *trial, url string) *process {
-	config, err := pgxpool.ParseConfig(url)
-	must(w.T, err)
-	config.MaxConns = sweptPoolSize
-	cutPostgreSQL(config.ConnConfig, w.injector)
-	pool, err := pgxpool.NewWithConfig(context.Background(), config)
-	must(w.T, err)
-	w.Cleanup(pool.Close)
-	type generated struct{ *postgres.Store }
-	s := postgres.NewStore(pool)
-	c := newCatalogue(postgres.Service, s)
-	return processOf(w, c, s.EnqueueVersions, struct {
-		generated
-		*catalogue
-	}{generated{s}, c})
-}
-
-func openSweptDatabaseSQL(w *trial, url string) *process {
-	config, err := pgx.ParseConfig(url)
-	must(w.T, err)
-	cutPostgreSQL(config, w.injector)
-	type generated struct{ *databasesql.Store }
-	s := databasesql.NewStore(limited(w, stdlib.OpenDB(*config)))
-	c := newCatalogue(databasesql.Service, s)
-	return processOf(w, c, s.EnqueueVersions, struct {
-		generated
-		*catalogue
-	}{generated{s}, c})
-}
-
-func openSweptMySQL(isWatched bool) func(*trial, string) *process {
-	return func(w *trial, dsn string) *process { return openMySQLProcess(w, dsn, isWatched) }
-}
-
-func openMySQLProcess(w *trial, dsn string, isWatched bool) *process {
-	config, err := mysqldriver.ParseDSN(dsn)
-	must(w.T, err)
-	config.DialFunc, config.Logger = cuttingDialer(w.injector), new(mysqldriver.NopLogger)
-	connector, err := mysqldriver.NewConnector(config)
-	must(w.T, err)
-	if isWatched {
-		connector = innodb.Watch(connector)
-	}
-	type generated struct{ *mysql.Store }
-	s := mysql.NewStore(limited(w, sql.OpenDB(connector)))
-	c := newCatalogue(mysql.Service, s)
-	return processOf(w, c, s.EnqueueVersions, struct {
-		generated
-		*catalogue
-	}{generated{s}, c})
-}
-
-const sweptPoolSize = 8
-
-func limited(w *trial, db *sql.DB) *sql.DB {
-	db.SetMaxOpenConns(sweptPoolSize)
-	db.SetMaxIdleConns(sweptPoolSize)
-	w.Cleanup(func() { _ = db.Close() })
-	return db
-}
-
-func cutPostgreSQL(c *pgx.ConnConfig, in *injector) {
-	c.DialFunc, c.TLSConfig, c.Fallbacks = cuttingDialer(in), nil, nil
-}
-
-func cuttingDialer(in *injector) func(context.Context, string, string) (net.Conn, error) {
-	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := new(net.Dialer).DialContext(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return &cutConn{Conn: conn, in: in}, nil
-	}
-}
-
-const roundTrip = "RoundTrip"
-
-// cutConn is a connection to a server, which an injector cuts.
-type cutConn struct {
-	net.Conn
-	in *injector
-
-	mu          sync.Mutex
-	losesAnswer bool
-}
-
-var (
-	// inTransaction matches the functions that run a handler's transaction or Transact.
-	inTransaction = regexp.MustCompile(`/runtime/(inbox|jobs|idempotency)\..*(\.claimAndCall\b|` +
-		`inScheduledTx|\.transact(InTurn|WithFence)?\b)|\.(InTx|Transact|WithKey)\b|` +
-		`simulator\.(\(\*process\)|sweptEndpoints|inboxOf)`)
-	// noRequest matches the drivers' functions whose packets the server does not answer, or that
-	// are not part of a statement.
-	noRequest = regexp.MustCompile(`\.(Close|[cC]onnect|Ping|ResetSession|Prepare(Context)?)$`)
-)
-
-func (c *cutConn) Write(p []byte) (int, error) {
-	if name := c.nameOfRequest(); name == "" {
-		return c.Conn.Write(p)
-	} else if c.in.strikes(name) {
-		return 0, c.cut()
-	} else if c.in.strikes(name + unanswered) {
-		c.mu.Lock()
-		c.losesAnswer = true
-		c.mu.Unlock()
-	}
-	return c.Conn.Write(p)
-}
-
-// nameOfRequest returns "" for a request that the sweep leaves alone. Prepared statements carry no
-// text, so the name has only the stack's lines, which therefore include those of the adapters.
-func (c *cutConn) nameOfRequest() string {
-	if !c.in.mayStrike(roundTrip) {
-		return ""
-	}
-	var lines []string
-	isSwept := false
-	for _, f := range callers() {
-		isOurs := strings.HasPrefix(f.Function, "github.com/outboxgen/outboxgen/")
 		switch {
-		case !isOurs && noRequest.MatchString(f.Function):
-			return ""
-		case isOurs && len(lines) < 4 && !strings.HasSuffix(f.File, "_test.go"):
-			lines = append(lines, lineOf(f))
+		case len(in.failures()) < len(targets):
+			misses++
+		case !strings.HasSuffix(targets[0], refused) || !in.isSilent(silentOnServers):
+			s.hits.Add(1)
+			return in.recorded()
+		case silences == maxSilences-1:
+			t.Errorf("no log or error reports the failure; if that is safe, say why in "+
+				"silentOnServers: %s", in.failures()[0])
+			return nil
+		default:
+			silences++
 		}
-		isSwept = isSwept || inTransaction.MatchString(f.Function)
 	}
-	if !isSwept {
-		return ""
-	}
-	return fmt.Sprint(roundTrip, "@", strings.Join(lines, "<"), "@", callSite(2))
+	t.Log("no run made its calls")
+	return nil
 }
 
-// Read waits for an answer that is to be lost, so the server has run the request before the cut.
-func (c *cutConn) Read(p []byte) (int, error) {
-	n, err := c.Conn.Read(p)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.losesAnswer && n > 0 {
-		return 0, c.cut()
+// checkQueries checks that the stories make each generated query that has no exception.
+func (s *serverSweep) checkQueries(t *testing.T, tellings []*telling) {
+	if slices.ContainsFunc(tellings, func(tl *telling) bool { return !tl.isRecorded }) {
+		t.Log("-run has left out some stories")
+		return
 	}
-	return n, err
-}
 
-func (c *cutConn) cut() error { return serverConn{Conn: c.Conn}.cut() }
+	queries := map[string]string{}
+	for _, tl := range tellings {
+		maps.Copy(queries, queriesOf(t, tl.server.fixtureOf(tl.story)))
+	}
+	missing := func() []string {
+		return slices.DeleteFunc(slices.Sorted(maps.Keys(queries)), func(name string) bool {
+			_, isMade := s.queries.Load(name)
+			return isMade || isUnsweptOnServers(name)
+		})
+	}
+	// Timing decides whether a run makes some queries, such as those of a batch.
+	for try := 0; try < 3 && len(missing()) > 0; try++ {
+		var again []*telling
+		for _, tl := range tellings {
+			again = append(again, &telling{server: tl.server, story: tl.story})
+		}
+		s.record(t, again)
+	}
+	if names := missing(); len(names) > 0 {
+		t.Errorf("no story makes these queries; extend one, or give the reason in "+
+			"unsweptOnServers: %s", names)
+	}
+}

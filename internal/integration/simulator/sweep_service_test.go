@@ -29,8 +29,12 @@ import (
 // letter is the key.
 type note struct {
 	noteMarkers
-	Label string `json:"label"`
+	Label   string `json:"label"`
+	Padding string `json:"padding,omitempty"`
 }
+
+// filler is the label of events that the broker accepts and drops.
+const filler = "-"
 
 // noteMarkers is like markers, for the fixtures that have jobs and endpoints.
 type (
@@ -40,6 +44,7 @@ type (
 		mysqlPayments
 		databaseSQLEvent
 		sqliteEvent
+		mysqlEvent
 	}
 	sqlitePayments   = sqlite.Event
 	postgresPayments = postgres.Event
@@ -52,6 +57,7 @@ var (
 	_ mysqlPayments     = note{}.noteMarkers.mysqlPayments
 	_ databasesql.Event = note{}.noteMarkers.databaseSQLEvent
 	_ personal.Event    = note{}.noteMarkers.sqliteEvent
+	_ mysqlEvent        = note{}.noteMarkers.mysqlEvent
 )
 
 const noteTopic = "notes"
@@ -85,6 +91,9 @@ func (a errand) OutboxJob() jobs.Spec {
 	t := spec.Type
 	t.Args, t.PublicArgs = errand{}, []string{"kind", "label"}
 	t.PublicResult = t.PublicArgs
+	if t.UniquePeriod > 0 { // so that no period ends during a story, even in real time
+		t.UniquePeriod = 365 * 24 * time.Hour
+	}
 	return spec
 }
 
@@ -155,6 +164,10 @@ type process struct {
 	atomically func(ctx context.Context, f func(ctx context.Context, tx any) error) error
 	enqueue    func(ctx context.Context, tx any, label string, o ...outbox.EnqueueOption) error
 	endpoints  map[string]http.Handler
+
+	// Only a process on a server has these.
+	begin      func(context.Context) (dbTx, error)
+	enqueueAll func(ctx context.Context, tx any, notes []note) error
 }
 
 type sweptStore[Tx any] interface {

@@ -2,12 +2,19 @@ package simulator
 
 import (
 	"regexp"
+	"slices"
+	"strings"
 	"testing/synctest"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
-// silentCalls lists the calls whose single failure the runtime does not report. A pattern matches
-// the call's name, or a function on its stack.
-var silentCalls = []struct{ pattern, reason string }{
+// silentCall gives the reason why the runtime does not report the single failure of some calls. The
+// pattern matches a call's name, or a function on its stack.
+type silentCall struct{ pattern, reason string }
+
+var silentCalls = []silentCall{
 	{`sqlite\.CheckTx`, "an open transaction must refuse this statement"},
 	{`^ROLLBACK_TO`, "the error that caused the rollback is reported instead"},
 
@@ -39,7 +46,7 @@ var silentCalls = []struct{ pattern, reason string }{
 	{`waiting\.Store\.IsReserved`, "the key counts as reserved"},
 	{`survey\.(isReserved|firstError|firstDeadError)`, "status leaves out a detail of a problem"},
 	{`jobs\.Runner\.call jobs\.queue\.hookOne`, "the death handler's next failure is stored"},
-	{`^CountSent@events\.go|operate\.replay\.warnOfParked`, "a command leaves out its advice"},
+	{`^CountSent@.*events\.go|operate\.replay\.warnOfParked`, "a command leaves out its advice"},
 	{`waiting\.Store\.otherVersion`, "the message's next attempt repeats the search"},
 	{`idempotency\.call\.holdExpired`, "the key stays live"},
 	{`^(Extend|Nack)@`, "the broker delivers the message again"},
@@ -55,16 +62,34 @@ var silentCalls = []struct{ pattern, reason string }{
 func (w *trial) checkReported() {
 	synctest.Wait()
 	in := w.injector
-	if len(in.targets) != 1 || !regularCalls[in.targets[0]] || len(in.failures()) != 1 ||
-		in.isReported.Load() {
-		return
+	if in.isSilent(nil) && regularCalls[in.targets[0]] {
+		w.Errorf("no log or error reports the failure; if that is safe, say why in "+
+			"silentCalls: %s %s", in.targets[0], in.failures()[0])
+	}
+}
+
+// isSilent reports whether a single failure has gone unreported, although neither silentCalls nor
+// the further list gives a reason.
+func (in *injector) isSilent(further []silentCall) bool {
+	if len(in.targets) != 1 || len(in.failures()) != 1 || in.isReported.Load() {
+		return false
 	}
 	call := in.targets[0] + " " + in.failures()[0]
-	for _, silent := range silentCalls {
-		if regexp.MustCompile(silent.pattern).MatchString(call) {
-			return
-		}
+	return !slices.ContainsFunc(slices.Concat(silentCalls, further), func(s silentCall) bool {
+		return regexp.MustCompile(s.pattern).MatchString(call)
+	})
+}
+
+// allowReport gives a process in real time a moment to report a failure, because it reports none
+// once it is stopping. A run in which that is too short is repeated.
+func (w *trial) allowReport() {
+	in := w.injector
+	if w.simulated || !in.isPastTargets() || !strings.HasSuffix(in.targets[0], refused) {
+		return
 	}
-	w.Errorf("no log or error reports the failure; if that is safe, say why in silentCalls: %s",
-		call)
+
+	deadline := time.Now().Add(time.Second)
+	eventually.True(w, "a report", func() bool {
+		return in.isReported.Load() || time.Now().After(deadline)
+	})
 }

@@ -21,9 +21,6 @@ import (
 type story struct {
 	name string
 	run  func(*trial)
-	// onServers marks a story that waits for no lease or other long time, and so can also run in
-	// real time.
-	onServers bool
 
 	inbox    inbox.Config
 	local    *outboxlocal.PublisherConfig // set if the service has no broker
@@ -31,7 +28,18 @@ type story struct {
 	jobQueue jobs.Queue                   // the settings of both queues
 	cron     string
 
+	startsStopped bool // no process runs until the story calls restart
+
 	relayAttempts, jobAttempts int // unlimited by default
+
+	// The remaining fields are for stories on servers.
+	roles           []string // all by default; each role that is left out saves CPU time
+	family          string   // the only engine that runs the story; empty for both
+	onVariants      bool     // the story reaches code that differs between an engine's servers
+	ownTransactions bool     // the application begins its transactions on the pool
+	isStrict        bool     // PostgreSQL's transactions run at REPEATABLE READ
+	hasSlowInserts  bool     // each event takes long enough to insert that MySQL's store reports it
+	withoutStatus   bool     // the relay reads as it does for some time after a failure
 }
 
 // stories lists simple stories first, because a call fails only in the first one that makes it.
@@ -41,12 +49,12 @@ var stories = []story{
 		w.restart()
 	}},
 
-	{name: "singles", run: burst, onServers: true},
-	{name: "batches", run: burst, onServers: true, inbox: inbox.Config{Batch: 10}},
-	{name: "sets", run: burst, onServers: true, inbox: inbox.Config{Set: 10}},
+	{name: "singles", run: burst},
+	{name: "batches", run: burst, inbox: inbox.Config{Batch: 10}},
+	{name: "sets", run: burst, inbox: inbox.Config{Set: 10}},
 	{name: "local", run: burst, local: new(outboxlocal.PublisherConfig)},
 	{name: "local-copies", run: burst, local: &outboxlocal.PublisherConfig{Independent: true}},
-	{name: "duplicate", run: duplicate, onServers: true},
+	{name: "duplicate", run: duplicate},
 	{name: "duplicate-in-batches", run: duplicate, inbox: inbox.Config{Batch: 10}},
 	{name: "duplicate-in-sets", run: duplicate, inbox: inbox.Config{Set: 10}},
 	{name: "correction", run: correction},
@@ -68,7 +76,7 @@ var stories = []story{
 	{name: "second-relay", run: secondRelay},
 	{name: "outage", run: brokerOutage},
 
-	{name: "jobs", run: twoJobs, onServers: true},
+	{name: "jobs", run: twoJobs},
 	{name: "keyed-jobs", run: keyedJobs},
 	{
 		name: "limited-jobs", run: limitedJobs,
@@ -83,8 +91,8 @@ var stories = []story{
 	{name: "schedule", run: twoTicks, cron: "1,2 0 1 1 *"},
 	{name: "crash", run: crashAtWork, jobAttempts: 3},
 
-	{name: "requests", run: requests, onServers: true},
-	{name: "finish", run: finishedRequest, onServers: true},
+	{name: "requests", run: requests},
+	{name: "finish", run: finishedRequest},
 	{name: "expired-keys", run: expiredKeys},
 }
 
@@ -116,6 +124,7 @@ func correction(w *trial) {
 	id := outbox.WithID(outbox.DerivedID("sweep", "note"))
 	w.fail("a1", errInvalid)
 	w.publish("a1", id)
+	w.awaitRows(1, "inbox_dead")
 	w.awaitGauge(metrics.DeadMessages, 1, consumer)
 	w.fail("a2", errBroken)
 	w.publish("a2", id)
@@ -179,6 +188,7 @@ func blockedKey(w *trial) {
 	w.fail("a1", errInvalid)
 	w.publish("a1 a2 b1")
 	w.await("b1")
+	w.awaitSome("inbox_dead WHERE blocking")
 	w.awaitGauge(metrics.BlockingMessages, 1, consumer)
 	w.repair("a1")
 	w.command("inbox replay --all")
@@ -206,7 +216,7 @@ func forgottenEvents(w *trial) {
 	w.await("a1")
 	simulate.Pass(time.Minute)
 	w.awaitRows(0, "inbox")
-	w.queue.add(w.queue.newest)
+	w.queue.repeatNewest(func(*outbox.Message) {})
 	w.awaitGauge(metrics.DeadMessages, 1, consumer)
 	w.command("inbox discard --all")
 }
@@ -218,6 +228,8 @@ func deadLetters(w *trial) {
 	w.fail("publish s1", errInvalid)
 	w.publish("a1 a2 s1 s2")
 	w.await("a2")
+	w.awaitRows(1, "outbox_dead")
+	w.awaitRows(1, "outbox WHERE died_at IS NOT NULL")
 	w.awaitGauge(metrics.DeadLetters, 2, noteTopic)
 	w.repair("publish a1", "publish s1")
 	w.command("dead replay --all")
@@ -229,7 +241,11 @@ func deadLetters(w *trial) {
 	w.awaitRows(1, "outbox WHERE died_at IS NOT NULL")
 	w.command("dead discard --key s")
 	w.await("s4")
-	simulate.Pass(tick)
+	if w.simulated {
+		simulate.Pass(tick)
+	} else {
+		w.setTime("outbox_dead", "died_at", longAgo)
+	}
 	w.command("purge --dead 1s")
 }
 
@@ -311,6 +327,9 @@ func uniqueJobs(w *trial) {
 	later := jobs.After(time.Hour)
 	w.submit("pending", "a1", later)
 	w.submit("pending", "a2")
+	if !w.simulated { // a runner that claims the twin before it has seen the duplicate runs both
+		w.optional = "a2"
+	}
 	w.submit("revoke", "b1", later)
 	w.submit("revoke", "b2")
 	w.submit("period", "c1 c2")
@@ -350,7 +369,9 @@ func deadJobs(w *trial) {
 	w.submit("keyed", "c1", jobs.After(time.Hour))
 	w.command("jobs cancel --all")
 	w.await("b1 died")
-	simulate.Pass(tick)
+	if w.simulated {
+		simulate.Pass(tick)
+	}
 	w.repair("c1 died")
 	w.await("c1 died")
 }
@@ -358,16 +379,22 @@ func deadJobs(w *trial) {
 // erasedJobs erases a waiting job, with and without the caller's transaction.
 func erasedJobs(w *trial) {
 	w.submit("keyed", "a1 b1", jobs.After(time.Hour), jobs.Retain(time.Hour))
+	var first int64
+	must(w.T, w.outside.QueryRow("SELECT min(seq) FROM "+w.prefix+"job").Scan(&first))
 	w.commit("erasure", func(ctx context.Context, tx any) error {
-		_, err := jobs.Erase(ctx, w.store, tx, 1)
+		_, err := jobs.Erase(ctx, w.store, tx, first)
 		return err
 	})
 	eventually.Succeeds(w, func() error {
-		_, err := jobs.Erase(w.Context(), w.store, nil, 2)
+		_, err := jobs.Erase(w.Context(), w.store, nil, first+1)
 		_, _ = fmt.Fprint(w.injector, err)
 		return err
 	})
-	if n := w.rows("job WHERE CAST(payload AS TEXT) LIKE '%label%'"); n > 0 {
+	payload := "payload"
+	if w.simulated { // SQLite finds no text in a blob
+		payload = "CAST(payload AS TEXT)"
+	}
+	if n := w.rows("job WHERE " + payload + " LIKE '%label%'"); n > 0 {
 		w.Errorf("%d erased jobs still have their arguments", n)
 	}
 }

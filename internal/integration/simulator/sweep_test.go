@@ -20,7 +20,7 @@ func TestSweep(t *testing.T) {
 	requireSynctests(t)
 	var unique uniqueCalls
 	for i, recorded := range recordStories(t) {
-		calls, known := unique.of(recorded), &unique
+		calls, known := unique.of("", recorded), &unique
 		if !tier.Servers() {
 			known = nil
 			calls = slices.DeleteFunc(calls, func(call string) bool {
@@ -38,10 +38,10 @@ func TestSweep(t *testing.T) {
 // uniqueCalls is the set of calls that some run will fail. It is safe for concurrent use.
 type uniqueCalls struct{ calls sync.Map }
 
-// add adds calls, and returns those that are new.
-func (u *uniqueCalls) add(calls []string) (added []string) {
+// add adds calls, and returns those that are new. Calls in different scopes are different.
+func (u *uniqueCalls) add(scope string, calls []string) (added []string) {
 	for _, call := range calls {
-		if _, isKnown := u.calls.LoadOrStore(call, nil); !isKnown {
+		if _, isKnown := u.calls.LoadOrStore(scope+call, nil); !isKnown {
 			added = append(added, call)
 		}
 	}
@@ -49,8 +49,8 @@ func (u *uniqueCalls) add(calls []string) (added []string) {
 }
 
 // of returns the calls to fail in a story: those that no earlier story makes or, at full size, all.
-func (u *uniqueCalls) of(recorded []string) []string {
-	return tier.Size(u.add(recorded), recorded)
+func (u *uniqueCalls) of(scope string, recorded []string) []string {
+	return tier.Size(u.add(scope, recorded), recorded)
 }
 
 func tellOnSQLite(t *testing.T, s story, in *injector) {
@@ -118,7 +118,7 @@ func sweep(t *testing.T, calls []string, run func(*testing.T, *injector), known 
 			if known == nil {
 				return
 			}
-			for _, next := range known.add(first.recorded()) {
+			for _, next := range known.add("", first.recorded()) {
 				both := &injector{targets: []string{call, next}}
 				t.Run(next, func(t *testing.T) { fail(t, both) })
 			}
@@ -158,12 +158,9 @@ func TestSweepReachesEveryQueryThatWrites(t *testing.T) {
 		name, _, _ := strings.Cut(call, "@")
 		made[name] = true
 	}
-	text, err := os.ReadFile("../../fixtures/sqlite/personal/events/outboxdb/queries.sql")
-	must(t, err)
-	comments, writing := regexp.MustCompile(`--.*`), map[string]bool{}
-	for _, query := range strings.Split(string(text), "-- name: ")[1:] {
-		name := strings.Fields(query)[0]
-		writing[name] = writes(comments.ReplaceAllString(query, ""))
+	writing := map[string]bool{}
+	for name, text := range queriesOf(t, "sqlite/personal") {
+		writing[name] = writes(text)
 		if writing[name] && !made[name] && unswept[name] == "" {
 			t.Errorf("no story makes the query %s; extend one, or give the reason in unswept", name)
 		}
@@ -173,4 +170,15 @@ func TestSweepReachesEveryQueryThatWrites(t *testing.T) {
 			t.Errorf("unswept lists %s, which is not a query that writes", name)
 		}
 	}
+}
+
+// queriesOf returns the texts of a fixture's generated queries by name, without their comments.
+func queriesOf(t *testing.T, fixture string) map[string]string {
+	text, err := os.ReadFile("../../fixtures/" + fixture + "/events/outboxdb/queries.sql")
+	must(t, err)
+	comments, queries := regexp.MustCompile(`--.*`), map[string]string{}
+	for _, query := range strings.Split(string(text), "-- name: ")[1:] {
+		queries[strings.Fields(query)[0]] = comments.ReplaceAllString(query, "")
+	}
+	return queries
 }

@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,19 +50,34 @@ type trial struct {
 	replica  *replica
 	failures sync.Map // from a label to the error of its handler
 	expected []string // the labels that must be applied, in order
+
+	// The remaining fields are for stories on servers.
+	optional    string                 // a label that may be applied once, or not at all
+	openUnswept func() *process        // opens the database for a program whose calls never fail
+	timeLiteral func(time.Time) string // in the engine's SQL
+	watchedAs   string                 // ends the names of the calls that differ on this server's watched pools
+	queries     sync.Map               // has the names of the generated queries that were made
+	phase       atomic.Pointer[phase]
+	relay       relayState
 }
 
 // tell runs a story, and checks its outcome.
-func tell(t *testing.T, e sweepEngine, simulated bool, s story, in *injector) {
+func tell(t *testing.T, e sweepEngine, simulated bool, s story, in *injector) *trial {
 	w := &trial{
 		T: t, story: s, simulated: simulated, injector: in,
 		log:   slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), in), nil)),
 		queue: &memoryQueue{arrived: make(chan struct{}, 1)},
 	}
 	w.outside, w.open = e(w)
-	w.process, w.replica = w.launch()
+	if s.startsStopped {
+		w.process = w.open(context.Background())
+		w.replica = &replica{alive: context.Background(), stop: func() {}}
+	} else {
+		w.process, w.replica = w.launch()
+	}
 	s.run(w)
 	w.checkOutcome()
+	return w
 }
 
 func (w *trial) config(p *process, alive context.Context) service.Config {
@@ -76,7 +92,7 @@ func (w *trial) config(p *process, alive context.Context) service.Config {
 	}
 	least, most, poll := time.Second, 2*time.Second, tick // polls take most of the CPU time
 	if !w.simulated {
-		least, most, poll = 10*time.Millisecond, 50*time.Millisecond, 200*time.Millisecond
+		least, most, poll = 200*time.Millisecond, time.Second, time.Second
 	}
 	c.Relay = outbox.Config{
 		MinRetryDelay: least, MaxRetryDelay: most, PollInterval: poll,
@@ -90,8 +106,11 @@ func (w *trial) config(p *process, alive context.Context) service.Config {
 	return c
 }
 
-// launch starts a process with the given roles, or with all.
+// launch starts a process with the given roles, or with those of the story.
 func (w *trial) launch(roles ...string) (*process, *replica) {
+	if roles == nil {
+		roles = w.roles
+	}
 	r := new(replica)
 	r.alive, r.crash = context.WithCancel(context.Background())
 	p := w.open(r.alive)
@@ -100,21 +119,49 @@ func (w *trial) launch(roles ...string) (*process, *replica) {
 	c.Metrics, c.Roles = r, roles
 	s, err := service.New(c)
 	must(w.T, err)
-	r.stop = servicetest.Go(w, func(ctx context.Context) error {
+	stop := servicetest.Go(w, func(ctx context.Context) error {
 		err := s.Run(ctx)
 		_, _ = fmt.Fprint(w.injector, err)
-		if r.alive.Err() != nil || ctx.Err() != nil && errors.Is(err, errInjected) {
+		// A server's failures reach the runtime as the driver's errors.
+		mayBeInjected := errors.Is(err, errInjected) || !w.simulated && len(w.injector.failures()) > 0
+		if r.alive.Err() != nil || ctx.Err() != nil && mayBeInjected {
 			return nil // the process has crashed, or reports that it could not give back its lease
 		}
 		return err
 	})
+	r.stop = func() {
+		w.allowReport()
+		stop()
+	}
 	return p, r
 }
 
 // restart replaces the process, which may have crashed, with a new one.
 func (w *trial) restart() {
 	w.replica.stop()
+	if w.replica.alive.Err() != nil && !w.simulated { // a story does not wait for real leases
+		w.setTime("outbox_relay", "expires_at", longAgo)
+		w.setTime("job", "available_at", time.Now())
+		w.setTime("inbox_hold", "due_at", longAgo)
+	}
 	w.process, w.replica = w.launch()
+}
+
+var longAgo = time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// setTime sets a column in all rows of a table, which on a server stands for the passing of time.
+func (w *trial) setTime(table, column string, t time.Time) {
+	w.Helper()
+	w.change("UPDATE " + w.prefix + table + " SET " + column + " = " + w.timeLiteral(t))
+}
+
+// change runs a statement outside the service. It may be the victim of a deadlock at first.
+func (w *trial) change(statement string) {
+	w.Helper()
+	eventually.Succeeds(w, func() error {
+		_, err := w.outside.Exec(statement)
+		return err
+	})
 }
 
 // fail makes the handler of a label return err, or the broker if the label starts with "publish ".
@@ -244,14 +291,34 @@ func (w *trial) await(labels ...string) {
 	w.Helper()
 	w.expected = append(w.expected, labels...)
 	for _, label := range labels {
-		eventually.True(w, "the effect "+label, func() bool { return w.timesApplied(label) > 0 })
+		count := w.polled("applied WHERE label = '" + label + "'")
+		eventually.True(w, "the effect "+label, func() bool { return count() > 0 })
 	}
 }
 
 // awaitRows waits until n rows match a table's name and condition.
 func (w *trial) awaitRows(n int, from string) {
 	w.Helper()
-	eventually.Equal(w, "rows of "+from, func() int { return w.rows(from) }, n)
+	eventually.Equal(w, "rows of "+from, w.polled(w.prefix+from), n)
+}
+
+// awaitSome waits until a row matches a table's name and condition.
+func (w *trial) awaitSome(from string) {
+	w.Helper()
+	count := w.polled(w.prefix + from)
+	eventually.True(w, "a row of "+from, func() bool { return count() > 0 })
+}
+
+// polled returns a function that counts rows. In real time, it pauses for longer the longer a wait
+// lasts, because the queries of waiting stories would otherwise keep the server busy.
+func (w *trial) polled(from string) func() int {
+	began := time.Now()
+	return func() int {
+		if !w.simulated {
+			time.Sleep(min(time.Since(began)/2, time.Second))
+		}
+		return w.count(from)
+	}
 }
 
 func (w *trial) rows(from string) int { return w.count(w.prefix + from) }

@@ -1,0 +1,89 @@
+//go:build servers
+
+package simulator
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"testing"
+)
+
+// silentOnServers adds to silentCalls the refusals that only a server's code leaves unreported.
+var silentOnServers = []silentCall{
+	// The outcome is settled, and the connection is closed.
+	{`^RestoreSession@`, "wireConn checks that the connection is not used again"},
+	{`^(RESET_ALL|SET_role)@`, "the transaction has committed"},
+	{`^(ROLLBACK|rollback)@`, "the error that caused the rollback is reported instead"},
+	{`\.Diagnose `, "the error that is being diagnosed is reported instead"},
+
+	// The work is repeated at once in another way, which reports its own failure.
+	{`innodb\.Server\.primaryConn`, "another connection is tried"},
+	{`^(SET_SESSION|START_TRANSACTION|BEGIN_NOT|SHOW_SESSION|SELECT_read_only)@.*\.beginHandler`,
+		"if a kept connection cannot begin, one from the pool does"},
+	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a transaction that follows another starts again"},
+	{`innodb\.(Server\.prepareClaims|claimStatement\.exec) `, "the claim runs unprepared"},
+
+	// The call only saves time, or gives advice.
+	{`outbox\.duePositions\.follow`, "the polls read from the start, and report an outage"},
+	{`Server\.LastSeq .*advanceWatermark`, "the first reads pass over more deleted rows"},
+	{`Service\.warnOfSequences`, "the relay checks its own sequence, and the roles report an outage"},
+	{`jobs\.wakeRunners`, "the runners poll"},
+	{`innodb\.Server\.kill`, "the abandoned statement runs to its end"},
+	{`^SET_TRANSACTION@.*Server\.CheckTx`, "an open transaction must refuse this statement"},
+}
+
+// unsweptOnServers adds to unswept the queries that no story on a server makes, with the reasons.
+var unsweptOnServers = map[string]string{
+	"CountEditable": byCommand, "CountHandled": byCommand, "Diagnose": byCommand,
+	"EndOfSent": byCommand, "KeysMove": byCommand, "ListActions": byCommand, "PurgeSent": byCommand,
+	"ListHeldByEvent": byCommand,
+
+	"FindLastKeyExpiry": byErasure, "ScanActions": byErasure, "ScanDead": byErasure,
+	"ScanDelayed": byErasure, "ScanJobs": byErasure, "ScanPending": byErasure, "ScanSent": byErasure,
+
+	"ListEnqueued": byOutboxtest, "ListEnqueuedDelayed": byOutboxtest,
+
+	"Peek": withStores, "ReadStoreList": withStores,
+
+	"CopyEvents": notByStore, "DueKeys": notByStore, "EnqueueDue": notByStore,
+	"ReadJobSession": notByStore, "RestoreKeySession": notByStore,
+
+	"FindUnfinishedJobs": "it is part of CancelJobs",
+	"FindDuplicateJob":   "it is part of HoldDuplicateJob",
+
+	"CountJobGuards": withRivals, "LimitJobLockWait": withRivals, "ProbeUniqueKey": withRivals,
+	"LockJobID": withRivals,
+
+	"LocateJob": withoutSpare, "InsertTrackedBound": withoutSpare, "ListTrackedJobs": withoutSpare,
+	"LockTrackedJobs": withoutSpare, "DeleteTrackedBound": withoutSpare,
+
+	"SweepRecentKeys": "only a hundredth request within a minute makes it",
+	"ListRunningJobs": "it replaces a count of running jobs only if that count is slow",
+	"ListKeylessJobs": "it needs a backlog in a queue that has jobs both with and without keys",
+	"EndOfChunk":      forgetsInOrder, "FindNewestExpired": forgetsInOrder,
+	"ForgetEvents": forgetsInOrder,
+}
+
+const (
+	byOutboxtest   = "only package outboxtest makes it"
+	notByStore     = "it is kept for programs that call it; the store does not"
+	withRivals     = "it needs two open transactions that enqueue the same job"
+	withoutSpare   = "it needs a server that refuses a second connection"
+	forgetsInOrder = "on PostgreSQL, the runtime forgets events by page instead"
+)
+
+func isUnsweptOnServers(query string) bool {
+	return cmp.Or(unsweptOnServers[query], unswept[query]) != ""
+}
+
+func TestSweepOnServersExceptsOnlyQueriesThatExist(t *testing.T) {
+	queries := queriesOf(t, "postgresql/databasesql")
+	maps.Copy(queries, queriesOf(t, "postgresql/payments"))
+	maps.Copy(queries, queriesOf(t, "mysql/personal"))
+	for _, name := range slices.Sorted(maps.Keys(unsweptOnServers)) {
+		if queries[name] == "" {
+			t.Errorf("unsweptOnServers lists %s, which is not a query", name)
+		}
+	}
+}
