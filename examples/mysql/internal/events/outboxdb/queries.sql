@@ -8,12 +8,15 @@ VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.a
 -- name: InsertDelayed :exec
 -- Enqueues an event that is due at the given time or, if that is 0, after a delay. A header keeps the time of enqueueing, which is always earlier.
 -- The comparison with the unset column is never true. It gives the parameter the type of that column.
+-- The statement's time is that of its start. If it has waited for a table's lock, the event is due no earlier than the end of that wait, because
+-- the relay's polls may have passed an earlier time. The modulus removes a change to or from summer time.
 INSERT INTO `outbox_delayed` (shard, id, type, version, topic, `key`, payload, content_type, headers, causation_id, policy, due_at)
 VALUES (sqlc.arg(shard), sqlc.arg(id), sqlc.arg(type), sqlc.arg(version), sqlc.arg(topic), sqlc.arg('key'), sqlc.arg(payload), sqlc.arg(content_type),
         CONCAT('{"outbox-enqueued-us":"', FLOOR((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))), '"',
                COALESCE(CONCAT(',', NULLIF(SUBSTR(LTRIM(CAST(IF(headers = sqlc.arg(headers), NULL, sqlc.arg(headers)) AS BINARY)), 2), '}')), '}')),
         sqlc.arg(causation_id), sqlc.arg(policy),
-        GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + 1));
+        GREATEST(COALESCE(NULLIF(CAST(sqlc.arg(due_at) AS SIGNED), 0), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + CAST(sqlc.arg(delay_us) AS SIGNED)),
+                 (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) + GREATEST(1, TIMESTAMPDIFF(MICROSECOND, NOW(6), SYSDATE(6)) % 3600000000)));
 
 -- name: InsertEventWithPolicy :exec
 -- Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
@@ -231,7 +234,7 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
 -- Returns a page of events in one state. The server skips the other branches and the unset filters.
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
-        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place
+        CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq
     FROM `outbox_dead` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'dead') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -244,7 +247,7 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place
+        e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0
     FROM `outbox` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'dead') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -258,7 +261,7 @@ UNION ALL
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
-        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place
+        IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0
     FROM `outbox` e
     WHERE e.died_at IS NULL AND (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'pending') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -270,7 +273,7 @@ UNION ALL
     ORDER BY e.seq LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at
+        e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0
     FROM `outbox_delayed` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'delayed') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND CAST(sqlc.arg('error') AS BINARY) = '' AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -283,7 +286,7 @@ UNION ALL
     ORDER BY e.due_at, e.number LIMIT ?)
 UNION ALL
 (SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
-        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0
+        e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq
     FROM `outbox_sent` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'published') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
       AND CAST(sqlc.arg('error') AS BINARY) = '' AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -666,7 +669,7 @@ INSERT INTO `inbox_hold` (consumer, id, `key`, head, failures, due_at) VALUES (s
 ON DUPLICATE KEY UPDATE id = VALUES(id);
 
 -- name: ReadHold :one
-SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due
+SELECT h.key, h.head, h.failures, CAST(h.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AS SIGNED) AS due, h.due_at
 FROM `inbox_hold` h WHERE h.consumer = sqlc.arg(consumer) AND h.id = sqlc.arg(id);
 
 -- name: UpdateHold :exec
