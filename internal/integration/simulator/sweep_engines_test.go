@@ -34,7 +34,7 @@ import (
 type sweptServer struct {
 	name    string
 	flavour mysqlenv.Flavour // empty for PostgreSQL
-	// The fixtures are for ordinary stories, and for personal ones if the server has such a fixture.
+	// The second fixture is for personal stories, and may be empty.
 	fixture, personalFixture string
 	open                     func(w *trial, url string, dial dialFunc) *process
 	// isVariant is set if the server shares most of its code with an earlier one.
@@ -171,7 +171,8 @@ func (d *databases) create(w *trial, flavour mysqlenv.Flavour, fixture string) s
 }
 
 var (
-	createsTable = regexp.MustCompile("(?m)^CREATE (?:UNLOGGED )?TABLE (?:IF NOT EXISTS )?[\"`](\\w+)")
+	createsTable = regexp.MustCompile(
+		"(?m)^CREATE (?:UNLOGGED )?TABLE (?:IF NOT EXISTS )?[\"`](\\w+)")
 	// seededTable matches the tables that a migration fills.
 	seededTable = regexp.MustCompile(`(outbox_meta|outbox_schema|job_lock)$`)
 )

@@ -131,7 +131,8 @@ const runtimePackages = "github.com/outboxgen/outboxgen/runtime/"
 
 // plumbing matches the packages that pass calls on for many callers.
 var plumbing = regexp.MustCompile(
-	`/(adapter|dbcall|enclosing|handlertx|wake|mysqlwatch|sqlconn|pgsession|autoinc|xid)[./]`)
+	`/(adapter|dbcall|enclosing|handlertx|wake|` +
+		`mysqlwatch|sqlconn|pgsession|replication|autoinc|xid)[./]`)
 
 func callers() (all []runtime.Frame) {
 	var counters [128]uintptr

@@ -21,13 +21,15 @@ var silentOnServers = []silentCall{
 	{`innodb\.Server\.primaryConn`, "another connection is tried"},
 	{`^(SET_SESSION|START_TRANSACTION|BEGIN_NOT|SHOW_SESSION|SELECT_read_only)@.*\.beginHandler`,
 		"if a kept connection cannot begin, one from the pool does"},
-	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a transaction that follows another starts again"},
+	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a chained transaction starts again"},
 	{`innodb\.(Server\.prepareClaims|claimStatement\.exec) `, "the claim runs unprepared"},
+	{`jobs\.caller\.aside `, "the search uses the caller's transaction, or a further connection"},
 
 	// The call only saves time, or gives advice.
 	{`outbox\.duePositions\.follow`, "the polls read from the start, and report an outage"},
 	{`Server\.LastSeq .*advanceWatermark`, "the first reads pass over more deleted rows"},
-	{`Service\.warnOfSequences`, "the relay checks its own sequence, and the roles report an outage"},
+	{`Service\.warnOfSequences`, "a warning is left out, and the roles report an outage"},
+	{`survey\.WritesAreLocked`, "status only asks whether this write waits for a lock"},
 	{`jobs\.wakeRunners`, "the runners poll"},
 	{`innodb\.Server\.kill`, "the abandoned statement runs to its end"},
 	{`^SET_TRANSACTION@.*Server\.CheckTx`, "an open transaction must refuse this statement"},
@@ -40,7 +42,8 @@ var unsweptOnServers = map[string]string{
 	"ListHeldByEvent": byCommand,
 
 	"FindLastKeyExpiry": byErasure, "ScanActions": byErasure, "ScanDead": byErasure,
-	"ScanDelayed": byErasure, "ScanJobs": byErasure, "ScanPending": byErasure, "ScanSent": byErasure,
+	"ScanDelayed": byErasure, "ScanJobs": byErasure, "ScanPending": byErasure,
+	"ScanSent": byErasure,
 
 	"ListEnqueued": byOutboxtest, "ListEnqueuedDelayed": byOutboxtest,
 

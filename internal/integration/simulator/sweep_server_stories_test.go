@@ -135,7 +135,9 @@ func longEnqueue(w *trial) {
 		notes = append(notes, note{Label: label, Padding: strings.Repeat("x", 900<<10)})
 	}
 	w.mark("long-enqueue", `outboxstore\.Store\.insert\b`, len(notes))
-	w.commit("long", func(ctx context.Context, tx any) error { return w.enqueueAll(ctx, tx, notes) })
+	w.commit("long", func(ctx context.Context, tx any) error {
+		return w.enqueueAll(ctx, tx, notes)
+	})
 	w.await(labels...)
 }
 
@@ -204,6 +206,7 @@ func heldRequest(w *trial) {
 	w.setTime("idempotency_key", "expires_at", time.Now().Add(holdOffset-time.Minute))
 	w.mark("review", `idempotency\.review `, 1)
 	w.restart()
+	w.awaitQuery("SetKeyExpiry")
 	w.command("jobs resume " + queues[0])
 	w.await("a1 accepted", "a1")
 }
@@ -340,11 +343,12 @@ func (w *trial) restartUntil(n int, from string) {
 	}, n)
 }
 
-// awaitQuery waits until the service has made a generated query.
+// awaitQuery waits until the service has made a generated query, or until a call has failed, which
+// can postpone a periodic task for a minute.
 func (w *trial) awaitQuery(name string) {
 	w.Helper()
 	eventually.True(w, "the query "+name, func() bool {
 		_, isMade := w.queries.Load(name)
-		return isMade
+		return isMade || len(w.injector.failures()) > 0
 	})
 }

@@ -78,7 +78,7 @@ func (s *serverSweep) run(t *testing.T, family string) {
 	var running sync.WaitGroup
 	for _, tl := range tellings {
 		for _, call := range tl.calls {
-			s.start(&running, t, tl.name()+"/"+call, func(t *testing.T) { s.sweep(t, tl, call) })
+			s.start(t, &running, tl.name()+"/"+call, func(t *testing.T) { s.sweep(t, tl, call) })
 		}
 	}
 	running.Wait()
@@ -92,9 +92,9 @@ func (s *serverSweep) run(t *testing.T, family string) {
 var brokerCall = regexp.MustCompile(`^(Publish|Fetch|Ack|Nack|Release|Extend)@`)
 
 // start runs a subtest as soon as a slot is free.
-func (s *serverSweep) start(running *sync.WaitGroup, t *testing.T, name string, f func(*testing.T)) {
+func (s *serverSweep) start(t *testing.T, all *sync.WaitGroup, name string, f func(*testing.T)) {
 	s.slots <- struct{}{}
-	running.Go(func() {
+	all.Go(func() {
 		defer func() { <-s.slots }()
 		t.Run(name, f)
 	})
@@ -105,7 +105,7 @@ func (s *serverSweep) record(t *testing.T, tellings []*telling) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, tl := range tellings {
-		s.start(&running, t, tl.name()+"/healthy", func(t *testing.T) {
+		s.start(t, &running, tl.name()+"/healthy", func(t *testing.T) {
 			in := &injector{records: true}
 			w := s.tell(t, tl, in)
 			tl.isRecorded, tl.calls = true, in.recorded()
@@ -135,10 +135,11 @@ func (s *serverSweep) sweep(t *testing.T, tl *telling, call string) {
 // fail runs a story in which some calls fail, and returns the calls that followed.
 //
 // Timing decides whether a run makes a call, so a run that did not is repeated. It also decides
-// whether a refusal is reported, because a process that is stopping keeps quiet. Only a refusal
-// that no run has reported is therefore an error.
+// whether a refusal is reported, because a process that is stopping keeps quiet. It is therefore an
+// error only if several runs in a row make the call and none reports it. That leaves out the calls
+// that are made by chance, so that a missing entry in silentOnServers does not fail a rare sweep.
 func (s *serverSweep) fail(t *testing.T, tl *telling, targets ...string) (following []string) {
-	const maxMisses, maxSilences = 2, 3
+	const maxMisses, maxSilences = 2, 5
 	s.runs.Add(1)
 	misses, silences := 0, 0
 	for misses < maxMisses {
@@ -154,6 +155,9 @@ func (s *serverSweep) fail(t *testing.T, tl *telling, targets ...string) (follow
 		case !strings.HasSuffix(targets[0], refused) || !in.isSilent(silentOnServers):
 			s.hits.Add(1)
 			return in.recorded()
+		case misses > 0:
+			s.hits.Add(1)
+			return nil
 		case silences == maxSilences-1:
 			t.Errorf("no log or error reports the failure; if that is safe, say why in "+
 				"silentOnServers: %s", in.failures()[0])

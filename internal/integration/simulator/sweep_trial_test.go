@@ -55,7 +55,7 @@ type trial struct {
 	optional    string                 // a label that may be applied once, or not at all
 	openUnswept func() *process        // opens the database for a program whose calls never fail
 	timeLiteral func(time.Time) string // in the engine's SQL
-	watchedAs   string                 // ends the names of the calls that differ on this server's watched pools
+	watchedAs   string                 // ends the names of a watched pool's own calls
 	queries     sync.Map               // has the names of the generated queries that were made
 	phase       atomic.Pointer[phase]
 	relay       relayState
@@ -123,7 +123,8 @@ func (w *trial) launch(roles ...string) (*process, *replica) {
 		err := s.Run(ctx)
 		_, _ = fmt.Fprint(w.injector, err)
 		// A server's failures reach the runtime as the driver's errors.
-		mayBeInjected := errors.Is(err, errInjected) || !w.simulated && len(w.injector.failures()) > 0
+		hasFailedOnServer := !w.simulated && len(w.injector.failures()) > 0
+		mayBeInjected := errors.Is(err, errInjected) || hasFailedOnServer
 		if r.alive.Err() != nil || ctx.Err() != nil && mayBeInjected {
 			return nil // the process has crashed, or reports that it could not give back its lease
 		}

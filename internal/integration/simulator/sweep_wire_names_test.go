@@ -18,7 +18,7 @@ var (
 
 	// engineCode matches the functions that differ from one engine or driver to another.
 	engineCode = regexp.MustCompile(`/outboxstore\.|/runtime/(adapter|inbox/pgsession|` +
-		`outbox/storage/(xid|autoinc)|internal/(handlertx|mysqlwatch))[./]`)
+		`outbox/storage/(xid|autoinc)|internal/(handlertx|mysqlwatch|replication))[./]`)
 	// passesOn matches those of them that only lie between a caller and its callback or statement.
 	// They would use up the places in a name.
 	passesOn = regexp.MustCompile(`^innodb\.(exec|Server\.(WithConn|Write|commit))\b|` +
@@ -68,7 +68,8 @@ func (c *wireConn) nameOf(s sent) (call string, isHandlers bool) {
 
 	// An adapter surrounds any caller's work with the same statements, so those fail for only one.
 	isWork := query != nil && !strings.HasPrefix(statement, "Plan") ||
-		s.commits() || strings.HasPrefix(statement, "DELETE")
+		s.commits() || strings.HasPrefix(statement, "DELETE") ||
+		strings.Contains(from.functions, "replication.Barrier.")
 	if from.isInspection || !isWork && !from.isHandlers {
 		return statement + "@" + from.places(2), false
 	}

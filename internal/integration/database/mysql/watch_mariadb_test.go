@@ -15,10 +15,12 @@ const deleteCart = "DELETE IGNORE cart FROM cart JOIN locks ON locks.id = 399 WH
 
 const mariaDBTables = `
 	CREATE TABLE cart (id INT PRIMARY KEY);
-	CREATE TABLE item (cart INT, price INT, FOREIGN KEY (cart) REFERENCES cart (id) ON DELETE CASCADE);
+	CREATE TABLE item (cart INT, price INT,
+		FOREIGN KEY (cart) REFERENCES cart (id) ON DELETE CASCADE);
 	CREATE TABLE checkout (n INT);
 	CREATE TRIGGER deletes_cart AFTER INSERT ON checkout FOR EACH ROW ` + deleteCart + `;
-	CREATE FUNCTION deletes_cart() RETURNS INT DETERMINISTIC BEGIN ` + deleteCart + `; RETURN 1; END;
+	CREATE FUNCTION deletes_cart() RETURNS INT DETERMINISTIC
+		BEGIN ` + deleteCart + `; RETURN 1; END;
 	CREATE TABLE rate (percent INT) ENGINE = Aria;
 	INSERT INTO rate VALUES (19);
 	CREATE PROCEDURE writes() INSERT INTO effect VALUES (-3, -3)`

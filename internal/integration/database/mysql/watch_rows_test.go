@@ -243,7 +243,8 @@ func TestWatchedPoolKeepsTheSameRowsAfterEachMishap(t *testing.T) {
 					handlers := [][]step{{nil}, {{m}, nil}, {nil}}
 					results[m.name] = w.play(run, handlers, option)
 					for _, pool := range []string{watch, watchWrapped} {
-						w.equal(m.name+", "+pool, w.play(run, handlers, option, pool), results[m.name])
+						got := w.play(run, handlers, option, pool)
+						w.equal(m.name+", "+pool, got, results[m.name])
 					}
 				}
 				// The comparison would also pass if no mishap had any effect.

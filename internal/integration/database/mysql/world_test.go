@@ -64,7 +64,8 @@ func (w *world) with(options ...string) *world {
 	if i := slices.Index(options, watchWrapped); i >= 0 {
 		other := *w
 		other.database.DSN = w.database.With(slices.Concat(options[:i], options[i+1:])...)
-		return other.watching(func(c driver.Conn) driver.Conn { return tracedConn{c.(contextConn)} })
+		wrap := func(c driver.Conn) driver.Conn { return tracedConn{c.(contextConn)} }
+		return other.watching(wrap)
 	}
 	pool := w.database.Open(w.T, options...)
 	return &world{w.T, w.database, pool, events.NewStore(pool)}
