@@ -14,11 +14,13 @@ var silentOnServers = []silentCall{
 	// The outcome is settled, and the connection is closed.
 	{`^RestoreSession@`, "wireConn checks that the connection is not used again"},
 	{`^(RESET_ALL|SET_role)@`, "the transaction has committed"},
+	{`^commit@.*pgsql\.handlerTx\.Commit`, "COMMIT AND CHAIN has committed the handler's work"},
 	{`^(ROLLBACK|rollback)@`, "the error that caused the rollback is reported instead"},
 	{`\.Diagnose `, "the error that is being diagnosed is reported instead"},
 
 	// The work is repeated at once in another way, which reports its own failure.
 	{`innodb\.Server\.primaryConn`, "another connection is tried"},
+	{`^begin@.*pgsql\.DB\.begin `, "another idle connection is tried"},
 	{`^(SET_SESSION|START_TRANSACTION|BEGIN_NOT|SHOW_SESSION|SELECT_read_only)@.*\.beginHandler`,
 		"if a kept connection cannot begin, one from the pool does"},
 	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a chained transaction starts again"},

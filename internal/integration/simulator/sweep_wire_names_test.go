@@ -37,7 +37,7 @@ var (
 // commits reports whether the statement is a COMMIT, or a list of statements that has one.
 func (s sent) commits() bool {
 	return strings.HasPrefix(s.text, "COMMIT") || s.text == "commit" ||
-		strings.Contains(s.text, "; COMMIT")
+		strings.Contains(s.text, "; COMMIT") || strings.Contains(s.text, "COMMIT AND CHAIN")
 }
 
 // restoresSession reports whether it is the statement that follows each transaction on MySQL.
