@@ -10,6 +10,7 @@
 #   scripts/testdeps.sh kafka            Apache Kafka's jars
 #   scripts/testdeps.sh debezium         the jars of Kafka Connect and Debezium
 #   scripts/testdeps.sh rabbitmq moto    RabbitMQ 4 and the SQS and SNS emulator, from conda-forge
+#   scripts/testdeps.sh valkey           Valkey, which speaks Redis's protocol, from conda-forge
 #   scripts/testdeps.sh schemathesis     the OpenAPI tester; needs Python 3.11 or later with venv
 #   scripts/testdeps.sh interop          the packages for the Python clients; needs the same
 #   scripts/testdeps.sh npm              the AsyncAPI parser, GitHub's webhook schemas and axe-core; needs Node.js 18 or later
@@ -35,8 +36,9 @@ package() {
 	mysql) echo mysql-server=8.4.2 ;;
 	mysql9) echo mysql-server=9.6.0 ;;
 	rabbitmq) echo rabbitmq-server=4.2.5 ;;
+	valkey) echo valkey-server=9.1.0 ;;
 	moto) echo moto=5.1.22 ;;
-	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm, any-postgresql or any-mysql" ;;
+	*) fail "unknown server $1, want pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, valkey, moto, schemathesis, interop, npm, any-postgresql or any-mysql" ;;
 	esac
 }
 
@@ -46,6 +48,7 @@ version() {
 	case $1 in
 	mysql*) "$bin/mysqld" --version ;;
 	rabbitmq) "$bin/erl" -version 2>&1 ;;
+	valkey) "$bin/valkey-server" --version ;;
 	moto) "$bin/python" --version ;;
 	*) "$bin/postgres" --version ;;
 	esac
@@ -170,7 +173,7 @@ provide() {
 	status=1
 }
 
-[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, moto, schemathesis, interop, npm, any-postgresql or any-mysql"
+[ $# -gt 0 ] || fail "say which server: pg14, pg15, pg16, pg17, pg18, all, mysql, kafka, rabbitmq, valkey, moto, schemathesis, interop, npm, any-postgresql or any-mysql"
 for name in "$@"; do
 	case $name in
 	all) for each in pg14 pg15 pg16 pg17 pg18; do install "$each"; done ;;

@@ -158,6 +158,7 @@ require (
 	dario.cat/mergo v1.0.2 // indirect
 	github.com/Azure/go-ansiterm v0.0.0-20261006220739-8c912ac31dd4 // indirect
 	github.com/Microsoft/go-winio v0.6.2 // indirect
+	github.com/ThreeDotsLabs/watermill-redisstream v1.4.5
 	github.com/adhocore/gronx v1.20.4 // indirect
 	github.com/antithesishq/antithesis-sdk-go v0.9.0-default-no-op // indirect
 	github.com/cenkalti/backoff/v4 v4.3.0 // indirect
@@ -220,10 +221,12 @@ require (
 	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270103045210-fea17995f0f5
 	github.com/outboxgen/outboxgen/runtime/publish/pubsub v0.0.0-20270103045210-fea17995f0f5
 	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20270103045210-fea17995f0f5
+	github.com/outboxgen/outboxgen/runtime/publish/redis v0.0.0-20270103045210-fea17995f0f5
 	github.com/outboxgen/outboxgen/runtime/publish/sqs v0.0.0-20270103045210-fea17995f0f5
 	github.com/outboxgen/outboxgen/runtime/registry v0.0.0-20270103045210-fea17995f0f5
 	github.com/pierrec/lz4/v4 v4.1.33 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
+	github.com/redis/go-redis/v9 v9.12.1
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
 	github.com/sethvargo/go-retry v0.3.0 // indirect
 	github.com/shirou/gopsutil/v4 v4.26.6 // indirect
@@ -302,3 +305,5 @@ replace github.com/outboxgen/outboxgen/internal/integration/brokerenv => ./broke
 replace github.com/outboxgen/outboxgen/runtime/idempotency/connectv2 => ../../runtime/idempotency/connectv2
 
 replace github.com/outboxgen/outboxgen/runtime/idempotency/echov5 => ../../runtime/idempotency/echov5
+
+replace github.com/outboxgen/outboxgen/runtime/publish/redis => ../../runtime/publish/redis

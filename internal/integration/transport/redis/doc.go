@@ -1,0 +1,2 @@
+// Package redis tests runtime/publish/redis against Redis and Valkey.
+package redis

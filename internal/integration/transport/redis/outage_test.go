@@ -1,0 +1,218 @@
+//go:build unix && servers
+
+package redis_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
+	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
+)
+
+func (w *world) wantOutage(text string) {
+	w.Helper()
+	err := w.publisher.Publish(w.Context(), event(password))
+	if !errors.Is(err, outbox.ErrUnreachable) || errors.Is(err, outbox.ErrPermanent) {
+		w.Errorf("got %v, want an outage", err)
+	}
+	wantText(w.T, err, text)
+	wantNoText(w.T, err, password)
+}
+
+// publishEventually repeats each event until it is accepted, as a relay does.
+func (w *world) publishEventually(payloads ...string) {
+	w.Helper()
+	for _, payload := range payloads {
+		m := event(payload)
+		eventually.Succeeds(w.T, func() error { return w.publisher.Publish(w.Context(), m) })
+	}
+}
+
+func (w *world) follow(primary *redisenv.Server) {
+	host, port, _ := strings.Cut(primary.Address(), ":")
+	w.do("replicaof", host, port)
+}
+
+func TestServersFullServerIsAnOutageAndCanBeDrained(t *testing.T) {
+	for _, policy := range []string{"noeviction", "volatile-lru"} { // which evicts the lease
+		t.Run(policy, func(t *testing.T) {
+			inWorlds(t, func(w *world) {
+				w.publish("a", "b")
+				w.do("config", "set", "maxmemory", "1")
+				w.wantOutage("the server is full")
+
+				w.use(w.server.URL(), outboxredis.TransportConfig{Retention: 1})
+				r := w.start(w.subscribe())
+				w.wantHandled(r, "a", "b")
+				eventually.Equal(w.T, "the stream", w.payloads, nil)
+				wantNoText(w.T, w.findings(), "problem")
+
+				w.do("config", "set", "maxmemory", "0")
+				w.publish("c")
+				w.wantHandled(r, "a", "b", "c")
+			}, "maxmemory-policy "+policy)
+		})
+	}
+}
+
+func TestServersKeyOfAnotherTypeIsAnOutage(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		w.do("set", topic, "text")
+		w.wantOutage("WRONGTYPE")
+		wantText(w.T, w.findings(), "problem topic "+topic+": WRONGTYPE")
+	})
+}
+
+func TestServersUnknownCommandDoesNotQuoteTheEvent(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		m := event("a")
+		m.Headers = map[string]string{"account": password}
+		err := w.publisher.Publish(w.Context(), m)
+		wantText(w.T, err, "unknown command")
+		wantNoText(w.T, err, password)
+	}, `rename-command XADD ""`)
+}
+
+func TestServersCancelledPublishLeavesASilentServer(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		w.do("client", "pause", eventually.Patience.Milliseconds(), "write")
+		ctx, cancel := context.WithCancel(w.Context())
+		result := make(chan error, 1)
+		go func() { result <- w.publisher.Publish(ctx, event("a")) }()
+		eventually.True(w.T, "the publish is blocked", func() bool {
+			return strings.Contains(w.admin.ClientList(w.Context()).Val(), "cmd=xadd")
+		})
+
+		cancel()
+		err := eventually.Receive(w.T, "the publish", result)
+		if !errors.Is(err, context.Canceled) {
+			w.Errorf("got %v, want %v", err, context.Canceled)
+		}
+	})
+}
+
+func TestServersTooFewReplicasAreAnOutageWithoutFurtherCopies(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		w.use(w.server.URL(), outboxredis.TransportConfig{Replicas: 1})
+		wantText(w.T, w.findings(), "problem the server has 0 of the 1 replicas")
+		w.wantOutage("too few replicas")
+		w.wantOutage("too few replicas")
+		if n := len(w.entries()); n != 1 {
+			w.Errorf("the stream has %d entries, want only the first attempt", n)
+		}
+
+		standby := open(w.T, w.build)
+		standby.follow(w.server)
+		w.publishEventually("a")
+		wantText(w.T, standby.payloads(), "a")
+		if findings := w.findings(); findings != "" {
+			w.Errorf("with a replica, got %s", findings)
+		}
+
+		w.use(w.server.URL(), outboxredis.TransportConfig{})
+		wantText(w.T, w.findings(), "warning the server has replicas", "OUTBOXGEN_REDIS_REPLICAS=1")
+		wantText(w.T, standby.findings(), "problem the server is a replica")
+	})
+}
+
+// A managed service fails over by changing a DNS name, and keeps the old primary's connections.
+func TestServersClientsLeaveADemotedPrimary(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		next := open(w.T, w.build)
+		next.follow(w.server)
+		proxy := tcpproxy.New(w.T, w.server.Address())
+		w.use("redis://"+proxy.Address(), outboxredis.TransportConfig{Replicas: 1})
+		r := w.start(w.subscribe())
+		w.publishEventually("a")
+		w.wantHandled(r, "a")
+
+		next.do("replicaof", "no", "one")
+		w.follow(next.server)
+		proxy.Redirect(next.server.Address())
+		w.publishEventually("b")
+		w.wantHandled(r, "a", "b")
+	})
+}
+
+func TestServersFailoverBySentinelLosesNothing(t *testing.T) {
+	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
+		servers := redisenv.NewWatched(t, build)
+		w := &world{T: t}
+		w.use(servers.URL(), outboxredis.TransportConfig{Replicas: 1})
+
+		// The consumer starts last, so that it reads only what the promoted replica has.
+		stop, published := make(chan struct{}), make(chan []string)
+		go func() {
+			var confirmed []string
+			for m := event("0"); t.Context().Err() == nil; {
+				if w.publisher.Publish(t.Context(), m) != nil {
+					continue
+				}
+				confirmed = append(confirmed, string(m.Payload))
+				m = event(fmt.Sprint(len(confirmed)))
+				select {
+				case <-stop:
+					published <- confirmed
+					return
+				default:
+				}
+			}
+		}()
+		observer := w.subscribe()
+		eventually.True(t, "events are published", func() bool {
+			lag, _ := observer.Lag(t.Context())
+			return lag >= 100
+		})
+		servers.FailOver(t)
+		close(stop)
+
+		confirmed := eventually.Receive(t, "a publish after the failover", published)
+		w.wantHandled(w.start(observer), confirmed...)
+	})
+}
+
+func TestServersEventsFollowAStreamToAnotherNode(t *testing.T) {
+	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
+		nodes := redisenv.NewCluster(t, build)
+		w := &world{T: t}
+		w.use(nodes[1].URL(), outboxredis.TransportConfig{})
+		r := w.start(w.subscribe())
+		w.publish("a")
+		w.wantHandled(r, "a")
+
+		moveSlot(t, nodes)
+		w.publishEventually("b")
+		w.wantHandled(r, "a", "b")
+		wantNoText(t, r.logged(), "lost")
+
+		for _, node := range nodes {
+			check(t, connect(t, node).ConfigSet(t.Context(), "appendonly", "no").Err())
+		}
+		wantText(t, w.findings(), "problem the node 127.0.0.1:", "appendonly no")
+	})
+}
+
+// moveSlot moves the topic's keys to the next node, as redis-cli does when it reshards.
+func moveSlot(t *testing.T, nodes []*redisenv.Server) {
+	ctx := t.Context()
+	slot := connect(t, nodes[0]).ClusterKeySlot(ctx, topic).Val()
+	owner := min(int(slot/5461), 2)
+	target := nodes[(owner+1)%3]
+	from, to := connect(t, nodes[owner]), connect(t, target)
+	fromID, toID := from.ClusterMyID(ctx).Val(), to.ClusterMyID(ctx).Val()
+	host, port, _ := strings.Cut(target.Address(), ":")
+
+	check(t, to.Do(ctx, "cluster", "setslot", slot, "importing", fromID).Err())
+	check(t, from.Do(ctx, "cluster", "setslot", slot, "migrating", toID).Err())
+	check(t, from.Do(ctx, "migrate", host, port, "", 0, eventually.Patience.Milliseconds(),
+		"keys", topic, leaseKey).Err())
+	check(t, to.Do(ctx, "cluster", "setslot", slot, "node", toID).Err())
+	check(t, from.Do(ctx, "cluster", "setslot", slot, "node", toID).Err())
+}

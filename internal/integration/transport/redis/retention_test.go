@@ -1,0 +1,66 @@
+//go:build unix && servers
+
+package redis_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
+)
+
+func TestServersTrimmingKeepsWhatAnyGroupNeeds(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		for i, payload := range []string{"a", "b", "c", "d"} {
+			w.do("xadd", topic, i+1, "payload", payload) // in 1970
+		}
+		w.publish("recent")
+		r := w.start(w.subscribe())
+		w.wantLag(r, 0)
+		w.do("xgroup", "create", topic, "slow", 1)
+		// A new publisher trims at once. Each step removes something, which shows that it has run.
+		wantAfterTrimming := func(payloads ...string) {
+			w.Helper()
+			w.use(w.server.URL(), outboxredis.TransportConfig{})
+			eventually.Equal(w.T, "the stream", w.payloads, payloads)
+		}
+
+		wantAfterTrimming("b", "c", "d", "recent")
+		wantText(w.T, w.findings(), "warning topic "+topic+": the group slow", "cannot shrink")
+		if _, err := w.transport.Retention(w.Context(), topic); !errors.Is(err,
+			errors.ErrUnsupported) {
+			w.Errorf("Retention of a stream that cannot shrink: got %v", err)
+		}
+
+		w.do("xreadgroup", "group", "slow", "m", "streams", topic, ">")
+		w.do("xack", topic, "slow", 2, 4)
+		wantAfterTrimming("c", "d", "recent")
+
+		w.do("xack", topic, "slow", 3, w.entries()[2].ID)
+		wantAfterTrimming("recent")
+		if kept, err := w.transport.Retention(w.Context(), topic); kept != 24*time.Hour {
+			w.Errorf("Retention: got %v and %v, want a day", kept, err)
+		}
+		if findings := w.findings(); findings != "" {
+			w.Errorf("got %s", findings)
+		}
+	})
+}
+
+func TestServersIdleStreamExpiresAndNewGroupMissesNothing(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		w.use(w.server.URL(), outboxredis.TransportConfig{Retention: time.Millisecond})
+		w.do("xgroup", "destroy", topic, group)
+		w.publish("a", "b")
+		eventually.Equal(w.T, "the stream", w.payloads, nil)
+
+		check(w.T, w.transport.Ensure(w.Context(), topology(nil)))
+		w.publish("c")
+		r := w.start(w.subscribe())
+		w.wantHandled(r, "c")
+		eventually.Equal(w.T, "the stream", w.payloads, nil)
+		wantNoText(w.T, r.logged(), "level=ERROR")
+	})
+}

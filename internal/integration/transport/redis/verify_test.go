@@ -1,0 +1,38 @@
+//go:build unix && servers
+
+package redis_test
+
+import "testing"
+
+func TestServersVerifyNamesSettingsThatLoseEvents(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		if findings := w.findings(); findings != "" {
+			w.Errorf("a safe server has %s", findings)
+		}
+		for name, value := range map[string]string{
+			"appendonly": "no", "maxmemory-policy": "allkeys-lru", "appendfsync": "no",
+			"no-appendfsync-on-rewrite": "yes",
+		} {
+			w.do("config", "set", name, value)
+			wantText(w.T, w.findings(), "problem the server has "+name+" "+value)
+		}
+	})
+}
+
+func TestServersVerifyNeedsOnlyInfoOrConfig(t *testing.T) {
+	for _, command := range []string{"CONFIG", "INFO"} {
+		t.Run(command, func(t *testing.T) {
+			inWorlds(t, func(w *world) {
+				wantText(w.T, w.findings(), "problem the server has appendonly no",
+					"problem the server has maxmemory-policy allkeys-lfu")
+			}, "appendonly no", "maxmemory-policy allkeys-lfu", "rename-command "+command+` ""`)
+		})
+	}
+}
+
+func TestServersSettingsThatCannotBeReadAreAWarning(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		wantText(w.T, w.findings(), "warning appendonly and maxmemory-policy", "not checked")
+		wantNoText(w.T, w.findings(), "problem")
+	}, "user default on nopass ~* +@all -@dangerous")
+}

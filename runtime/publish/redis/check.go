@@ -1,0 +1,161 @@
+package outboxredis
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
+	"github.com/outboxgen/outboxgen/runtime/transport"
+)
+
+// Check implements transport.Transport.
+func (t *Transport) Check(
+	ctx context.Context, topology transport.Topology,
+) ([]transport.Finding, error) {
+	if err := t.env.Err(); err != nil {
+		return nil, err
+	}
+	var r report.Report
+	isChecked := map[string]bool{}
+	// The service's own topics come first, because their servers have a further check.
+	for _, topic := range slices.Concat(topology.Topics, topology.AllTopics()) {
+		settings, err := t.server.settings(ctx, topic)
+		if err != nil {
+			return nil, setupError(err)
+		}
+		if name := settings["name"]; !isChecked[name] {
+			isChecked[name] = true
+			checkDurability(r.About("", ""), name, settings)
+			if topology.Publishes(topic) {
+				t.checkReplicas(r.About("", ""), name, settings)
+			}
+		}
+	}
+
+	for _, topic := range topology.AllTopics() {
+		if err := t.checkStream(ctx, &r, topology, topic); err != nil {
+			r.About("", topic).Error(setupError(err))
+		}
+	}
+	return r.Result()
+}
+
+// settings returns a name for the server that has a stream, and what INFO and CONFIG GET say about
+// it. Managed services often refuse one of the two, so the result may be incomplete.
+func (s *server) settings(ctx context.Context, stream string) (map[string]string, error) {
+	return call(ctx, s, func(c *client) (map[string]string, error) {
+		primary, err := c.primaryOf(ctx, stream)
+		if err != nil {
+			return nil, err
+		}
+		info := primary.Info(ctx)
+		config := redis.NewMapStringStringCmd(ctx, "config", "get", "appendonly", "appendfsync",
+			"no-appendfsync-on-rewrite", "maxmemory-policy", "proto-max-bulk-len")
+		for _, err := range []error{info.Err(), primary.Process(ctx, config)} {
+			if err != nil && !isRefusal(err) {
+				return nil, err
+			}
+		}
+
+		settings := map[string]string{"name": "the server"}
+		if c.cluster != nil {
+			settings["name"] = "the node " + primary.Options().Addr
+		}
+		maps.Copy(settings, config.Val())
+		for line := range strings.Lines(info.Val()) {
+			name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+			settings[name] = value
+		}
+		return settings, nil
+	})
+}
+
+func checkDurability(about report.Subject, name string, settings map[string]string) {
+	appendOnly := cmp.Or(settings["appendonly"], settings["aof_enabled"])
+	policy := cmp.Or(settings["maxmemory-policy"], settings["maxmemory_policy"])
+	if appendOnly == "" || policy == "" {
+		about.Warning("appendonly and maxmemory-policy of "+name+" were not checked", "allow INFO")
+	}
+	if strings.HasPrefix(policy, "allkeys-") {
+		about.Problem(name+" has maxmemory-policy "+policy+", so it deletes whole streams when "+
+			"it is full", "set maxmemory-policy noeviction")
+	}
+	if settings["role"] == "slave" {
+		about.Problem(name+" is a replica", "put the primary or its Sentinels in the URL")
+	}
+
+	if appendOnly == "no" || appendOnly == "0" {
+		about.Problem(name+" has appendonly no, so a restart loses events", "set appendonly yes")
+	}
+	if settings["appendfsync"] == "no" {
+		about.Problem(name+" has appendfsync no, so a power cut loses many seconds of events",
+			"set appendfsync everysec or always")
+	}
+	if settings["no-appendfsync-on-rewrite"] == "yes" {
+		about.Problem(name+" has no-appendfsync-on-rewrite yes, so a power cut during a rewrite "+
+			"loses many seconds of events", "set no-appendfsync-on-rewrite no")
+	}
+}
+
+func (t *Transport) checkReplicas(about report.Subject, name string, settings map[string]string) {
+	switch connected, err := strconv.Atoi(settings["connected_slaves"]); {
+	case err != nil:
+		about.Warning("the replicas of "+name+" were not checked", "allow INFO")
+	case connected < t.config.Replicas:
+		about.Problem(fmt.Sprintf("%s has %d of the %d replicas that must confirm each event",
+			name, connected, t.config.Replicas), "start the replicas, or lower "+replicasVariable)
+	case connected > 0 && t.config.Replicas == 0:
+		about.Warning(name+" has replicas, but events do not wait for them, so a failover can "+
+			"lose events", "set "+replicasVariable+"=1")
+	}
+}
+
+func (t *Transport) checkStream(
+	ctx context.Context, r *report.Report, topology transport.Topology, topic string,
+) error {
+	state, err := t.server.inspect(ctx, topic)
+	if err != nil {
+		return err
+	}
+
+	for _, c := range topology.Consumers {
+		if !slices.Contains(c.AllTopics(), topic) {
+			continue
+		}
+		about, name := r.About(c.Name, topic), topology.Group(c)
+		if group, exists := state.Groups[name]; !exists {
+			about.Warning("entries are not kept for it until the group "+name+" exists",
+				"run setup")
+		} else if group.IsShared {
+			about.Warning("another program reads the group "+name+", and takes its events",
+				"stop that program, or give it another group")
+		}
+		if c.Handler != nil {
+			about.Error(setupError(t.server.run(ctx, rightsScript, subject{topic, name}).Err()))
+		}
+	}
+	if !topology.Publishes(topic) {
+		return nil
+	}
+
+	about := r.About("", topic)
+	if !state.Exists {
+		about.Problem("its stream does not exist", "run setup")
+	}
+	for _, name := range slices.Sorted(maps.Keys(state.Groups)) {
+		if state.Groups[name].isOverdue(t.config.Retention) {
+			about.Warning("the group "+name+" has not acknowledged entries that are older than "+
+				"the retention, so the stream cannot shrink",
+				"run its consumer or, if that is retired, remove the group with XGROUP DESTROY")
+		}
+	}
+	r.CompareRetention(topology, topic, t.config.Retention)
+	return t.server.run(ctx, rightsScript, subject{stream: topic}).Err()
+}

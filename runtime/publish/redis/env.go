@@ -1,0 +1,70 @@
+package outboxredis
+
+import (
+	"cmp"
+	"errors"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/transport"
+)
+
+const (
+	replicasVariable  = "OUTBOXGEN_REDIS_REPLICAS"
+	retentionVariable = "OUTBOXGEN_REDIS_RETENTION"
+)
+
+// TransportFromEnv returns a transport that is configured by REDIS_URL and the OUTBOXGEN_REDIS_
+// variables listed in docs/transports/redis.md. It connects on first use. Variables override
+// config. If one is invalid, the transport's methods return an error.
+func TransportFromEnv(config TransportConfig) *Transport {
+	var env transport.Env
+	secure := env.ReloadingTLS("OUTBOXGEN_REDIS_TLS")
+	current := transport.Reloading(&env, func(env *transport.Env) *address {
+		a, err := parseURL(env.Secret("REDIS_URL"))
+		if err != nil {
+			env.Errorf("REDIS_URL: %w", err)
+		} else if secure() != nil && a.TLSConfig == nil {
+			env.Errorf("TLS is configured, but REDIS_URL does not start with rediss://")
+		}
+		return a
+	})
+
+	if env.String(replicasVariable) == "0" {
+		config.Replicas = 0
+	} else {
+		config.Replicas = cmp.Or(env.Count(replicasVariable, 100), config.Replicas)
+	}
+	if text := env.String(retentionVariable); text != "" {
+		retention, err := time.ParseDuration(text)
+		if err != nil || retention <= 0 {
+			env.Errorf("%s is not a duration such as 24h", retentionVariable)
+		}
+		config.Retention = retention
+	}
+	return newTransport(&server{address: current, tls: secure}, config, env)
+}
+
+// address is a parsed URL. Every URL is read like one of Sentinels, because that form has all the
+// parts: SentinelAddrs and the Sentinel's login describe the URL's hosts, whatever they are.
+type address = redis.FailoverOptions
+
+// parseURL returns an error that quotes nothing, because the URL may hold a password.
+func parseURL(text string) (*address, error) {
+	a, err := redis.ParseFailoverURL(text)
+	u := broker.ParseURL(text)
+	if err != nil || u == nil || u.Hostname() == "" || u.Fragment != "" {
+		return nil, errors.New("use a URL such as redis://user:password@host:6379/0, with only " +
+			"the options of go-redis, and percent-encode special characters")
+	}
+
+	// Only Sentinels can have another login than the servers that have the streams.
+	if a.Username == "" && a.Password == "" {
+		a.Username, a.Password = a.SentinelUsername, a.SentinelPassword
+	} else if a.MasterName == "" {
+		a.SentinelUsername, a.SentinelPassword = a.Username, a.Password
+	}
+	return a, nil
+}

@@ -1,0 +1,162 @@
+package outboxredis
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+const (
+	// maxBodyBytes limits a body, because a script that reads it blocks the whole server.
+	maxBodyBytes = 16 << 20
+	// minBulkBytes is the lowest proto-max-bulk-len that a server can have.
+	minBulkBytes = 1 << 20
+)
+
+// publisher adds each event to the stream of its topic. Redis has no reason to refuse one event
+// rather than another, apart from its size, so every error of the server is an outage.
+type publisher struct {
+	server        *server
+	replicas      int
+	encoder       codecs.Encoder
+	isClosed      atomic.Bool
+	lacksReplicas sync.Map // by topic, whether the last WAIT found too few
+}
+
+var (
+	_ outbox.BatchPublisher = (*publisher)(nil)
+	_ outbox.SizeLimiter    = (*publisher)(nil)
+)
+
+func (p *publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
+	limit, err := p.bodyLimit(ctx, topic)
+	return limit - outbox.MaxEnvelopeBytes, setupError(err)
+}
+
+func (p *publisher) bodyLimit(ctx context.Context, topic string) (int, error) {
+	settings, err := p.server.settings(ctx, topic)
+	limit, _ := strconv.Atoi(settings["proto-max-bulk-len"]) // 0 if the server does not tell
+	return min(cmp.Or(limit, maxBodyBytes), maxBodyBytes), err
+}
+
+func (p *publisher) Publish(ctx context.Context, m *outbox.Message) error {
+	return p.PublishBatch(ctx, []*outbox.Message{m})[0]
+}
+
+func (p *publisher) PublishBatch(ctx context.Context, batch []*outbox.Message) []error {
+	return p.encoder.PublishBatch(ctx, batch, p.publishEncoded)
+}
+
+func (p *publisher) publishEncoded(ctx context.Context, batch []*outbox.Message) []error {
+	errs := make([]error, len(batch))
+	var commands [][]any
+	for i, m := range batch {
+		command, err := p.prepare(ctx, m)
+		if errs[i] = err; err == nil {
+			commands = append(commands, command)
+		}
+	}
+
+	var failure error
+	if len(commands) > 0 {
+		topic := batch[0].Topic // a batch has only one
+		_, err := call(ctx, p.server, func(c *client) (any, error) {
+			return nil, p.send(ctx, c, topic, commands)
+		})
+		failure = asOutage(ctx, err)
+	}
+	for i, m := range batch {
+		if err := cmp.Or(errs[i], failure); err != nil {
+			errs[i] = fmt.Errorf("outboxredis: publish to %s: %w", m.Topic, err)
+		}
+	}
+	return errs
+}
+
+// prepare returns the command that adds an event to its stream.
+func (p *publisher) prepare(ctx context.Context, m *outbox.Message) ([]any, error) {
+	if p.isClosed.Load() {
+		return nil, outbox.Unreachable(outbox.ErrPublisherClosed)
+	}
+	fields, size, err := encode(m)
+	if err != nil {
+		return nil, outbox.Permanent(err)
+	}
+
+	// The server would answer a body above its limit by disconnecting, which looks like an outage.
+	if size > minBulkBytes {
+		if limit, err := p.bodyLimit(ctx, m.Topic); err != nil {
+			return nil, asOutage(ctx, err)
+		} else if size > limit {
+			return nil, outbox.Permanent(fmt.Errorf("the body has over %d bytes", limit))
+		}
+	}
+	return append([]any{"xadd", m.Topic, "*"}, fields...), nil
+}
+
+// send runs the commands in one pipeline. After an error, any of them may have succeeded.
+func (p *publisher) send(ctx context.Context, c *client, topic string, commands [][]any) error {
+	// WAIT covers only its own connection's writes, so the pipeline must go to a single server.
+	primary, err := c.primaryOf(ctx, topic)
+	if err != nil {
+		return err
+	}
+	// Without this check, each retry would add another copy of the events until replicas return.
+	if lacking, _ := p.lacksReplicas.Load(topic); lacking == true {
+		if err := p.execAndWait(ctx, topic, primary.Pipeline()); err != nil {
+			return err
+		}
+	}
+
+	pipeline := primary.Pipeline()
+	for _, command := range commands {
+		pipeline.Do(ctx, command...)
+	}
+	return p.execAndWait(ctx, topic, pipeline)
+}
+
+// execAndWait runs a pipeline, and waits until the required replicas have its writes.
+func (p *publisher) execAndWait(ctx context.Context, topic string, pipeline redis.Pipeliner) error {
+	if p.replicas == 0 {
+		_, err := pipeline.Exec(ctx)
+		return err
+	}
+
+	timeout := 2 * time.Second
+	if deadline, ok := ctx.Deadline(); ok { // so that the error can name the cause
+		timeout = min(timeout, time.Until(deadline)/2)
+	}
+	wait := pipeline.Do(ctx, "wait", p.replicas, max(1, timeout.Milliseconds()))
+	if _, err := pipeline.Exec(ctx); err != nil {
+		return err
+	}
+	confirmed, err := wait.Int()
+	p.lacksReplicas.Store(topic, confirmed < p.replicas)
+	if err == nil && confirmed < p.replicas {
+		err = errors.New("too few replicas have confirmed the events; start them, or lower " +
+			replicasVariable)
+	}
+	return err
+}
+
+// asOutage marks err, which may be nil, as outbox.Publisher requires.
+func asOutage(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, ctx.Err()) {
+		return err
+	}
+	if hasReply(err, "OOM") {
+		err = fmt.Errorf("the server is full; raise maxmemory, shorten %s, or let the consumers "+
+			"catch up: %w", retentionVariable, err)
+	}
+	return outbox.Unreachable(markCredentials(err))
+}

@@ -1,0 +1,67 @@
+-- Delivers a group's next entries after the cursor. Returns the next cursor, the entries, the
+-- number of entries that were found to be lost, and 1 if the group has reached the stream's end.
+local lease, token, cursor, held = KEYS[2], ARGV[2], ARGV[3], tonumber(ARGV[4])
+local maxEntries, maxBytes = 128, 2 ^ 20 -- a read ends with the entry that reaches either
+
+local owner = redis.call('GET', lease)
+if owner and owner ~= token then
+  return redis.error_reply('TAKEN another replica has taken the lease')
+end
+
+-- Entries are read one at a time, because their sizes are not known in advance.
+local entries, bytes, lost = {}, 0, 0
+local function add(entry, deliveries)
+  entries[#entries + 1] = {entry[1], entry[2], deliveries}
+  cursor = entry[1]
+  for _, text in ipairs(entry[2]) do
+    bytes = bytes + #text
+  end
+end
+
+local pending = redis.call('XPENDING', stream, groupName, '(' .. cursor, '+', maxEntries)
+for _, p in ipairs(pending) do
+  cursor = p[1]
+  local entry = redis.call('XCLAIM', stream, groupName, member, 0, cursor)[1]
+  if entry then
+    add(entry, p[4] + 1)
+  else
+    lost = lost + 1 -- XCLAIM has also removed it from the pending entries
+  end
+  if bytes >= maxBytes then
+    break
+  end
+end
+if #pending > 0 then
+  return {cursor, entries, lost, 0}
+end
+
+local group = groups()[groupName]
+if group.pending > held then
+  return redis.error_reply('FORGOTTEN the server has lost acknowledgements, as in a failover')
+end
+
+cursor = group['last-delivered-id']
+local atEnd = false
+while #entries < maxEntries and bytes < maxBytes and not atEnd do
+  local reply = redis.call('XREADGROUP', 'GROUP', groupName, member, 'COUNT', 1,
+    'STREAMS', stream, '>')
+  atEnd = not reply
+  if reply then
+    add(reply[1][2][1], 1)
+  end
+end
+
+-- The group has passed every entry that was added, except for at most those that remain after this
+-- read. Any of them that it has not counted were removed before it could read them.
+local info, counted = streamInfo(), group['entries-read']
+local passed = info['entries-added']
+if counted and not atEnd then
+  passed = math.min(passed, math.max(counted, passed - info.length) + #entries)
+end
+if counted then
+  lost = math.max(0, passed - counted - #entries)
+end
+if (counted or atEnd) and passed ~= counted then
+  redis.call('XGROUP', 'SETID', stream, groupName, cursor, 'ENTRIESREAD', passed)
+end
+return {cursor, entries, lost, atEnd and 1 or 0}

@@ -1,0 +1,119 @@
+package outboxredis
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/transport"
+)
+
+// TransportConfig configures a Transport. A zero field selects its default.
+type TransportConfig struct {
+	// Replicas is the number of the server's replicas that must have an event before it counts as
+	// published. Without any, a failover can lose events. Defaults to 0.
+	Replicas int
+	// Retention is how long the service's own streams keep an entry. An entry stays longer until
+	// every group has acknowledged it. Defaults to 24 h.
+	Retention time.Duration
+	// Lease is how long a consumer waits for a process that has died, before another process
+	// continues. Defaults to 10 s.
+	Lease time.Duration
+}
+
+// Transport connects a service to Redis Streams. A topic is the stream of the same name, and a
+// consumer has the group that transport.Topology.Group names on each of its streams.
+type Transport struct {
+	transport.Base
+	server *server
+	config TransportConfig
+	env    transport.Env // has any errors of the configuration
+	opened broker.Closers
+}
+
+// NewTransport returns a transport, which connects on first use. The URL has the form of REDIS_URL.
+// If it or config is invalid, the transport's methods return an error.
+func NewTransport(url string, config TransportConfig) *Transport {
+	var env transport.Env
+	a, err := parseURL(url)
+	if err != nil {
+		env.Errorf("outboxredis: %w", err)
+	}
+	s := &server{address: func() *address { return a }, tls: func() *tls.Config { return nil }}
+	return newTransport(s, config, env)
+}
+
+func newTransport(s *server, config TransportConfig, env transport.Env) *Transport {
+	config.Retention = cmp.Or(config.Retention, 24*time.Hour)
+	config.Lease = cmp.Or(config.Lease, 10*time.Second)
+	if config.Replicas < 0 || config.Retention < 0 || config.Lease < time.Second {
+		env.Errorf("outboxredis: a setting is negative, or Lease is below 1 s")
+	}
+	return &Transport{server: s, config: config, env: env}
+}
+
+// Variables implements transport.Transport.
+func (t *Transport) Variables() []string { return t.env.Names() }
+
+// Close implements transport.Transport.
+func (t *Transport) Close() error {
+	_ = t.opened.Close() // which cannot fail
+	if c := t.server.client.Swap(nil); c != nil {
+		return c.Close()
+	}
+	return nil
+}
+
+// Ensure implements transport.Transport. It also creates the streams of other services, so that a
+// consumer's group exists before their first events.
+func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) error {
+	if err := t.env.Err(); err != nil {
+		return err
+	}
+	var wanted []subject
+	for _, topic := range topology.Topics {
+		wanted = append(wanted, subject{stream: topic})
+	}
+	for _, c := range topology.Consumers {
+		for _, topic := range c.AllTopics() {
+			wanted = append(wanted, subject{topic, topology.Group(c)})
+		}
+	}
+
+	for _, s := range wanted {
+		if err := t.server.run(ctx, createScript, s).Err(); err != nil {
+			return setupError(fmt.Errorf("set up the stream %s: %w", s.stream, err))
+		}
+	}
+	return nil
+}
+
+// CheckCodecs implements transport.Transport. It accepts only Protobuf without framing.
+func (t *Transport) CheckCodecs(topology transport.Topology) error {
+	return codecs.Encoder{Codec: topology.Codec}.Check(topology)
+}
+
+// Publisher implements transport.Transport. From this call until Close, the transport also trims
+// the streams to which the service publishes.
+func (t *Transport) Publisher(
+	ctx context.Context, topology transport.Topology,
+) (outbox.Publisher, error) {
+	if err := t.env.Err(); err != nil {
+		return nil, err
+	}
+	encoder := codecs.Encoder{Codec: topology.Codec}
+	p := &publisher{server: t.server, replicas: t.config.Replicas, encoder: encoder}
+	t.opened.Add(func() { p.isClosed.Store(true) })
+
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	t.opened.Add(cancel)
+	for _, topic := range topology.Topics {
+		go t.keepTrimming(ctx, topic)
+	}
+	return p, nil
+}
