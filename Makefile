@@ -104,14 +104,15 @@ build-oldest: ## compile each public module with the oldest dependencies that it
 
 # By default, make test-newest runs the suites in which our code meets each library.
 NEWEST := ./examples/orm $(addprefix ./internal/integration/,feature/handlers feature/endpoints \
-	database/postgres/hosted $(addprefix transport/,kafka nats pubsub rabbitmq sqs))
+	database/postgres/hosted $(addprefix transport/,kafka nats pubsub rabbitmq redis sqs))
 NEWEST_SUITES := ^Test(Handler|Framework|Gin|Echo|ConnectClient|Interceptor|Pools|Services$$|GORM|Ent|LateToken|Transport(Conformance)?$$)
 NEWEST_SUITES := $(NEWEST_SUITES)|^TestServersSQS$$/TransportConformance|^TestServersRabbitMQ$$/./TransportConformance
+NEWEST_SUITES := $(NEWEST_SUITES)|^TestServersTransportConformance
 
 .PHONY: test-newest
 test-newest: TESTFLAGS = -count=1 $(if $(filter work,$(PACKAGES)),-run $(NEWEST_SUITES))
 test-newest: testdeps ## test a temporary copy on the newest drivers, clients and frameworks (PACKAGES=./examples/orm)
-	@scripts/testdeps.sh mysql rabbitmq moto
+	@scripts/testdeps.sh mysql rabbitmq valkey moto
 	@$(TESTENV) scripts/newest.sh $(patsubst work,$(NEWEST),$(PACKAGES))
 
 # Without SEED, the seed is the current time. A run that fails prints the command that repeats its plan.
@@ -165,7 +166,7 @@ demo-ui: ## serve the web console with live traffic and a few failures (UIFLAGS=
 
 # go run records the revision only if told to, and then fails if git has none.
 BUILDVCS = $$(git rev-parse --quiet --verify HEAD >/dev/null 2>&1 && echo true || echo false)
-BENCHDEPS = scripts/testdeps.sh kafka mysql rabbitmq || echo "The scenarios that need this server cannot run."
+BENCHDEPS = scripts/testdeps.sh kafka mysql rabbitmq valkey || echo "The scenarios that need this server cannot run."
 BENCH = cd bench && go run -buildvcs=$(BUILDVCS) ./cmd/bench
 
 .PHONY: bench
@@ -214,7 +215,7 @@ testdeps: ## install PostgreSQL and MySQL for the tests if they are missing
 
 .PHONY: testdeps-servers
 testdeps-servers: testdeps
-	@scripts/testdeps.sh mysql rabbitmq moto kafka debezium schemathesis interop npm
+	@scripts/testdeps.sh mysql rabbitmq valkey moto kafka debezium schemathesis interop npm
 
 .PHONY: fuzz
 fuzz: ## run every fuzz test for FUZZTIME (10s)

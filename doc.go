@@ -27,7 +27,8 @@
 // Transports and telemetry:
 //
 //	publish/local, publish/webhook
-//	publish/nats*, publish/kafka*, publish/rabbitmq*, publish/sqs*, publish/pubsub*
+//	publish/nats*, publish/kafka*, publish/rabbitmq*, publish/redis*
+//	publish/sqs*, publish/pubsub*
 //	registry*        encodes payloads for a Schema Registry
 //	observe/prometheus*, observe/otel*
 //

@@ -58,6 +58,7 @@ nav:
       - transports/kafka.md
       - transports/nats.md
       - transports/rabbitmq.md
+      - transports/redis.md
       - transports/sqs.md
       - transports/pubsub.md
       - transports/webhooks.md

@@ -3,7 +3,7 @@ package gen
 // Brokers lists the brokers that a scaffolded program supports. With none, the program has no relay
 // and no consumers. With local, the relay calls the consumers directly.
 var Brokers = []string{
-	"nats", "none", "kafka", "rabbitmq", "sqs", "pubsub", "debezium", "webhook", "local",
+	"nats", "none", "kafka", "rabbitmq", "redis", "sqs", "pubsub", "debezium", "webhook", "local",
 }
 
 // brokerView describes a broker to the templates.
@@ -49,6 +49,10 @@ var brokerViews = map[string]brokerView{
 	}},
 	"rabbitmq": {"rabbitmq", "rabbitmq", []string{
 		"Set RABBITMQ_URL (amqp://user:password@host/vhost).", queueUsage,
+	}},
+	"redis": {"redis", "redis", []string{
+		"Set REDIS_URL (redis://user:password@host:6379, or rediss:// for TLS).",
+		"The server needs appendonly yes. If it has a replica, set OUTBOXGEN_REDIS_REPLICAS=1.",
 	}},
 	"sqs": {"sqs", "aws_sqs", []string{
 		"Set SNS_TOPIC_PREFIX (arn:aws:sns:REGION:ACCOUNT:).", queueUsage,

@@ -11,7 +11,7 @@ libraries=(
 	gorm.io/{gorm,driver/postgres} entgo.io/ent github.com/jmoiron/sqlx
 	github.com/uptrace/bun{,/dialect/pgdialect,/driver/pgdriver}
 	github.com/twmb/franz-go{,/pkg/kadm,/pkg/kfake} github.com/nats-io/nats.go
-	github.com/rabbitmq/amqp091-go cloud.google.com/go/pubsub/v2
+	github.com/rabbitmq/amqp091-go github.com/redis/go-redis/v9 cloud.google.com/go/pubsub/v2
 	github.com/aws/aws-sdk-go-v2/{config,service/sns,service/sqs}
 	github.com/gin-gonic/gin github.com/labstack/echo/{v4,v5} github.com/go-chi/chi/v5
 	google.golang.org/grpc github.com/grpc-ecosystem/grpc-gateway/v2 connectrpc.com/connect{,/v2}

@@ -13,7 +13,7 @@ if grep -q "^module $root\(/\|\$\)" "$(go env GOMOD)"; then
 	exit 1
 fi
 for dir in "" /runtime/publish/kafka /runtime/publish/nats /runtime/outboxtest/postgrestest \
-	/runtime/publish/rabbitmq /runtime/publish/sqs /runtime/publish/pubsub \
+	/runtime/publish/rabbitmq /runtime/publish/redis /runtime/publish/sqs /runtime/publish/pubsub \
 	/runtime/registry /runtime/internal/protorpc \
 	/runtime/idempotency/grpc /runtime/idempotency/connect /runtime/idempotency/gin /runtime/idempotency/echo \
 	/runtime/idempotency/connectv2 /runtime/idempotency/echov5 \

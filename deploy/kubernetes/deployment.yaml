@@ -57,7 +57,7 @@ spec:
             readOnlyRootFilesystem: true
             capabilities: {drop: [ALL]}
           volumeMounts:
-            - {name: tmp, mountPath: /tmp} # for large RabbitMQ, SQS and Pub/Sub messages
+            - {name: tmp, mountPath: /tmp} # for large RabbitMQ, Redis, SQS and Pub/Sub messages
             - {name: secret, mountPath: /etc/outbox, readOnly: true}
       volumes:
         - {name: secret, secret: {secretName: outbox}}

@@ -18,7 +18,8 @@ func TestWorkspaceHasEveryModule(t *testing.T) {
 }
 
 var brokerClient = regexp.MustCompile(
-	`franz-go|nats-io|rabbitmq|aws-sdk|cloud\.google|google\.golang\.org/(api|grpc)|brokerenv`)
+	`franz-go|nats-io|rabbitmq|redis|aws-sdk|cloud\.google|google\.golang\.org/(api|grpc)|` +
+		`brokerenv`)
 
 // A requirement raises that module's version in every service that adds the helper.
 func TestDatabaseHelpersRequireNoBrokerClient(t *testing.T) {
@@ -27,6 +28,17 @@ func TestDatabaseHelpersRequireNoBrokerClient(t *testing.T) {
 	} {
 		for name := range requirements(t, dir) {
 			if brokerClient.MatchString(name) {
+				t.Errorf("%s requires %s", dir, name)
+			}
+		}
+	}
+}
+
+func TestOnlyItsOwnPublicModuleRequiresRedis(t *testing.T) {
+	for _, file := range findFiles(t, `^runtime/.*/go\.mod$`) {
+		dir := path.Dir(file)
+		for name := range requirements(t, dir) {
+			if strings.Contains(name, "redis") && dir != "runtime/publish/redis" {
 				t.Errorf("%s requires %s", dir, name)
 			}
 		}

@@ -24,7 +24,7 @@ const (
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
 	maxOperateTokens = 418_448
 	// maxExportedNames limits the API of runtime/, because no exported name can be removed.
-	maxExportedNames = 3_313
+	maxExportedNames = 3_328
 	// maxQueries limits the queries in the templates of all engines. Users commit the generated
 	// queries and can call them, so no query can be removed either.
 	maxQueries = 637

@@ -98,7 +98,7 @@ func fieldsSetBy(t *testing.T, name string) map[string]string {
 var packageTitles = map[string]string{
 	"kafka": "Kafka", "nats": "NATS", "pubsub": "Pub/Sub", "rabbitmq": "RabbitMQ",
 	"sqs": "SNS and SQS", "webhook": "Webhooks", "registry": "Schema registry",
-	"stores": "Several stores",
+	"redis": "Redis Streams", "stores": "Several stores",
 }
 
 func TestVariableReferenceIsCurrent(t *testing.T) {

@@ -29,5 +29,5 @@ func (Base) CheckCodecs(t Topology) error {
 	}
 	return fmt.Errorf("topic %s has a codec, which this transport does not support; "+
 		"remove the codec from the catalogue, or use Kafka; with framing: none, the latest "+
-		"modules for NATS, RabbitMQ and Pub/Sub support it too", t.CodecTopics[0])
+		"modules for NATS, RabbitMQ, Redis and Pub/Sub support it too", t.CodecTopics[0])
 }

@@ -51,7 +51,7 @@
 // # Headers
 //
 // An enqueue refuses the names ce-* in any letter case. Kafka also reserves ce_*, NATS reserves
-// nats-*, and only NATS and the local publisher carry a content-type that differs from the
+// nats-*, and only NATS, Redis and the local publisher carry a content-type that differs from the
 // payload's. An enqueue warns of these, and on the wrong broker the event becomes a dead letter.
 // So does an event on Pub/Sub with a name that starts with goog. The tracestate and baggage headers
 // are dropped if they do not fit. Invalid headers of incoming messages are dropped.
@@ -66,8 +66,8 @@
 //     whatever their size.
 //   - A Kafka subscriber also reads ahead by a quarter of the limit, plus one fetch per partition
 //     (1 MiB before decompression). Successors of a failed message stay in the log.
-//   - RabbitMQ, SQS and Pub/Sub subscribers keep payloads in memory if they are under 8 KiB or
-//     being handled. If TMPDIR is not writable, they keep all of them there and log a warning.
+//   - RabbitMQ, Redis, SQS and Pub/Sub subscribers keep payloads in memory if they are under 8 KiB
+//     or being handled. If TMPDIR is not writable, they keep all of them there and log a warning.
 //
 // # Messages of other systems
 //
@@ -76,6 +76,6 @@
 // HandleUnreadable; otherwise the broker keeps redelivering an invalid event.
 //
 // An adopted message is deduplicated by the first of these that it has: the CloudEvents id and
-// source, Nats-Msg-Id, or its position, timestamp and content. On NATS, a structured event with a
-// type of the form name@version goes straight to the consumer, without Adopt.
+// source, Nats-Msg-Id, or its position, timestamp and content. On NATS and Redis, a structured
+// event with a type of the form name@version goes straight to the consumer, without Adopt.
 package transport

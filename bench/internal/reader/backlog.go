@@ -23,6 +23,7 @@ import (
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -30,12 +31,12 @@ import (
 // Backlog is a subscriber with default settings that drains a topic. Its handler takes 20 ms, and
 // has no database in which failing messages could wait.
 type Backlog struct {
-	NATS, RabbitMQ string // set one of these, Kafka or PubSub
-	Kafka          []string
-	PubSub         PubSub
-	Topic          string
-	Messages       int
-	Outage         time.Duration // for which the handler fails at first
+	NATS, RabbitMQ, Redis string // set one of these, Kafka or PubSub
+	Kafka                 []string
+	PubSub                PubSub
+	Topic                 string
+	Messages              int
+	Outage                time.Duration // for which the handler fails at first
 }
 
 // PubSub is a project on a double of Pub/Sub, which listens on loopback.
@@ -67,6 +68,8 @@ func (b Backlog) Transport() (_ transport.Transport, disconnect func(), _ error)
 		}
 		over := outboxpubsub.NewTransport(client, outboxpubsub.TransportConfig{})
 		return over, func() { _ = client.Close() }, nil
+	case b.Redis != "":
+		return outboxredis.NewTransport(b.Redis, outboxredis.TransportConfig{}), func() {}, nil
 	case b.RabbitMQ != "":
 		return outboxrabbitmq.NewTransport(outboxrabbitmq.Server{URLs: []string{b.RabbitMQ}},
 			outboxrabbitmq.TransportConfig{}), func() {}, nil

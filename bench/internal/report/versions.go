@@ -12,7 +12,7 @@ import (
 // client, and the relay's peers.
 var compared = []string{
 	"github.com/jackc/pgx/", "github.com/nats-io/nats", "github.com/riverqueue/",
-	"github.com/ThreeDotsLabs/", "cloud.google.com/go/pubsub/",
+	"github.com/ThreeDotsLabs/", "cloud.google.com/go/pubsub/", "github.com/redis/",
 }
 
 // versions returns what a program was built from, if that is known, and its server's version.

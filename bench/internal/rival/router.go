@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 
 	"github.com/ThreeDotsLabs/watermill"
 	wmnats "github.com/ThreeDotsLabs/watermill-nats/v2/pkg/nats"
@@ -33,6 +34,13 @@ func (r Router) Prepare(ctx context.Context, db *lab.Database) error {
 func (r Router) Follow(
 	ctx context.Context, db *lab.Database, ready func(), applied func(uuid.UUID),
 ) error {
+	return r.follow(ctx, throughJetStream, db, ready, applied)
+}
+
+func (r Router) follow(
+	ctx context.Context, through watermillBroker, db *lab.Database,
+	ready func(), applied func(uuid.UUID),
+) error {
 	applied, err := probe(ready, applied, func(o []Order) error { return r.Fill(ctx, db, o) })
 	if err != nil {
 		return err
@@ -41,7 +49,7 @@ func (r Router) Follow(
 	if err != nil {
 		return err
 	}
-	return route(ctx, stored, applied, func(id string, o Order) (fresh bool, err error) {
+	handleOnce := func(id string, o Order) (fresh bool, err error) {
 		err = pgx.BeginFunc(ctx, db, func(tx pgx.Tx) error {
 			tag, err := tx.Exec(ctx, "INSERT INTO handled VALUES ($1) ON CONFLICT DO NOTHING", id)
 			fresh = tag.RowsAffected() == 1
@@ -51,13 +59,31 @@ func (r Router) Follow(
 			return reserve(ctx, tx, o)
 		})
 		return fresh, err
+	}
+	return route(ctx, through, stored, applied, handleOnce)
+}
+
+// watermillBroker starts a server, and calls run with Watermill's publisher and subscribers for it.
+type watermillBroker func(
+	ctx context.Context, run func(message.Publisher, ...message.Subscriber) error,
+) error
+
+func throughJetStream(
+	ctx context.Context, run func(message.Publisher, ...message.Subscriber) error,
+) error {
+	return withStream(ctx, func(s *stream) error {
+		publisher, subscriber, err := watermillOnNATS(s.js.Conn().ConnectedUrl())
+		if err != nil {
+			return err
+		}
+		return run(publisher, subscriber)
 	})
 }
 
 // route forwards the stored messages to a new stream, and calls handleOnce for each delivery.
 func route(
-	ctx context.Context, stored message.Subscriber, applied func(uuid.UUID),
-	handleOnce func(id string, o Order) (fresh bool, err error),
+	ctx context.Context, through watermillBroker, stored message.Subscriber,
+	applied func(uuid.UUID), handleOnce func(id string, o Order) (fresh bool, err error),
 ) error {
 	handle := func(m *message.Message) error {
 		var o Order
@@ -70,17 +96,16 @@ func route(
 		}
 		return err
 	}
-	return withStream(ctx, func(s *stream) error {
-		publisher, subscriber, err := watermillOnNATS(s.js.Conn().ConnectedUrl())
-		if err != nil {
-			return err
-		}
+	return through(ctx, func(publisher message.Publisher, subscribers ...message.Subscriber) error {
 		forwarder, err := newForwarder(stored, publisher)
 		if err != nil {
 			return err
 		}
 		router := message.NewDefaultRouter(watermill.NopLogger{})
-		router.AddConsumerHandler("stock", Order{}.EventType().Topic, subscriber, handle)
+		for i, subscriber := range subscribers {
+			name := fmt.Sprint("stock ", i)
+			router.AddConsumerHandler(name, Order{}.EventType().Topic, subscriber, handle)
+		}
 		group, running := errgroup.WithContext(ctx)
 		group.Go(func() error { return forwarder.Run(running) })
 		group.Go(func() error { return router.Run(running) })

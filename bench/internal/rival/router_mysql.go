@@ -64,7 +64,7 @@ func (r MySQLRouter) Follow(ctx context.Context, ready func(), applied func(uuid
 	if err != nil {
 		return err
 	}
-	return route(ctx, stored, applied, func(id string, o Order) (fresh bool, err error) {
+	handleOnce := func(id string, o Order) (fresh bool, err error) {
 		err = InTx(ctx, r.DB, func(tx *sql.Tx) error {
 			result, err := tx.ExecContext(ctx, "INSERT IGNORE INTO handled VALUES (?)", id)
 			if err != nil {
@@ -78,5 +78,6 @@ func (r MySQLRouter) Follow(ctx context.Context, ready func(), applied func(uuid
 			return reserveSQL(ctx, tx, o)
 		})
 		return fresh, err
-	})
+	}
+	return route(ctx, throughJetStream, stored, applied, handleOnce)
 }

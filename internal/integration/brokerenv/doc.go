@@ -1,6 +1,6 @@
 // Package brokerenv provides brokers for tests, benchmarks and the demo. Packages natsenv, kafkaenv
-// and pubsubenv run a broker inside the process. Packages apachekafka, rabbitmqenv and motoenv
-// start the programs that scripts/testdeps.sh installs.
+// and pubsubenv run a broker inside the process. Packages apachekafka, rabbitmqenv, redisenv and
+// motoenv start the programs that scripts/testdeps.sh installs.
 //
 // # Emulators
 //

@@ -65,7 +65,7 @@ func TestMalformedMetadataLeavesAForeignMessage(t *testing.T) {
 		m, err := decode("orders", "1-0",
 			[]any{watermillID, "7", watermillHeaders, metadata, bodyField, "body"})
 		if !errors.Is(err, cloudevents.ErrForeign) || string(m.Payload) != "body" {
-			t.Errorf("%q: got %q and %v, want the body of a foreign message", metadata, m.Payload, err)
+			t.Errorf("%q: got %q and %v, want a foreign message", metadata, m.Payload, err)
 		}
 	}
 }

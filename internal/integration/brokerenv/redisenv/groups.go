@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 )
@@ -34,8 +35,8 @@ func NewCluster(t testing.TB, build Build) []*Server {
 // MasterName is the name under which a Watched's Sentinel knows the primary.
 const MasterName = "events"
 
-// Watched is a primary and one replica, with a Sentinel that promotes the replica if the primary
-// is silent for two seconds.
+// Watched is a primary and one replica, with a Sentinel. The Sentinel is patient except during
+// FailOver, so that a busy machine causes no failover.
 type Watched struct {
 	Sentinel *Server
 	servers  [2]*Server
@@ -52,10 +53,17 @@ func NewWatched(t testing.TB, build Build) *Watched {
 
 	w.Sentinel = New(t, build,
 		fmt.Sprintf("sentinel monitor %s 127.0.0.1 %d 1", MasterName, primary.port),
-		"sentinel down-after-milliseconds "+MasterName+" 2000",
 		"sentinel failover-timeout "+MasterName+" 5000")
+	w.setPatience(t, patience)
 	check(t, w.Sentinel.await(t.Context(), "INFO sentinel", "slaves=1"))
 	return w
+}
+
+// setPatience sets how long a server must be silent until the Sentinel counts it as down.
+func (w *Watched) setPatience(t testing.TB, d time.Duration) {
+	t.Helper()
+	set := fmt.Sprintf("SENTINEL SET %s down-after-milliseconds %d", MasterName, d.Milliseconds())
+	check(t, w.Sentinel.await(t.Context(), set, "OK"))
 }
 
 // URL returns the URL by which a client finds the primary.
@@ -74,7 +82,10 @@ func (w *Watched) FailOver(t testing.TB) {
 	check(t, primary.await(t.Context(), "INFO replication", "state=online"))
 
 	primary.Kill()
+	w.setPatience(t, 2*time.Second)
 	check(t, w.Sentinel.await(t.Context(), "INFO sentinel", "address="+replica.Address()+","))
+	w.setPatience(t, patience)
+
 	check(t, primary.Restart(t.Context()))
 	// The Sentinel would do this too, but only after several seconds.
 	check(t, primary.await(t.Context(), fmt.Sprint("REPLICAOF 127.0.0.1 ", replica.port), "OK"))

@@ -13,8 +13,10 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -23,6 +25,7 @@ func TestServersConsumersPassAnUnavailableStore(t *testing.T) {
 	t.Parallel()
 	testCarriers(t, map[string]carrier{
 		"RabbitMQ": {connect: useRabbitMQ(rabbitmqenv.New(t, rabbitmqenv.System)), waiting: 1900},
+		"Redis":    {connect: useRedis, waiting: 1900},
 		"SQS":      {connect: useSQS(motoenv.New(t)), waiting: 100}, // the emulator is slow
 		"PubSub":   {connect: usePubSub, waiting: 1900},
 	})
@@ -39,6 +42,13 @@ func useRabbitMQ(node *rabbitmqenv.Server) func(*world) func(*service.Config) {
 				ManagementURL: node.ManagementURL(),
 			}, outboxrabbitmq.TransportConfig{})
 		}
+	}
+}
+
+func useRedis(w *world) func(*service.Config) {
+	url := redisenv.New(w.T, redisenv.InTurn()[0]).URL()
+	return func(c *service.Config) {
+		c.Transport = outboxredis.NewTransport(url, outboxredis.TransportConfig{})
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/motoenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
@@ -41,6 +42,11 @@ var brokers = map[string]func(*testing.T) (env string, start func() error){
 	"rabbitmq": func(t *testing.T) (string, func() error) {
 		address, start := closedProxy(t, rabbitmqenv.New(t, rabbitmqenv.Testdeps).Address())
 		return "RABBITMQ_URL=" + rabbitmqenv.URL(address), start
+	},
+	"redis": func(t *testing.T) (string, func() error) {
+		server := redisenv.New(t, redisenv.Redis)
+		defer server.Kill()
+		return "REDIS_URL=" + server.URL(), func() error { return server.Restart(t.Context()) }
 	},
 	"sqs": func(t *testing.T) (string, func() error) {
 		account := motoenv.New(t).NewAccount(t)

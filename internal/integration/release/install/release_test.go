@@ -25,7 +25,7 @@ const (
 var installable = []string{
 	root, root + "/runtime/publish/kafka", root + "/runtime/publish/nats",
 	root + "/runtime/publish/rabbitmq", root + "/runtime/publish/sqs",
-	root + "/runtime/publish/pubsub",
+	root + "/runtime/publish/pubsub", root + "/runtime/publish/redis",
 	root + "/runtime/outboxtest/postgrestest", root + "/internal/testenv",
 	root + "/runtime/observe/otel", root + "/runtime/observe/prometheus",
 	root + "/runtime/outboxtest/mysqltest", root + "/runtime/registry",

@@ -146,6 +146,10 @@ func startSlowBrokers(t *testing.T) map[string]string {
 func runFrozenScaffolds(t *testing.T, m shell, running map[string]string) {
 	program := m.link(t, m.combineScaffolds(t, "postgresql/cmd"))
 	for broker, create := range brokers {
+		files, _ := filepath.Glob(filepath.Join(m.dir, "postgresql/cmd", broker, "*.go"))
+		if len(files) == 0 { // the release is older than this transport
+			continue
+		}
 		t.Run(broker, func(t *testing.T) {
 			env := running[broker]
 			if env == "" {

@@ -5,25 +5,30 @@ package watermill_test
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
 
 	"cloud.google.com/go/pubsub/v2"
 	"cloud.google.com/go/pubsub/v2/apiv1/pubsubpb"
+	"github.com/ThreeDotsLabs/watermill-redisstream/pkg/redisstream"
 	"github.com/google/uuid"
 	amqp "github.com/rabbitmq/amqp091-go"
+	"github.com/redis/go-redis/v9"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/pubsubenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/rabbitmqenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/hotel"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	outboxpubsub "github.com/outboxgen/outboxgen/runtime/publish/pubsub"
 	outboxrabbitmq "github.com/outboxgen/outboxgen/runtime/publish/rabbitmq"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -106,6 +111,44 @@ func TestServersPlainProtobufOnRabbitMQ(t *testing.T) {
 			m.Headers[name] = value
 		}
 		return channel.Publish(topic, "", false, false, m)
+	}
+	w.exchangeWith(p, c)
+}
+
+func TestServersPlainProtobufOnRedis(t *testing.T) {
+	t.Parallel()
+	server, w := redisenv.New(t, redisenv.InTurn()[0]), newWorld(t)
+	c := w.config(outboxredis.NewTransport(server.URL(), outboxredis.TransportConfig{}))
+	client := redis.NewClient(
+		&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
+	defer client.Close()
+
+	p := &peer{t: t, bodies: map[string][]byte{}}
+	servicetest.Go(t, func(ctx context.Context) error {
+		for after := "0"; ctx.Err() == nil; {
+			args := &redis.XReadArgs{Streams: []string{"hotel.events", after}}
+			streams, err := client.XRead(ctx, args).Result()
+			if err != nil {
+				return nil // the test has closed the client
+			}
+			for _, entry := range streams[0].Messages {
+				after = entry.ID
+				m, err := redisstream.DefaultMarshallerUnmarshaller{}.Unmarshal(entry.Values)
+				if err != nil {
+					return err
+				}
+				attributes, _ := url.ParseQuery(m.Metadata["outboxgen-event"])
+				p.receive(m.Metadata["name"], attributes.Get("datacontenttype"), m.Payload)
+			}
+		}
+		return nil
+	})
+	p.produce = func(topic string, headers map[string]string, body []byte) error {
+		fields := []any{"payload", body}
+		for name, value := range headers {
+			fields = append(fields, name, value)
+		}
+		return client.XAdd(t.Context(), &redis.XAddArgs{Stream: topic, Values: fields}).Err()
 	}
 	w.exchangeWith(p, c)
 }

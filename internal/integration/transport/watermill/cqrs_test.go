@@ -22,21 +22,25 @@ import (
 	"github.com/ThreeDotsLabs/watermill"
 	wmkafka "github.com/ThreeDotsLabs/watermill-kafka/v3/pkg/kafka"
 	wmnats "github.com/ThreeDotsLabs/watermill-nats/v2/pkg/nats"
+	"github.com/ThreeDotsLabs/watermill-redisstream/pkg/redisstream"
 	"github.com/ThreeDotsLabs/watermill/components/cqrs"
 	"github.com/ThreeDotsLabs/watermill/message"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/redis/go-redis/v9"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/apachekafka"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/hotel"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
+	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -46,8 +50,12 @@ const brokerVariable, databaseVariable = "WATERMILL_TEST_BROKER", "WATERMILL_TES
 // oldGroup is the name that the service had at the broker before it moved.
 const oldGroup = "old-bar"
 
-// connect returns the transport for a NATS URL or the address of a Kafka broker.
+// connect returns the transport for a URL of NATS or Redis, or the address of a Kafka broker.
 func connect(address string) (transport.Transport, error) {
+	if strings.HasPrefix(address, "redis:") {
+		config := outboxredis.TransportConfig{Lease: time.Second}
+		return outboxredis.NewTransport(address, config), nil
+	}
 	if !strings.HasPrefix(address, "nats:") {
 		return outboxkafka.NewTransport([]kgo.Opt{
 			kgo.SeedBrokers(address), kgo.SessionTimeout(3 * time.Second),
@@ -205,6 +213,35 @@ func TestServersWatermillExchangesEventsOnKafka(t *testing.T) {
 			return err == nil && len(offsets.Blocks["hotel.events"]) > 0
 		})
 		check(t, errors.Join(old.Close(), admin.Close()))
+	})
+}
+
+func TestServersWatermillExchangesEventsOnRedis(t *testing.T) {
+	t.Parallel()
+	server := redisenv.New(t, redisenv.InTurn()[0])
+	newClient := func() *redis.Client {
+		return redis.NewClient(
+			&redis.Options{Addr: server.Address(), ReadTimeout: eventually.Patience})
+	}
+	admin := newClient() // which the publisher closes
+	publisher, err := redisstream.NewPublisher(redisstream.PublisherConfig{Client: admin}, nil)
+	check(t, err)
+	subscribe := func(group string) (message.Subscriber, error) {
+		return redisstream.NewSubscriber(redisstream.SubscriberConfig{
+			Client: newClient(), ConsumerGroup: group, DisableIndefiniteInitialBlock: true,
+		}, nil)
+	}
+	exchange(t, server.URL(), publisher, subscribe, func() {
+		old, err := subscribe(oldGroup)
+		check(t, err)
+		messages, err := old.Subscribe(t.Context(), "hotel.events")
+		check(t, err)
+		eventually.Receive(t, "the old service's message", messages).Ack()
+		eventually.True(t, "the old service's acknowledgement", func() bool {
+			pending, err := admin.XPending(t.Context(), "hotel.events", oldGroup).Result()
+			return err == nil && pending.Count == 0
+		})
+		check(t, old.Close())
 	})
 }
 

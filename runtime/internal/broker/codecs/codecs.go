@@ -96,5 +96,5 @@ func RefusePlain(m *outbox.Message) error {
 		return nil
 	}
 	return outbox.Held(errors.New("this transport does not support plain Protobuf; " +
-		"publish the topic to Kafka, NATS, RabbitMQ or Pub/Sub"))
+		"publish the topic to Kafka, NATS, RabbitMQ, Redis or Pub/Sub"))
 }

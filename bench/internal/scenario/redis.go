@@ -1,0 +1,78 @@
+package scenario
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/outboxgen/outboxgen/bench/internal/lab"
+	"github.com/outboxgen/outboxgen/bench/internal/reader"
+	"github.com/outboxgen/outboxgen/bench/internal/report"
+	"github.com/outboxgen/outboxgen/bench/internal/rival"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/redisenv"
+)
+
+// drainToRedis has the relay and Watermill's forwarder publish the same backlog to Redis Streams.
+func drainToRedis(ctx context.Context, l *lab.Lab) (r report.Result, _ error) {
+	w := rival.Uniform(lab.Pick(l, 60_000, 30_000))
+	drain := func(c rival.Contestant) func() (float64, error) {
+		return func() (float64, error) { return drainOnce(ctx, l, c, w) }
+	}
+	rates, err := interleave(lab.Pick(l, 3, 1),
+		drain(rival.RelayToRedis{}), drain(rival.ForwarderToRedis{Forwarder: forwarder}))
+	if err != nil {
+		return r, err
+	}
+	return report.Result{Claims: []report.Claim{{
+		What: fmt.Sprintf("drain %s pending events to Redis Streams, against %s",
+			report.Number(float64(w.Events)), forwarder.Name()),
+		Values: rates[0].Over(rates[1]), Unit: "×", Bound: report.AtLeast(3),
+		Detail: perSecond(rates[0]) + " against " + perSecond(rates[1]),
+	}}}, nil
+}
+
+// pathThroughRedis compares the rate from business commit to handler commit with Watermill's.
+func pathThroughRedis(ctx context.Context, l *lab.Lab) (r report.Result, _ error) {
+	paths := []rival.Path{
+		rival.RedisRouter{Router: rival.Router{Forwarder: forwarder}},
+		rival.RedisRouter{Router: rival.Router{Forwarder: pacedForwarder}},
+		&rival.RedisPipeline{Pipeline: rival.Pipeline{Batch: 1}},
+		&rival.RedisPipeline{Pipeline: rival.Pipeline{Batch: 100}},
+	}
+	bounds := []report.Bound{{}, report.AtLeast(1)}
+
+	for _, load := range []flow{{lab.Pick(l, 5_000, 1_500), 1}, {lab.Pick(l, 10_000, 3_000), 100}} {
+		var rounds []func() (float64, error)
+		for _, p := range paths {
+			rounds = append(rounds, func() (float64, error) { return load.rate(ctx, l, p) })
+		}
+		rates, err := interleave(lab.Pick(l, 3, 1), rounds...)
+		if err != nil {
+			return r, err
+		}
+
+		peer := fastest(rates[:2])
+		for i, p := range paths[2:] {
+			r.Claims = append(r.Claims, report.Claim{
+				What: fmt.Sprintf("whole path through Redis Streams, %d per transaction, %s, "+
+					"against Watermill", load.perTx, p.Name()),
+				Values: rates[i+2].Over(peer), Unit: "×", Bound: bounds[i],
+				Detail: perSecond(rates[i+2]) + " against " + perSecond(peer),
+			})
+		}
+	}
+	return r, nil
+}
+
+func memoryOnRedis(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
+	server, err := redisenv.Start(ctx, redisenv.Valkey)
+	if err != nil {
+		return r, err
+	}
+	defer func() { err = errors.Join(err, server.Close()) }()
+	r, err = subscriberMemory(ctx, l, "Redis Streams", reader.Backlog{Redis: server.URL()})
+	if err == nil {
+		r.Claims[0].Bound = report.AtMost(100)
+	}
+	return r, err
+}
