@@ -51,7 +51,7 @@ var brokerViews = map[string]brokerView{
 		"Set RABBITMQ_URL (amqp://user:password@host/vhost).", queueUsage,
 	}},
 	"redis": {"redis", "redis", []string{
-		"Set REDIS_URL (redis://user:password@host:6379, or rediss:// for TLS).",
+		"Set REDIS_URL (redis://user:password@host:6379). The scheme rediss adds TLS.",
 		"The server needs appendonly yes. If it has a replica, set OUTBOXGEN_REDIS_REPLICAS=1.",
 	}},
 	"sqs": {"sqs", "aws_sqs", []string{

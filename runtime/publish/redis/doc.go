@@ -41,6 +41,8 @@
 //     and an event above a lowered proto-max-bulk-len stays pending.
 //   - A replica hands a stream on if it does not know an event's version, cannot reach its database
 //     or has a failed request. If no other replica takes over, the stream pauses for a second.
+//   - A group that is taken over from another program may have a wrong count. Its lag is then too
+//     high until it catches up, at which point it reports a loss once.
 //   - A stream is unavailable while a Cluster moves it to another node.
 //   - Of the options that go-redis allows in a URL, only addr, master_name, username, password, db
 //     and skip_verify have an effect.

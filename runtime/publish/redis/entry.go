@@ -58,13 +58,22 @@ func decode(topic, id string, fields []any) (*outbox.Message, error) {
 	}
 
 	// Metadata that cannot be read stays a header, so that a parked message keeps it.
-	if r.MessageID = headers[watermillID]; r.MessageID != "" {
+	if messageID, isFromWatermill := headers[watermillID]; isFromWatermill {
+		r.MessageID = messageID
 		if unpacked, err := unpack(headers[watermillHeaders]); err == nil {
 			delete(headers, watermillHeaders)
 			maps.Copy(headers, unpacked)
 		}
 	}
-	r.Headers = maps.All(headers)
+
+	// The order decides between names that differ only in case, so it must be the same each time.
+	r.Headers = func(yield func(name, value string) bool) {
+		for _, name := range slices.Sorted(maps.Keys(headers)) {
+			if !yield(name, headers[name]) {
+				return
+			}
+		}
+	}
 	m, err := binding.DecodeRecord(r)
 	m.FormerID = outbox.ID{} // no release derived other ids on this broker
 	return m, err

@@ -60,24 +60,25 @@ func (p *publisher) PublishBatch(ctx context.Context, batch []*outbox.Message) [
 func (p *publisher) publishEncoded(ctx context.Context, batch []*outbox.Message) []error {
 	errs := make([]error, len(batch))
 	var commands [][]any
+	var places []int // of the commands' events in the batch
 	for i, m := range batch {
 		command, err := p.prepare(ctx, m)
 		if errs[i] = err; err == nil {
 			commands = append(commands, command)
+			places = append(places, i)
 		}
 	}
-
-	var failure error
-	if len(commands) > 0 {
-		topic := batch[0].Topic // a batch has only one
-		_, err := call(ctx, p.server, func(c *client) (any, error) {
-			return nil, p.send(ctx, c, topic, commands)
-		})
-		failure = asOutage(ctx, err)
+	if len(commands) == 0 {
+		return errs
 	}
-	for i, m := range batch {
-		if err := cmp.Or(errs[i], failure); err != nil {
-			errs[i] = fmt.Errorf("outboxredis: publish to %s: %w", m.Topic, err)
+
+	topic := batch[0].Topic // a batch has only one
+	isStored, err := call(ctx, p.server, func(c *client) ([]bool, error) {
+		return p.send(ctx, c, topic, commands)
+	})
+	for n, i := range places {
+		if isStored == nil || !isStored[n] {
+			errs[i] = asOutage(ctx, topic, err)
 		}
 	}
 	return errs
@@ -96,25 +97,29 @@ func (p *publisher) prepare(ctx context.Context, m *outbox.Message) ([]any, erro
 	// The server would answer a body above its limit by disconnecting, which looks like an outage.
 	if size > minBulkBytes {
 		if limit, err := p.bodyLimit(ctx, m.Topic); err != nil {
-			return nil, asOutage(ctx, err)
+			return nil, asOutage(ctx, m.Topic, err)
 		} else if size > limit {
-			return nil, outbox.Permanent(fmt.Errorf("the body has over %d bytes", limit))
+			return nil, outbox.Permanent(fmt.Errorf("outboxredis: the body has %d bytes, and "+
+				"the limit is %d", size, limit))
 		}
 	}
 	return append([]any{"xadd", m.Topic, "*"}, fields...), nil
 }
 
-// send runs the commands in one pipeline. After an error, any of them may have succeeded.
-func (p *publisher) send(ctx context.Context, c *client, topic string, commands [][]any) error {
+// send runs the commands in one pipeline. It returns the first error, and reports which of the
+// commands have succeeded, as a server can become full in the middle of a batch.
+func (p *publisher) send(
+	ctx context.Context, c *client, topic string, commands [][]any,
+) (isStored []bool, _ error) {
 	// WAIT covers only its own connection's writes, so the pipeline must go to a single server.
 	primary, err := c.primaryOf(ctx, topic)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	// Without this check, each retry would add another copy of the events until replicas return.
 	if lacking, _ := p.lacksReplicas.Load(topic); lacking == true {
-		if err := p.execAndWait(ctx, topic, primary.Pipeline()); err != nil {
-			return err
+		if err := p.confirm(topic, primary.Do(ctx, p.waitCommand(ctx)...)); err != nil {
+			return nil, err
 		}
 	}
 
@@ -122,24 +127,36 @@ func (p *publisher) send(ctx context.Context, c *client, topic string, commands 
 	for _, command := range commands {
 		pipeline.Do(ctx, command...)
 	}
-	return p.execAndWait(ctx, topic, pipeline)
+	if p.replicas > 0 {
+		pipeline.Do(ctx, p.waitCommand(ctx)...)
+	}
+	replies, err := pipeline.Exec(ctx)
+	if p.replicas > 0 {
+		wait := replies[len(commands)].(*redis.Cmd)
+		if unconfirmed := p.confirm(topic, wait); unconfirmed != nil {
+			return nil, cmp.Or(err, unconfirmed)
+		}
+	}
+
+	// The entry's id is the proof, because go-redis sets no command's error if a login fails.
+	for _, reply := range replies[:len(commands)] {
+		id, _ := reply.(*redis.Cmd).Val().(string)
+		isStored = append(isStored, id != "")
+	}
+	return isStored, err
 }
 
-// execAndWait runs a pipeline, and waits until the required replicas have its writes.
-func (p *publisher) execAndWait(ctx context.Context, topic string, pipeline redis.Pipeliner) error {
-	if p.replicas == 0 {
-		_, err := pipeline.Exec(ctx)
-		return err
-	}
-
+// waitCommand returns a WAIT that ends before ctx does, so that the error can name the cause.
+func (p *publisher) waitCommand(ctx context.Context) []any {
 	timeout := 2 * time.Second
-	if deadline, ok := ctx.Deadline(); ok { // so that the error can name the cause
+	if deadline, ok := ctx.Deadline(); ok {
 		timeout = min(timeout, time.Until(deadline)/2)
 	}
-	wait := pipeline.Do(ctx, "wait", p.replicas, max(1, timeout.Milliseconds()))
-	if _, err := pipeline.Exec(ctx); err != nil {
-		return err
-	}
+	return []any{"wait", p.replicas, max(1, timeout.Milliseconds())} // 0 would wait for ever
+}
+
+// confirm returns an error unless a WAIT has found enough replicas, and remembers the answer.
+func (p *publisher) confirm(topic string, wait *redis.Cmd) error {
 	confirmed, err := wait.Int()
 	p.lacksReplicas.Store(topic, confirmed < p.replicas)
 	if err == nil && confirmed < p.replicas {
@@ -149,14 +166,15 @@ func (p *publisher) execAndWait(ctx context.Context, topic string, pipeline redi
 	return err
 }
 
-// asOutage marks err, which may be nil, as outbox.Publisher requires.
-func asOutage(ctx context.Context, err error) error {
-	if err == nil || errors.Is(err, ctx.Err()) {
-		return err
-	}
+// asOutage describes a failed publish, and marks the error as outbox.Publisher requires.
+func asOutage(ctx context.Context, topic string, err error) error {
 	if hasReply(err, "OOM") {
 		err = fmt.Errorf("the server is full; raise maxmemory, shorten %s, or let the consumers "+
 			"catch up: %w", retentionVariable, err)
+	}
+	err = fmt.Errorf("outboxredis: publish to %s: %w", topic, err)
+	if errors.Is(err, ctx.Err()) {
+		return err
 	}
 	return outbox.Unreachable(markCredentials(err))
 }

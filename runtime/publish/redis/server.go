@@ -15,6 +15,9 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// requestTimeout limits the sending of a request, and the wait for its reply.
+const requestTimeout = 10 * time.Second
+
 // server is a single server, a group of Sentinels or a Cluster. It connects on first use.
 type server struct {
 	// These return the current settings, whose secrets may have been rotated.
@@ -104,7 +107,8 @@ func (s *server) connect(ctx context.Context) (*client, error) {
 func (s *server) probe(ctx context.Context, a *address, host string) (mode string, err error) {
 	c := redis.NewClient(&redis.Options{
 		Addr: host, Username: a.SentinelUsername, Password: a.SentinelPassword,
-		Dialer: s.dial, Protocol: 2, MaxRetries: -1, ContextTimeoutEnabled: true,
+		Dialer: s.dial, Protocol: 2, ReadTimeout: requestTimeout, ContextTimeoutEnabled: true,
+		MaxRetries: -1,
 	})
 	defer c.Close()
 	hello := redis.NewMapStringInterfaceCmd(ctx, "hello", 2)
@@ -141,7 +145,7 @@ func (s *server) options(a *address) *redis.UniversalOptions {
 			current := s.address()
 			return current.Username, current.Password
 		},
-		Dialer: s.dial, Protocol: 2, ReadTimeout: 10 * time.Second, ContextTimeoutEnabled: true,
+		Dialer: s.dial, Protocol: 2, ReadTimeout: requestTimeout, ContextTimeoutEnabled: true,
 		MaxRetries: -1,   // the relay and the subscribers retry
 		PoolSize:   1000, // at most, because each stream's reader blocks one connection
 	}

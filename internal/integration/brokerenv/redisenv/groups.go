@@ -14,15 +14,8 @@ func NewCluster(t testing.TB, build Build) []*Server {
 	t.Helper()
 	var nodes []*Server
 	for _, slots := range []string{"0 5460", "5461 10922", "10923 16383"} {
-		busPort, err := process.FreePort()
-		check(t, err)
-		node := New(t, build, "cluster-enabled yes", fmt.Sprint("cluster-port ", busPort),
-			fmt.Sprint("cluster-node-timeout ", patience.Milliseconds()))
+		node := newNode(t, build, nodes)
 		check(t, node.await(t.Context(), "CLUSTER ADDSLOTSRANGE "+slots, "OK"))
-		meet := fmt.Sprintf("CLUSTER MEET 127.0.0.1 %d %d", node.port, busPort)
-		for _, earlier := range nodes {
-			check(t, earlier.await(t.Context(), meet, "OK"))
-		}
 		nodes = append(nodes, node)
 	}
 
@@ -30,6 +23,33 @@ func NewCluster(t testing.TB, build Build) []*Server {
 		check(t, node.await(t.Context(), "CLUSTER INFO", "cluster_state:ok"))
 	}
 	return nodes
+}
+
+// AddReplica starts a replica of the Cluster's node with the given index.
+func AddReplica(t testing.TB, build Build, nodes []*Server, primary int) *Server {
+	t.Helper()
+	id, err := nodes[primary].ask("CLUSTER MYID")
+	check(t, err)
+	replica := newNode(t, build, nodes)
+	check(t, replica.await(t.Context(), "CLUSTER REPLICATE "+id, "+OK"))
+	for _, node := range nodes {
+		check(t, node.await(t.Context(), "CLUSTER NODES", "slave "+id))
+	}
+	return replica
+}
+
+// newNode starts a node, and introduces it to the others.
+func newNode(t testing.TB, build Build, others []*Server) *Server {
+	t.Helper()
+	busPort, err := process.FreePort()
+	check(t, err)
+	node := New(t, build, "cluster-enabled yes", fmt.Sprint("cluster-port ", busPort),
+		fmt.Sprint("cluster-node-timeout ", patience.Milliseconds()))
+	meet := fmt.Sprintf("CLUSTER MEET 127.0.0.1 %d %d", node.port, busPort)
+	for _, other := range others {
+		check(t, other.await(t.Context(), meet, "OK"))
+	}
+	return node
 }
 
 // MasterName is the name under which a Watched's Sentinel knows the primary.

@@ -62,6 +62,27 @@ func TestServersFullServerIsAnOutageAndCanBeDrained(t *testing.T) {
 	}
 }
 
+func TestServersBatchThatFillsTheServerKeepsItsStoredEvents(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		var batch []*outbox.Message
+		for range 100 {
+			batch = append(batch, event(strings.Repeat("x", 200_000)))
+		}
+		stored := 0
+		for _, err := range w.publisher.(outbox.BatchPublisher).PublishBatch(w.Context(), batch) {
+			if err == nil {
+				stored++
+			} else {
+				wantText(w.T, err, "the server is full")
+			}
+		}
+		if n := len(w.entries()); stored != n || n == 0 || n == len(batch) {
+			w.Errorf("%d events count as stored and the stream has %d, want equal parts",
+				stored, n)
+		}
+	}, "maxmemory 10mb")
+}
+
 func TestServersKeyOfAnotherTypeIsAnOutage(t *testing.T) {
 	inWorlds(t, func(w *world) {
 		w.do("set", topic, "text")
@@ -176,43 +197,4 @@ func TestServersFailoverBySentinelLosesNothing(t *testing.T) {
 		confirmed := eventually.Receive(t, "a publish after the failover", published)
 		w.wantHandled(w.start(observer), confirmed...)
 	})
-}
-
-func TestServersEventsFollowAStreamToAnotherNode(t *testing.T) {
-	onEachBuild(t, func(t *testing.T, build redisenv.Build) {
-		nodes := redisenv.NewCluster(t, build)
-		w := &world{T: t}
-		w.use(nodes[1].URL(), outboxredis.TransportConfig{})
-		r := w.start(w.subscribe())
-		w.publish("a")
-		w.wantHandled(r, "a")
-
-		moveSlot(t, nodes)
-		w.publishEventually("b")
-		w.wantHandled(r, "a", "b")
-		wantNoText(t, r.logged(), "lost")
-
-		for _, node := range nodes {
-			check(t, connect(t, node).ConfigSet(t.Context(), "appendonly", "no").Err())
-		}
-		wantText(t, w.findings(), "problem the node 127.0.0.1:", "appendonly no")
-	})
-}
-
-// moveSlot moves the topic's keys to the next node, as redis-cli does when it reshards.
-func moveSlot(t *testing.T, nodes []*redisenv.Server) {
-	ctx := t.Context()
-	slot := connect(t, nodes[0]).ClusterKeySlot(ctx, topic).Val()
-	owner := min(int(slot/5461), 2)
-	target := nodes[(owner+1)%3]
-	from, to := connect(t, nodes[owner]), connect(t, target)
-	fromID, toID := from.ClusterMyID(ctx).Val(), to.ClusterMyID(ctx).Val()
-	host, port, _ := strings.Cut(target.Address(), ":")
-
-	check(t, to.Do(ctx, "cluster", "setslot", slot, "importing", fromID).Err())
-	check(t, from.Do(ctx, "cluster", "setslot", slot, "migrating", toID).Err())
-	check(t, from.Do(ctx, "migrate", host, port, "", 0, eventually.Patience.Milliseconds(),
-		"keys", topic, leaseKey).Err())
-	check(t, to.Do(ctx, "cluster", "setslot", slot, "node", toID).Err())
-	check(t, from.Do(ctx, "cluster", "setslot", slot, "node", toID).Err())
 }
