@@ -31,7 +31,7 @@ func (g *generator) addSQL(ctx context.Context) error {
 	}
 	compiled, err := g.compiled(ctx)
 	if compiled == nil {
-		g.recall(g.sqlDir())
+		g.keepOldHashes(g.sqlDir())
 	}
 	for _, name := range sortedKeys(compiled) {
 		g.add(path.Join(g.sqlDir(), name), compiled[name], g.markerOfCompiled(name))

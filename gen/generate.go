@@ -98,7 +98,7 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		r.Diagnostics.Add(in.checkPaths(c, text)...)
 	}
 	if c == nil || r.Diagnostics.HasErrors() {
-		r.recallAll(old)
+		r.keepOldHashes(old)
 		return r, nil
 	}
 	if err != nil {
@@ -135,17 +135,17 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		g.add(f.Path, f.Data, f.Marker)
 		r.Review = append(r.Review, f.Path)
 	}
-	err = g.run(ctx, emitted)
+	err = g.planFiles(ctx, emitted)
 	switch {
 	case r.Diagnostics.HasErrors():
-		r.recallAll(old)
+		r.keepOldHashes(old)
 	case err != nil:
 		r.Known = g.plan
 	default:
 		r.Plan, r.Known = g.plan, g.plan
-		r.Diagnostics.Add(g.orphans()...)
+		r.Diagnostics.Add(g.findOrphans()...)
 		r.Notes = append(r.Notes, g.startingPoints()...)
-		r.Review = append(r.Review, g.reviewed()...)
+		r.Review = append(r.Review, g.filesToReview()...)
 		if c.Legacy && text.Legacy && !old.Legacy {
 			r.Notes = append(r.Notes, legacyNote)
 		}
@@ -156,9 +156,9 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 const legacyNote = "this project keeps the defaults of release 0.2; record that with " +
 	"legacy_defaults: true, and read docs/reference/compatibility.md before you turn it off"
 
-// recallAll serves a catalogue with errors: its files can be compared with what the last run
+// keepOldHashes serves a catalogue with errors: its files can be compared with what the last run
 // generated.
-func (r *Result) recallAll(old *lock.Lock) {
+func (r *Result) keepOldHashes(old *lock.Lock) {
 	if old != nil {
 		r.Known.Sums = old.Files
 	}
@@ -197,44 +197,44 @@ type generator struct {
 	othersFiles map[string]map[string]string
 }
 
-// run runs every step, even if one of them fails: the results of the others can still be compared
-// with the disk.
-func (g *generator) run(ctx context.Context, emitted func() ([]golang.File, error)) error {
+// planFiles runs every step, even if one of them fails: the results of the others can still be
+// compared with the disk.
+func (g *generator) planFiles(ctx context.Context, emitted func() ([]golang.File, error)) error {
 	g.checkCustomTypes()
 	if g.catalogue.TypesOnly() {
-		return g.runForTypes(emitted)
+		return g.planTypeFiles(emitted)
 	}
-	g.note(g.addMigrations())
+	g.recordError(g.addMigrations())
 	g.addContract()
-	g.note(g.addOpenAPI())
-	g.note(g.addConnector())
+	g.recordError(g.addOpenAPI())
+	g.recordError(g.addConnector())
 	g.addAttributes()
-	g.note(g.addGo(emitted()))
-	g.note(g.addORMs())
-	g.note(g.addExports())
-	g.note(g.addDeprecated())
-	g.note(g.addHandlers())
-	g.note(g.checkEvents())
-	g.note(g.addSQL(ctx)) // last, since it takes longest
-	g.note(g.checkSQLC())
-	g.note(g.checkNeighbours())
+	g.recordError(g.addGo(emitted()))
+	g.recordError(g.addORMs())
+	g.recordError(g.addExports())
+	g.recordError(g.addDeprecated())
+	g.recordError(g.addHandlers())
+	g.recordError(g.checkEvents())
+	g.recordError(g.addSQL(ctx)) // last, since it takes longest
+	g.recordError(g.checkSQLC())
+	g.recordError(g.checkNeighbours())
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	g.note(g.finish())
+	g.recordError(g.addLock())
 	return g.failed
 }
 
-// note records the error of a step, if any: as diagnostics if possible.
-func (g *generator) note(err error) {
-	if err != nil && !g.explain(err, g.result) {
+// recordError records the error of a step, if any: as diagnostics if possible.
+func (g *generator) recordError(err error) {
+	if err != nil && !g.addDiagnostics(err, g.result) {
 		g.failed = errors.Join(g.failed, err)
 	}
 }
 
-// recall copies the hashes of the Go files in a directory from the last lock, since this run cannot
-// make the files.
-func (g *generator) recall(dir string) {
+// keepOldHashes copies the hashes of the Go files in a directory from the last lock, since this run
+// cannot make the files.
+func (g *generator) keepOldHashes(dir string) {
 	for name, sum := range g.old.Files {
 		if path.Dir(name) == dir && path.Ext(name) == ".go" {
 			g.plan.Sums[name], g.next.Files[name] = sum, sum
@@ -251,9 +251,9 @@ func (g *generator) emitGo() ([]golang.File, error) {
 func (g *generator) addGo(files []golang.File, err error) error {
 	if err != nil {
 		for _, dir := range g.goDirs() {
-			g.recall(dir)
+			g.keepOldHashes(dir)
 		}
-		g.recall(path.Join(g.catalogue.Go.Dir, adapterDir))
+		g.keepOldHashes(path.Join(g.catalogue.Go.Dir, adapterDir))
 		return err
 	}
 	for _, f := range files {
@@ -300,13 +300,13 @@ func (g *generator) addMigrations() error {
 	g.plan.Stale = append(g.plan.Stale, result.Stale...)
 	g.next.Migrations = result.Known
 	g.result.Diagnostics.Add(result.Warnings...)
-	g.leaveOldPlaces()
+	g.removeMovedMigrations()
 	return nil
 }
 
-// leaveOldPlaces plans the removal of migrations from their old paths after a move that was
+// removeMovedMigrations plans the removal of migrations from their old paths after a move that was
 // interrupted.
-func (g *generator) leaveOldPlaces() {
+func (g *generator) removeMovedMigrations() {
 	for _, m := range g.old.Migrations {
 		moved := len(g.next.Migrations) > 0 && !slices.ContainsFunc(g.next.Migrations,
 			func(n lock.Migration) bool { return n.File == m.File })
@@ -324,8 +324,8 @@ func (g *generator) add(name string, data []byte, marker string) {
 	g.next.Files[name] = output.Hash(data)
 }
 
-// finish adds the lock to the plan, and the removal of files that only the last run generated.
-func (g *generator) finish() error {
+// addLock adds the lock to the plan, and the removal of files that only the last run generated.
+func (g *generator) addLock() error {
 	slices.SortFunc(g.plan.Files, func(a, b output.File) int { return cmp.Compare(a.Path, b.Path) })
 	for _, name := range sortedKeys(g.old.Files) {
 		if _, ok := g.next.Files[name]; !ok && !g.hasOwnAttributes(name) && !g.isOthersFile(name) {
@@ -343,15 +343,15 @@ func (g *generator) finish() error {
 		g.plan.Lock.Data = before
 		return nil
 	}
-	g.plan.Begun, err = g.begun().Encode()
+	g.plan.Begun, err = g.interimLock().Encode()
 	return err
 }
 
-// begun returns the lock that is on disk while the other files are being written. It is the lock of
-// the last run with the new files added: if the run is killed and the catalogue changed before the
-// next one, they are still known to be generated. So are the new places of migrations, which stand
-// before the old ones: of two places of one migration, the last is where it was.
-func (g *generator) begun() *lock.Lock {
+// interimLock returns the lock that is on disk while the other files are being written. It is the
+// lock of the last run with the new files added: if the run is killed and the catalogue changed
+// before the next one, they are still known to be generated. So are the new places of migrations,
+// which stand before the old ones: of two places of one migration, the last is where it was.
+func (g *generator) interimLock() *lock.Lock {
 	l := *g.next
 	l.Model, l.Files = g.old.Model, maps.Clone(g.next.Files)
 	l.FormerEvents = slices.Concat(g.old.FormerEvents, g.next.FormerEvents)
@@ -373,10 +373,10 @@ func (g *generator) begun() *lock.Lock {
 	return &l
 }
 
-// orphans returns a warning for each Go file that has the marker of generated files although
+// findOrphans returns a warning for each Go file that has the marker of generated files although
 // neither this run nor the last generated it, which happens after a bad merge of the lock. Only a
 // person can tell whether it may be deleted.
-func (g *generator) orphans() diag.List {
+func (g *generator) findOrphans() diag.List {
 	var list diag.List
 	var names []string
 	for _, dir := range append(g.goDirs(), path.Join(g.catalogue.Go.Dir, adapterDir)) {
@@ -406,8 +406,9 @@ func (g *generator) orphans() diag.List {
 // display returns the path that diagnostics show for a file of the catalogue's directory.
 func (g *generator) display(name string) string { return path.Join(path.Dir(g.File), name) }
 
-// explain adds diagnostics for an error that has a position in a file, and reports whether it did.
-func (g *generator) explain(err error, r *Result) bool {
+// addDiagnostics adds diagnostics for an error that has a position in a file, and reports whether
+// it did.
+func (g *generator) addDiagnostics(err error, r *Result) bool {
 	var violation *migrate.Violation
 	var compile *sqlc.CompileError
 	var problems *problems

@@ -11,15 +11,15 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// runForTypes is like run for a catalogue that has only types, and therefore no store.
-func (g *generator) runForTypes(emitted func() ([]golang.File, error)) error {
-	g.note(g.addGo(emitted()))
+// planTypeFiles is like planFiles for a catalogue that has only types, and therefore no store.
+func (g *generator) planTypeFiles(emitted func() ([]golang.File, error)) error {
+	g.recordError(g.addGo(emitted()))
 	if g.catalogue.Go.Dir != "" {
-		g.note(g.checkEvents())
+		g.recordError(g.checkEvents())
 	}
-	g.note(g.addExports())
-	g.note(g.checkNeighbours())
-	g.note(g.finish())
+	g.recordError(g.addExports())
+	g.recordError(g.checkNeighbours())
+	g.recordError(g.addLock())
 	return g.failed
 }
 

@@ -20,7 +20,7 @@ func check(c *draft, list *diag.List) {
 	k.addBodies()
 	k.wrapVariants()
 	k.nameObjects()
-	k.index()
+	k.indexNames()
 	for _, step := range checks {
 		step(k)
 	}
@@ -29,39 +29,39 @@ func check(c *draft, list *diag.List) {
 
 // checks are the steps, in an order in which each can rely on those before it.
 var checks = []func(*checker){
-	(*checker).jsonNames,
-	(*checker).goTypes,
+	(*checker).assignJSONNames,
+	(*checker).resolveGoTypes,
 	(*checker).resolveTypes,
 	(*checker).dropUnusedImportedTypes,
-	(*checker).enums,
-	(*checker).unions,
-	(*checker).constraints,
-	(*checker).values,
-	(*checker).rests,
-	(*checker).untaggedObjects,
-	(*checker).payloads,
-	(*checker).recursion,
-	(*checker).endless,
-	(*checker).topics,
-	(*checker).versions,
-	(*checker).keys,
-	(*checker).wire,
-	(*checker).policies,
-	(*checker).debezium,
-	(*checker).migrationTool,
-	(*checker).subscriptions,
-	(*checker).jobs,
-	(*checker).endpoints,
-	(*checker).reconciliations,
-	(*checker).personal,
-	(*checker).reserved,
-	(*checker).formerNames,
-	(*checker).subjects,
-	(*checker).fieldNames,
-	(*checker).eventMethods,
-	(*checker).jobMethods,
-	(*checker).packageNames,
-	(*checker).fileNames,
+	(*checker).resolveEnums,
+	(*checker).resolveUnions,
+	(*checker).resolveConstraints,
+	(*checker).resolveValues,
+	(*checker).resolveRestFields,
+	(*checker).resolveUntaggedObjects,
+	(*checker).copyPayloadFields,
+	(*checker).checkRecursion,
+	(*checker).checkUnionsHaveValues,
+	(*checker).assignTopics,
+	(*checker).checkVersionGaps,
+	(*checker).resolveKeys,
+	(*checker).assignWireFormats,
+	(*checker).applyDefaultPolicies,
+	(*checker).checkDebezium,
+	(*checker).checkMigrationTool,
+	(*checker).resolveSubscriptions,
+	(*checker).resolveJobs,
+	(*checker).resolveEndpoints,
+	(*checker).resolveReconciliations,
+	(*checker).markPersonalData,
+	(*checker).checkReservedNames,
+	(*checker).resolveFormerNames,
+	(*checker).resolveAllSubjects,
+	(*checker).checkFieldNames,
+	(*checker).checkEventMethods,
+	(*checker).checkJobMethods,
+	(*checker).claimPackageNames,
+	(*checker).checkFileNames,
 }
 
 type checker struct {
@@ -93,7 +93,7 @@ func (k *checker) nearest(s string, candidates []string) string {
 
 func (k *checker) add(d diag.Diagnostic) { k.list.Add(d) }
 
-func (k *checker) index() {
+func (k *checker) indexNames() {
 	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		k.draftOf[t.Type] = t
 		if t.place == "" && strings.Count(t.Name, ".") < 2 { // not that of an import's import
@@ -185,7 +185,7 @@ func (k *checker) complete() {
 		e.Fields = fieldsOf(e.fieldDrafts)
 		k.Events = append(k.Events, e.Event)
 	}
-	k.copyLifts()
+	k.markCopyLifts()
 	for _, c := range k.consumerDrafts {
 		k.Consumers = append(k.Consumers, c.Consumer)
 	}
@@ -199,8 +199,8 @@ func fieldsOf(drafts []*fieldDraft) []*Field {
 	return fields
 }
 
-// allFields calls f for every field of every struct and payload.
-func (k *checker) allFields(f func(*fieldDraft)) {
+// forEachField calls f for every field of every struct and payload.
+func (k *checker) forEachField(f func(*fieldDraft)) {
 	for _, t := range k.typeDrafts {
 		for _, field := range t.fieldDrafts {
 			f(field)
@@ -216,7 +216,7 @@ func (k *checker) allFields(f func(*fieldDraft)) {
 // resolveTypes turns type expressions into references. It sets the expression of a field whose type
 // is unknown to nil.
 func (k *checker) resolveTypes() {
-	k.allFields(func(f *fieldDraft) {
+	k.forEachField(func(f *fieldDraft) {
 		if f.expr == nil {
 			return
 		}
@@ -239,7 +239,7 @@ func (k *checker) resolve(x *typeExpr) *Ref {
 			t, ok = k.typesByName[x.name]
 		}
 		if !ok {
-			k.unknownType(x)
+			k.reportUnknownType(x)
 			return nil
 		}
 		if t.isUndefined {
@@ -262,9 +262,9 @@ func (k *checker) resolve(x *typeExpr) *Ref {
 	return ref
 }
 
-func (k *checker) unknownType(x *typeExpr) {
+func (k *checker) reportUnknownType(x *typeExpr) {
 	if strings.Contains(x.name, ".") {
-		k.unknownImportedType(word{x.name, x.pos})
+		k.reportUnknownImportedType(word{x.name, x.pos})
 		return
 	}
 	d := diag.New(diag.TypeUnknown, x.pos, "unknown type %q", x.name)
@@ -282,8 +282,8 @@ func (k *checker) unknownType(x *typeExpr) {
 	k.add(d)
 }
 
-// enums checks that the values of every enum differ, and names their constants.
-func (k *checker) enums() {
+// resolveEnums checks that the values of every enum differ, and names their constants.
+func (k *checker) resolveEnums() {
 	for _, t := range k.typeDrafts {
 		if t.Enum == nil {
 			continue
@@ -319,8 +319,8 @@ func enumText(e *Enum, value string) string {
 	return quoted(value)
 }
 
-// topics gives every event its topic.
-func (k *checker) topics() {
+// assignTopics gives every event its topic.
+func (k *checker) assignTopics() {
 	for _, e := range k.eventDrafts {
 		switch {
 		case e.topicWord.isSet():
@@ -335,8 +335,8 @@ func (k *checker) topics() {
 	}
 }
 
-// policies completes what events say of their order and their retries.
-func (k *checker) policies() {
+// applyDefaultPolicies completes what events say of their order and their retries.
+func (k *checker) applyDefaultPolicies() {
 	for _, e := range k.eventDrafts {
 		if e.Retry.MaxAttempts == 0 {
 			e.Retry.MaxAttempts = k.defaultRetry.MaxAttempts
@@ -357,17 +357,18 @@ func (k *checker) policies() {
 	}
 }
 
-// migrationTool checks that the tool for migrations knows the database.
-func (k *checker) migrationTool() {
+// checkMigrationTool checks that the tool for migrations knows the database.
+func (k *checker) checkMigrationTool() {
 	if e := k.Database.Engine; k.Migrations.Format == tern && (e == "sqlite" || e == "mysql") {
 		k.add(diag.New(diag.ValueUnknown, k.Migrations.Pos, "tern supports only PostgreSQL").
 			WithHelp("choose another format"))
 	}
 }
 
-// versions checks that the versions of an event have no gaps. They need not begin at 1, because old
-// versions are removed some day. A copy of another catalogue has those that are handled here.
-func (k *checker) versions() {
+// checkVersionGaps checks that the versions of an event have no gaps. They need not begin at 1,
+// because old versions are removed some day. A copy of another catalogue has those that are handled
+// here.
+func (k *checker) checkVersionGaps() {
 	if k.isCopy {
 		return
 	}

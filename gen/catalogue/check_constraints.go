@@ -38,18 +38,18 @@ func takers(constraint string) string {
 // Formats lists the values of a string's format key.
 var Formats = []string{"email", "hostname", "ipv4", "ipv6", "uri"}
 
-// constraints checks that the constraints of every field and named scalar fit its type and one
-// another.
-func (k *checker) constraints() {
+// resolveConstraints checks that the constraints of every field and named scalar fit its type and
+// one another.
+func (k *checker) resolveConstraints() {
 	for _, t := range k.typeDrafts {
 		if !t.isUndefined {
 			k.constrain(Ref{Kind: KindNamed, Named: t.Type}, t.constraintDrafts, &t.Constraints)
 		}
 	}
-	k.allFields(func(f *fieldDraft) {
+	k.forEachField(func(f *fieldDraft) {
 		if f.expr != nil {
 			k.constrain(f.Type, f.constraintDrafts, &f.Constraints)
-			k.encoding(f)
+			k.resolveEncoding(f)
 		}
 		if f.Type.Base() == Never && !f.Type.MayLack() {
 			k.add(diag.New(diag.ConstraintRange, f.Pos, "%s is required, but can have no value",
@@ -68,7 +68,7 @@ func (k *checker) constrain(r Ref, drafts []constraintDraft, into *Constraints) 
 	}
 	for _, pair := range [][2]string{{"min_length", "max_length"}, {"min", "max"},
 		{"min_items", "max_items"}} {
-		k.constraintPair(said, pair[0], pair[1])
+		k.checkLimitOrder(said, pair[0], pair[1])
 	}
 }
 
@@ -77,9 +77,9 @@ var encodings = offered([]string{
 	"string", "unix_seconds", "unix_millis", "unix_micros", "unix_nanos", "zoneless",
 })
 
-// encoding applies json.allow_zero and go.strict_types, and checks that encode suits the field or
-// its elements.
-func (k *checker) encoding(f *fieldDraft) {
+// resolveEncoding applies json.allow_zero and go.strict_types, and checks that encode suits the
+// field or its elements.
+func (k *checker) resolveEncoding(f *fieldDraft) {
 	base, help := innermost(f.Type).Base(), ""
 	f.AllowZero = k.allowZero && (base == Timestamp || base == UUID)
 	custom := innermost(f.Type).Go
@@ -254,8 +254,8 @@ func (k *checker) pattern(c constraintDraft, into *string) bool {
 	return true
 }
 
-// constraintPair checks that a lower limit is not above the upper one.
-func (k *checker) constraintPair(said map[string]constraintDraft, lower, upper string) {
+// checkLimitOrder checks that a lower limit is not above the upper one.
+func (k *checker) checkLimitOrder(said map[string]constraintDraft, lower, upper string) {
 	low, ok := said[lower]
 	high, ok2 := said[upper]
 	if !ok || !ok2 || compareNumbers(low.text, high.text) <= 0 {

@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// endpoints resolves the fields, events and jobs that endpoints refer to.
-func (k *checker) endpoints() {
+// resolveEndpoints resolves the fields, events and jobs that endpoints refer to.
+func (k *checker) resolveEndpoints() {
 	for _, e := range k.endpointDrafts {
 		if !e.valid {
 			continue
@@ -20,9 +20,9 @@ func (k *checker) endpoints() {
 		for _, w := range e.ignoreWords {
 			e.Ignore = append(e.Ignore, k.ignoredMember(e, w))
 		}
-		k.params(e)
+		k.resolveRouteParams(e)
 		if e.finishWord.isSet() {
-			k.finish(e)
+			k.checkFinishingJob(e)
 		}
 		if len(e.Response) > 0 &&
 			(e.Status == http.StatusNoContent || e.Status == http.StatusResetContent) {
@@ -31,7 +31,7 @@ func (k *checker) endpoints() {
 				WithHelp("use status 200 or 201"))
 		}
 	}
-	k.routes()
+	k.checkRouteConflicts()
 }
 
 // ignoredMember returns the JSON names along a dotted path. If the request declares no fields, the
@@ -60,8 +60,8 @@ func (k *checker) ignoredMember(e *endpointDraft, w word) []string {
 	return path
 }
 
-// params resolves the wildcards of a route to request fields.
-func (k *checker) params(e *endpointDraft) {
+// resolveRouteParams resolves the wildcards of a route to request fields.
+func (k *checker) resolveRouteParams(e *endpointDraft) {
 	for segment := range strings.SplitSeq(e.Path, "/") {
 		name, ok := wildcard(segment)
 		if !ok {
@@ -87,8 +87,9 @@ func (k *checker) params(e *endpointDraft) {
 	}
 }
 
-// routes reports routes that would make http.ServeMux panic, or the OpenAPI document invalid.
-func (k *checker) routes() {
+// checkRouteConflicts reports routes that would make http.ServeMux panic, or the OpenAPI document
+// invalid.
+func (k *checker) checkRouteConflicts() {
 	mux, paths := http.NewServeMux(), map[string]string{}
 	for _, e := range k.endpointDrafts {
 		shape := wildcards.ReplaceAllString(e.Path, "{}")
@@ -115,8 +116,8 @@ func register(mux *http.ServeMux, pattern string) (ok bool) {
 	return true
 }
 
-// finish checks that the result of an endpoint's job can be read as its response.
-func (k *checker) finish(e *endpointDraft) {
+// checkFinishingJob checks that the result of an endpoint's job can be read as its response.
+func (k *checker) checkFinishingJob(e *endpointDraft) {
 	if !e.routeWord.isSet() {
 		k.add(diag.New(diag.EndpointFinish, e.finishWord.pos, "finish needs a generated handler").
 			WithHelp("add a route to %s", e.Name))
@@ -128,7 +129,7 @@ func (k *checker) finish(e *endpointDraft) {
 	}
 	j := k.jobsByName[e.finishWord.text]
 	if j == nil {
-		k.unknownJob(diag.EndpointFinish, e.finishWord)
+		k.reportUnknownJob(diag.EndpointFinish, e.finishWord)
 		return
 	}
 	e.Finish.Job = j.Job

@@ -15,8 +15,8 @@ func (x *Places) isTombstone() bool {
 	return x != nil && slices.Equal(x.Type, []string{tombstonePlace})
 }
 
-// externalOptions checks tombstones and optional keys, and completes a tombstone's places.
-func (k *checker) externalOptions(e *eventDraft) {
+// resolveExternalOptions checks tombstones and optional keys, and completes a tombstone's places.
+func (k *checker) resolveExternalOptions(e *eventDraft) {
 	x := e.Places
 	if x != nil && x.OptionalKey && len(x.Key) == 0 {
 		k.add(diag.New(diag.WireFormat, e.Pos, "%s has optional_key, but no place for its key",
@@ -34,9 +34,9 @@ func (k *checker) externalOptions(e *eventDraft) {
 	}
 }
 
-// personalPlaces warns of a type, id or key in a field that is personal data. It cannot refuse
-// one, because released catalogues have them.
-func (k *checker) personalPlaces(e *eventDraft) {
+// warnOfPersonalPlaces warns of a type, id or key in a field that is personal data. It cannot
+// refuse one, because released catalogues have them.
+func (k *checker) warnOfPersonalPlaces(e *eventDraft) {
 	x := cmp.Or(e.Places, new(Places))
 	for i, places := range [][]string{x.Type, x.ID, x.Key} {
 		for _, place := range places {

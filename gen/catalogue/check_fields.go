@@ -7,17 +7,17 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// fieldNames checks that no two fields of a struct share a name in Go or in JSON.
-func (k *checker) fieldNames() {
+// checkFieldNames checks that no two fields of a struct share a name in Go or in JSON.
+func (k *checker) checkFieldNames() {
 	for _, t := range k.typeDrafts {
-		k.structNames(t.fieldDrafts, t.Personal)
+		k.checkStructNames(t.fieldDrafts, t.Personal)
 	}
 	for _, e := range k.eventDrafts {
-		k.structNames(e.fieldDrafts, e.Personal)
+		k.checkStructNames(e.fieldDrafts, e.Personal)
 	}
 }
 
-func (k *checker) structNames(fields []*fieldDraft, personal bool) {
+func (k *checker) checkStructNames(fields []*fieldDraft, personal bool) {
 	goNames, jsonNames := newScope("Go"), newScope("JSON, ignoring case")
 	for _, f := range fields {
 		if !f.valid {
@@ -55,9 +55,9 @@ func (k *checker) structNames(fields []*fieldDraft, personal bool) {
 	}
 }
 
-// rests checks the fields that hold what a struct does not declare.
-func (k *checker) rests() {
-	k.allFields(func(f *fieldDraft) {
+// resolveRestFields checks the fields that hold what a struct does not declare.
+func (k *checker) resolveRestFields() {
+	k.forEachField(func(f *fieldDraft) {
 		if !f.restKey.isSet() || f.expr == nil {
 			return
 		}
@@ -89,9 +89,9 @@ const (
 	kebabCase  = "kebab-case"
 )
 
-// jsonNames gives fields without a json_name the name that the catalogue's convention makes.
-func (k *checker) jsonNames() {
-	k.allFields(func(f *fieldDraft) {
+// assignJSONNames gives fields without a json_name the name that the catalogue's convention makes.
+func (k *checker) assignJSONNames() {
+	k.forEachField(func(f *fieldDraft) {
 		if !f.jsonNameWord.isSet() && !f.Whole {
 			f.JSONName = inCase(f.Name, k.jsonCase)
 		}
@@ -117,9 +117,9 @@ func inCase(name, convention string) string {
 	}
 }
 
-// personal finds the types and events that hold personal data, in their own fields or in what these
-// contain.
-func (k *checker) personal() {
+// markPersonalData finds the types and events that hold personal data, in their own fields or in
+// what these contain.
+func (k *checker) markPersonalData() {
 	for changed := true; changed; {
 		changed = false
 		for _, t := range k.typeDrafts {

@@ -8,9 +8,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// formerNames checks what types, events and consumers were called: each could be a name, and
+// resolveFormerNames checks what types, events and consumers were called: each could be a name, and
 // nothing has it today.
-func (k *checker) formerNames() {
+func (k *checker) resolveFormerNames() {
 	for _, t := range k.typeDrafts {
 		t.PreviousNames = k.former(t.previousWords, diag.TypeName, "a type", t.Name,
 			func(name string) string {
@@ -39,9 +39,9 @@ func (k *checker) formerNames() {
 	}
 }
 
-// formerParts names objects that are declared in place after what their type or event was called,
-// too, as far as nothing else has these names.
-func (k *checker) formerParts(s scope) {
+// assignFormerPartNames names objects that are declared in place after what their type or event was
+// called, too, as far as nothing else has these names.
+func (k *checker) assignFormerPartNames(s scope) {
 	former := map[string][]Former{}
 	for _, t := range k.typeDrafts {
 		former[t.GoName] = t.PreviousNames

@@ -10,8 +10,8 @@ import (
 
 const defaultQueue = "default"
 
-// jobs resolves the queues, keys and emitted events of jobs.
-func (k *checker) jobs() {
+// resolveJobs resolves the queues, keys and emitted events of jobs.
+func (k *checker) resolveJobs() {
 	scheduled := map[string]*jobDraft{}
 	for _, j := range k.jobDrafts {
 		if !j.valid {
@@ -34,7 +34,7 @@ func (k *checker) jobs() {
 				reference{w, "unique field", "a unique field", "an id", true}))
 		}
 		if j.Schedule != nil {
-			k.schedule(j, scheduled[j.Name])
+			k.checkSchedule(j, scheduled[j.Name])
 			scheduled[j.Name] = j
 		}
 	}
@@ -61,12 +61,12 @@ func (k *checker) queueOf(j *jobDraft) *Queue {
 	if name == "" {
 		return k.Queues[0]
 	}
-	k.unknownName(diag.JobQueue, j.queueWord, "queue", names)
+	k.reportUnknownName(diag.JobQueue, j.queueWord, "queue", names)
 	return nil
 }
 
-// unknownName reports a reference to a queue or job that is not declared.
-func (k *checker) unknownName(rule string, w word, kind string, names []string) {
+// reportUnknownName reports a reference to a queue or job that is not declared.
+func (k *checker) reportUnknownName(rule string, w word, kind string, names []string) {
 	d := diag.New(rule, w.pos, "unknown %s %q", kind, w.text).WithHelp("declare it under %ss", kind)
 	if near := k.nearest(w.text, names); near != "" {
 		d = d.WithHelp("did you mean %q?", near)
@@ -74,12 +74,12 @@ func (k *checker) unknownName(rule string, w word, kind string, names []string) 
 	k.add(d)
 }
 
-func (k *checker) unknownJob(rule string, w word) {
-	k.unknownName(rule, w, "job", slices.Sorted(maps.Keys(k.jobsByName)))
+func (k *checker) reportUnknownJob(rule string, w word) {
+	k.reportUnknownName(rule, w, "job", slices.Sorted(maps.Keys(k.jobsByName)))
 }
 
-// schedule checks a scheduled job. other is another scheduled version of it, or nil.
-func (k *checker) schedule(j, other *jobDraft) {
+// checkSchedule checks a scheduled job. other is another scheduled version of it, or nil.
+func (k *checker) checkSchedule(j, other *jobDraft) {
 	if other != nil {
 		k.add(diag.New(diag.JobSchedule, j.schedulePos, "two versions of %s have a schedule",
 			j.Name).WithHelp("keep the schedule on the latest version").
@@ -112,7 +112,7 @@ func (k *checker) emitted(owner string, words []word) (_ []*Event, jobs []*Job) 
 		case j != nil:
 			jobs = append(jobs, j.Job)
 		case e == nil && slices.ContainsFunc(k.jobDrafts, hasName):
-			k.unknownJob(diag.ConsumerEvent, w)
+			k.reportUnknownJob(diag.ConsumerEvent, w)
 		case e != nil && e.External:
 			k.add(diag.New(diag.ConsumerEvent, w.pos, "%s emits %q, which is external", owner,
 				w.text).WithHelp("emit an event of this service"))

@@ -7,9 +7,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// lifts resolves the versions that a consumer lifts, and checks that each leads to one that it
-// handles.
-func (k *checker) lifts(c *consumerDraft) {
+// resolveLifts resolves the versions that a consumer lifts, and checks that each leads to one that
+// it handles.
+func (k *checker) resolveLifts(c *consumerDraft) {
 	lifted := k.eventList(c.liftedNames, c.Name+" lifts")
 	for _, from := range lifted {
 		pos := c.liftedNames[slices.IndexFunc(c.liftedNames, func(w word) bool {
@@ -34,8 +34,9 @@ func (k *checker) lifts(c *consumerDraft) {
 	}
 }
 
-// copyLifts finds the lifts that need no code of the consumer's. The fields are complete by then.
-func (k *checker) copyLifts() {
+// markCopyLifts finds the lifts that need no code of the consumer's. The fields are complete by
+// then.
+func (k *checker) markCopyLifts() {
 	for _, c := range k.consumerDrafts {
 		for _, l := range c.Lifts {
 			l.Copied, l.Filled = copied(l.From, l.To)

@@ -79,8 +79,8 @@ func (k *checker) claimName(s scope, key, name, what, help string, pos diag.Pos)
 	k.add(d.WithHelp("%s", help).WithRelated(first.pos, "%s", first.what))
 }
 
-// packageNames checks that no two things in the generated package share a name.
-func (k *checker) packageNames() {
+// claimPackageNames checks that no two things in the generated package share a name.
+func (k *checker) claimPackageNames() {
 	s := newScope("Go")
 	claimAll := func(patterns []string, goName, what, help string, pos diag.Pos) {
 		for _, pattern := range patterns {
@@ -95,7 +95,7 @@ func (k *checker) packageNames() {
 			k.claimName(s, name, name, what, help, pos)
 		}
 	}
-	k.workNames(claimAll)
+	k.claimWorkNames(claimAll)
 	for _, t := range slices.Concat(k.importedTypes, k.typeDrafts) {
 		if !t.valid {
 			continue
@@ -146,13 +146,13 @@ func (k *checker) packageNames() {
 			}
 		}
 	}
-	k.formerParts(s)
-	k.listFuncs(s)
+	k.assignFormerPartNames(s)
+	k.nameListFuncs(s)
 }
 
-// listFuncs names the functions that list the values of enums. They yield to every other name,
+// nameListFuncs names the functions that list the values of enums. They yield to every other name,
 // because catalogues from before these functions can use their names.
-func (k *checker) listFuncs(s scope) {
+func (k *checker) nameListFuncs(s scope) {
 	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		if t.Enum == nil {
 			continue
@@ -175,8 +175,8 @@ func isDuplicate(values []EnumValue, v EnumValue) bool {
 	return false
 }
 
-// fileNames checks that no two generated files share a name.
-func (k *checker) fileNames() {
+// checkFileNames checks that no two generated files share a name.
+func (k *checker) checkFileNames() {
 	s := newScope("the directory of generated files")
 	for _, e := range k.eventDrafts {
 		if e.valid {

@@ -2,9 +2,9 @@ package catalogue
 
 import "github.com/outboxgen/outboxgen/gen/diag"
 
-// reserved checks that no name comes back that once meant something else: old events may still have
-// it.
-func (k *checker) reserved() {
+// checkReservedNames checks that no name comes back that once meant something else: old events may
+// still have it.
+func (k *checker) checkReservedNames() {
 	for _, t := range k.typeDrafts {
 		has := fieldsByName(t.fieldDrafts)
 		if t.Enum != nil {
@@ -21,12 +21,12 @@ func (k *checker) reserved() {
 	}
 	for _, e := range k.eventDrafts {
 		e.Reserved = k.reserve(e.reservedWords, e.TypeName(), fieldsByName(e.fieldDrafts))
-		k.previous(e.fieldDrafts)
+		k.checkPreviousNames(e.fieldDrafts)
 	}
 }
 
-// previous checks that no former name of a field is that of another one.
-func (k *checker) previous(fields []*fieldDraft) {
+// checkPreviousNames checks that no former name of a field is that of another one.
+func (k *checker) checkPreviousNames(fields []*fieldDraft) {
 	for _, f := range fields {
 		for _, w := range f.previousWords {
 			if other := findField(fields, w.text); other != nil {
@@ -70,8 +70,8 @@ const (
 	headersMethod = "OutboxHeaders"
 )
 
-// eventMethods checks that no field has the name of a method that the event needs.
-func (k *checker) eventMethods() {
+// checkEventMethods checks that no field has the name of a method that the event needs.
+func (k *checker) checkEventMethods() {
 	for _, e := range k.eventDrafts {
 		for _, f := range e.fieldDrafts {
 			if f.GoName == idMethod && len(e.idWords) > 0 ||
@@ -86,8 +86,8 @@ func (k *checker) eventMethods() {
 	}
 }
 
-// jobMethods checks that no argument has the name of the method that every job needs.
-func (k *checker) jobMethods() {
+// checkJobMethods checks that no argument has the name of the method that every job needs.
+func (k *checker) checkJobMethods() {
 	for _, j := range k.Jobs {
 		for _, f := range j.Args {
 			if f.GoName == "OutboxJob" {

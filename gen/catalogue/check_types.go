@@ -7,9 +7,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// recursion reports structs that contain themselves, unless through an optional, a list or a map.
-// It reports one circle for each group of types that contain one another.
-func (k *checker) recursion() {
+// checkRecursion reports structs that contain themselves, unless through an optional, a list or a
+// map. It reports one circle for each group of types that contain one another.
+func (k *checker) checkRecursion() {
 	nodes := map[*Type]int{}
 	for i, t := range k.typeDrafts {
 		nodes[t.Type] = i
@@ -45,9 +45,9 @@ func (k *checker) reportCircle(circle []arrow[*fieldDraft]) {
 	k.add(d)
 }
 
-// keys resolves every event's key, and what its id is derived from, to the paths of fields that
-// lead there.
-func (k *checker) keys() {
+// resolveKeys resolves every event's key, and what its id is derived from, to the paths of fields
+// that lead there.
+func (k *checker) resolveKeys() {
 	for _, e := range k.eventDrafts {
 		if !e.valid {
 			continue
@@ -80,7 +80,7 @@ func (k *checker) path(fields []*fieldDraft, owner string, r reference) []*Field
 	for i, name := range elements {
 		f := findField(fields, name)
 		if f == nil {
-			k.unknownKeyField(r, name, owner, fields)
+			k.reportUnknownKeyField(r, name, owner, fields)
 			return nil
 		}
 		if f.expr == nil || !k.keyElement(r, f, i == len(elements)-1) {
@@ -104,7 +104,7 @@ func findField(fields []*fieldDraft, name string) *fieldDraft {
 	return nil
 }
 
-func (k *checker) unknownKeyField(r reference, name, owner string, fields []*fieldDraft) {
+func (k *checker) reportUnknownKeyField(r reference, name, owner string, fields []*fieldDraft) {
 	var names []string
 	for _, f := range fields {
 		if !f.valid || f.Whole && f.expr == nil {
@@ -164,19 +164,19 @@ func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 	return false
 }
 
-// subscriptions resolves the events that consumers handle and emit.
-func (k *checker) subscriptions() {
+// resolveSubscriptions resolves the events that consumers handle and emit.
+func (k *checker) resolveSubscriptions() {
 	for _, c := range k.consumerDrafts {
 		c.Handles = k.eventList(c.handledNames, c.Name+" handles")
 		c.Emits, c.Enqueues = k.emitted(c.Name, c.emittedNames)
-		k.lifts(c)
-		k.services(c)
+		k.resolveLifts(c)
+		k.resolveSources(c)
 	}
 }
 
-// services checks that a consumer can tell its events apart, which reach it from several services,
-// and decides whose messages it takes.
-func (k *checker) services(c *consumerDraft) {
+// resolveSources checks that a consumer can tell its events apart, which reach it from several
+// services, and decides whose messages it takes.
+func (k *checker) resolveSources(c *consumerDraft) {
 	first, services := map[string]*Event{}, []string{}
 	foreign := false
 	for _, e := range c.Received() {
@@ -229,7 +229,7 @@ func (k *checker) eventList(words []word, what string) []*Event {
 				WithHelp("remove it").WithRelated(pos, "first declared here"))
 			continue
 		case e == nil:
-			k.unknownEvent(w, what)
+			k.reportUnknownEvent(w, what)
 		default:
 			events = append(events, e)
 		}
@@ -238,7 +238,7 @@ func (k *checker) eventList(words []word, what string) []*Event {
 	return events
 }
 
-func (k *checker) unknownEvent(w word, what string) {
+func (k *checker) reportUnknownEvent(w word, what string) {
 	service, _, isForeign := strings.Cut(w.text, ":")
 	isMisnamed := func(e *eventDraft) bool { return !e.valid }
 	if isForeign && !k.knowsImport(w, service) ||

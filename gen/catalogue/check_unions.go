@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// unions resolves the types of unions, and checks that a reader can tell them apart.
-func (k *checker) unions() {
+// resolveUnions resolves the types of unions, and checks that a reader can tell them apart.
+func (k *checker) resolveUnions() {
 	for _, t := range k.typeDrafts {
 		if t.Union == nil {
 			continue
@@ -123,8 +123,9 @@ func (k *checker) hasRoom(t *typeDraft, m UnionMember) bool {
 	return true
 }
 
-// endless reports unions whose types all contain the union again, so that it has no value.
-func (k *checker) endless() {
+// checkUnionsHaveValues reports unions whose types all contain the union again, so that it has no
+// value.
+func (k *checker) checkUnionsHaveValues() {
 	ends := map[*Type]bool{}
 	for _, t := range k.importedTypes {
 		ends[t.Type] = true

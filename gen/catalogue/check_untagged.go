@@ -10,9 +10,9 @@ import (
 // isObject reports whether t is a struct whose fields are members in JSON.
 func (t *Type) isObject() bool { return t.IsStruct() && t.Wrapped() == nil }
 
-// untaggedObjects numbers the structs of untagged unions that have several, and checks that readers
-// select the variant that was written.
-func (k *checker) untaggedObjects() {
+// resolveUntaggedObjects numbers the structs of untagged unions that have several, and checks that
+// readers select the variant that was written.
+func (k *checker) resolveUntaggedObjects() {
 	for _, t := range k.typeDrafts {
 		if t.Union == nil || t.tagWord.isSet() {
 			continue

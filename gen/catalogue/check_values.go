@@ -12,9 +12,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// values reads constants and defaults, which are values of their field's type.
-func (k *checker) values() {
-	k.allFields(func(f *fieldDraft) {
+// resolveValues reads constants and defaults, which are values of their field's type.
+func (k *checker) resolveValues() {
+	k.forEachField(func(f *fieldDraft) {
 		if f.expr == nil {
 			return
 		}
@@ -26,7 +26,7 @@ func (k *checker) values() {
 		}
 		if f.constant != nil {
 			f.Const, f.GoName = k.value(f, "const", f.constant), "_"
-			k.onlyConstant(f)
+			k.checkConstantKeys(f)
 		}
 	})
 }
@@ -82,8 +82,8 @@ var textForms = map[Scalar]*regexp.Regexp{
 	JSON:     regexp.MustCompile(`.`),
 }
 
-// onlyConstant checks that nothing is said of a constant that holds for variable fields only.
-func (k *checker) onlyConstant(f *fieldDraft) {
+// checkConstantKeys checks that nothing is said of a constant that holds for variable fields only.
+func (k *checker) checkConstantKeys(f *fieldDraft) {
 	report := func(name string, pos diag.Pos) {
 		k.add(diag.New(diag.ConstraintType, pos, "%s does not apply to a constant", name).
 			WithHelp("remove it: a constant has one value and appears only in JSON"))

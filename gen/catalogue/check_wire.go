@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// wire gives events their topic's envelope and their places, and checks that messages can be told
-// apart.
-func (k *checker) wire() {
+// assignWireFormats gives events their topic's envelope and their places, and checks that messages
+// can be told apart.
+func (k *checker) assignWireFormats() {
 	byTopic := map[string][]*eventDraft{}
 	for _, e := range k.eventDrafts {
 		if e.valid {
@@ -25,28 +25,28 @@ func (k *checker) wire() {
 		}
 		for _, e := range byTopic[t.name.text] {
 			e.Envelope, e.Schema.Codec, e.Schema.Framing = t.Envelope, t.codec, t.framing
-			k.envelopeHeaders(e)
+			k.checkEnvelopeHeaders(e)
 		}
 	}
 	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
 		first := map[string]*eventDraft{}
 		for _, e := range byTopic[topic] {
 			if e.External {
-				k.externalOptions(e)
-				k.externalKeys(e)
-				k.personalPlaces(e)
+				k.resolveExternalOptions(e)
+				k.checkExternalKeys(e)
+				k.warnOfPersonalPlaces(e)
 				e.WireType = cmp.Or(e.WireType, e.Name)
 			}
 			if e.WireType != "" || e.Envelope.Kind == plainEnvelope {
 				e.completePlaces()
-				k.distinctOnWire(e, first)
+				k.checkDistinctOnWire(e, first)
 			}
-			k.codec(e)
+			k.resolveCodec(e)
 		}
 	}
 }
 
-func (k *checker) envelopeHeaders(e *eventDraft) {
+func (k *checker) checkEnvelopeHeaders(e *eventDraft) {
 	for _, p := range e.headerPairs {
 		if name := p.Key.Text; strings.EqualFold(name, e.Envelope.IDHeader) ||
 			strings.EqualFold(name, e.Envelope.TypeHeader) {
@@ -56,8 +56,8 @@ func (k *checker) envelopeHeaders(e *eventDraft) {
 	}
 }
 
-// externalKeys requires an id, and refuses the settings that apply only to enqueueing.
-func (k *checker) externalKeys(e *eventDraft) {
+// checkExternalKeys requires an id, and refuses the settings that apply only to enqueueing.
+func (k *checker) checkExternalKeys(e *eventDraft) {
 	if x := e.Places; x != nil && x.Type != nil && x.ID == nil && e.Envelope.Kind == "" &&
 		!slices.Contains(x.Type, "attribute.type") {
 		k.add(diag.New(diag.WireFormat, e.Pos, "%s does not say where its id is", e.TypeName()).
@@ -98,9 +98,9 @@ func (e *Event) completePlaces() {
 	}
 }
 
-// distinctOnWire checks e against the earlier events of its topic. first holds them by wire type,
-// and the earliest under "". Versions of the service's own event may share a type.
-func (k *checker) distinctOnWire(e *eventDraft, first map[string]*eventDraft) {
+// checkDistinctOnWire checks e against the earlier events of its topic. first holds them by wire
+// type, and the earliest under "". Versions of the service's own event may share a type.
+func (k *checker) checkDistinctOnWire(e *eventDraft, first map[string]*eventDraft) {
 	earliest, same := first[""], first[e.TypeOnWire()]
 	switch {
 	case e.Places.isTombstone() && same == nil: // it differs from every other message

@@ -33,8 +33,8 @@ var problemCodes = []string{
 	"request_invalid", "request_media_type", "request_too_large", "request_unconfirmed",
 }
 
-// reservedEndpointNames reports names that conflict with those of package idempotency.
-func (k *checker) reservedEndpointNames(e *Endpoint) {
+// checkEndpointNames reports names that conflict with those of package idempotency.
+func (k *checker) checkEndpointNames(e *Endpoint) {
 	if e.Path != "" && slices.Contains(clientFields, e.GoName) {
 		k.add(diag.New(diag.NameReserved, e.Pos,
 			"endpoint %s conflicts with the field %s of the generated client", e.Name, e.GoName).
@@ -48,8 +48,10 @@ func (k *checker) reservedEndpointNames(e *Endpoint) {
 	}
 }
 
-// workNames claims the package-level names of queues, jobs and endpoints.
-func (k *checker) workNames(claim func(patterns []string, name, what, help string, pos diag.Pos)) {
+// claimWorkNames claims the package-level names of queues, jobs and endpoints.
+func (k *checker) claimWorkNames(
+	claim func(patterns []string, name, what, help string, pos diag.Pos),
+) {
 	const help = "rename one of them"
 	fixed := func(names []string, what string) {
 		for _, name := range names {
@@ -69,7 +71,7 @@ func (k *checker) workNames(claim func(patterns []string, name, what, help strin
 		}
 	}
 	for _, e := range k.Endpoints {
-		k.reservedEndpointNames(e)
+		k.checkEndpointNames(e)
 		claim(endpointNames, e.GoName, "endpoint "+e.Name, help, e.Pos)
 		if e.Path != "" {
 			fixed(endpointFixedNames, "part of the generated HTTP API")

@@ -80,8 +80,8 @@ func (d *decoder) registered(p source.Pair, e *eventDraft) {
 	e.SchemaReferences = draft.references
 }
 
-// codec completes an event's schema. It follows completePlaces.
-func (k *checker) codec(e *eventDraft) {
+// resolveCodec completes an event's schema. It follows completePlaces.
+func (k *checker) resolveCodec(e *eventDraft) {
 	s := &e.Schema
 	isInvalid := func(r SchemaReference) bool {
 		return !strings.ContainsAny(r.Text, "{;") ||
@@ -133,8 +133,9 @@ func (k *checker) codec(e *eventDraft) {
 	}
 }
 
-// unrecorded reports events whose schema the registry chooses. A tombstone has no value to record.
-func (l *linter) unrecorded() {
+// lintUnrecordedSchemas reports events whose schema the registry chooses. A tombstone has no value
+// to record.
+func (l *linter) lintUnrecordedSchemas() {
 	for _, e := range l.eventDrafts {
 		if s := e.Schema; s.Definition == "" && s.Codec != "" && s.Codec != "json_schema" &&
 			!e.Places.isTombstone() {

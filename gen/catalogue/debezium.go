@@ -13,8 +13,8 @@ func (d *decoder) relayMode(p source.Pair, r *Relay) {
 	r.Debezium = mode == "debezium"
 }
 
-// debezium reports the features that need a polling relay.
-func (k *checker) debezium() {
+// checkDebezium reports the features that need a polling relay.
+func (k *checker) checkDebezium() {
 	if !k.Relay.Debezium {
 		return
 	}

@@ -33,16 +33,16 @@ func (k *checker) checkProto(e *eventDraft) {
 
 	if e.Schema.IsPlain() {
 		e.plainProto = s
-		k.plainSchema(e, s.Definition.Messages())
+		k.resolvePlainSchema(e, s.Definition.Messages())
 	}
 }
 
 // protoKey identifies the files of a definition, which many events can share.
 type protoKey struct{ framing, definition, references string }
 
-// droppedFields reports the plain events whose relay would refuse to start, because their
+// lintDroppedFields reports the plain events whose relay would refuse to start, because their
 // definition cannot hold one of their fields.
-func (l *linter) droppedFields() {
+func (l *linter) lintDroppedFields() {
 	for _, e := range l.eventDrafts {
 		if e.plainProto == nil || e.External {
 			continue

@@ -40,9 +40,9 @@ func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 	t.framing = ""
 }
 
-// plainSchema checks the schema of an event on a plain topic, and sets the record of a recorded
-// definition, which has the messages. deriveSchemas derives any other definition.
-func (k *checker) plainSchema(e *eventDraft, messages []string) {
+// resolvePlainSchema checks the schema of an event on a plain topic, and sets the record of a
+// recorded definition, which has the messages. deriveSchemas derives any other definition.
+func (k *checker) resolvePlainSchema(e *eventDraft, messages []string) {
 	s, pos := &e.Schema, cmp.Or(e.schemaWord.pos, e.Pos)
 	s.Subject = "" // a catalogue may keep it from the time when the topic had a registry
 	switch {

@@ -13,7 +13,7 @@ import (
 
 var goTypePattern = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9._~/-]*)\.([A-Z][A-Za-z0-9_]*)$`)
 
-// goTypes reads the types that a team has written.
+// resolveGoTypes reads the types that a team has written.
 func (d *decoder) goTypes(n *source.Node, g *Go) {
 	g.Types = map[string]*GoType{}
 	for _, p := range n.Pairs {
@@ -31,8 +31,8 @@ func (d *decoder) goTypes(n *source.Node, g *Go) {
 	}
 }
 
-// goTypes checks what the team's own types stand for, and tells the named scalars.
-func (k *checker) goTypes() {
+// resolveGoTypes checks what the team's own types stand for, and tells the named scalars.
+func (k *checker) resolveGoTypes() {
 	names := make([]string, 0, len(k.Go.Types))
 	for name := range k.Go.Types {
 		names = append(names, name)
@@ -62,7 +62,7 @@ func (k *checker) goTypes() {
 		case isImported && !k.knowsImport(word{name, g.Pos}, from):
 		case t != nil && t.isUndefined:
 		case isImported && t == nil && row.scalar == "":
-			k.unknownImportedType(word{name, g.Pos})
+			k.reportUnknownImportedType(word{name, g.Pos})
 		case t == nil && row.scalar == "":
 			d := diag.New(diag.TypeUnknown, g.Pos, "unknown type %q", name)
 			near := cmp.Or(withDot(name), k.qualifiedName(name), k.nearest(name, k.typeNames))

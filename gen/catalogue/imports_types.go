@@ -182,7 +182,7 @@ func (i *Import) qualifiedTypes(copied *Text) []*typeDraft {
 // dropUnusedImportedTypes keeps the imported types that the catalogue's own fields can contain.
 func (k *checker) dropUnusedImportedTypes() {
 	used := typeSet{}
-	k.allFields(func(f *fieldDraft) {
+	k.forEachField(func(f *fieldDraft) {
 		if t := innermost(f.Type).Named; t != nil && t.Import != nil {
 			used.add(t)
 		}
@@ -202,8 +202,8 @@ func (k *checker) qualifiedName(name string) string {
 	return ""
 }
 
-// unknownImportedType reports a name such as common.Money that no copy has.
-func (k *checker) unknownImportedType(w word) {
+// reportUnknownImportedType reports a name such as common.Money that no copy has.
+func (k *checker) reportUnknownImportedType(w word) {
 	from, name, _ := strings.Cut(w.text, ".")
 	if !k.knowsImport(w, from) {
 		return

@@ -15,13 +15,30 @@ func lint(c *draft, list *diag.List) {
 	}
 }
 
+// lints run in this order. The last two change the diagnostics that the others have reported.
 var lints = []func(*linter){
-	(*linter).empty, (*linter).docs, (*linter).tense, (*linter).unhandled, (*linter).money,
-	(*linter).unused, (*linter).loops, (*linter).forgotten, (*linter).numbers, (*linter).keys,
-	(*linter).headers, (*linter).queues, (*linter).jobs, (*linter).endpoints,
-	(*linter).subjects, (*linter).unrecorded, (*linter).droppedFields, (*linter).closedEnums,
-	(*linter).deprecatedEvents, (*linter).schemaNames, (*linter).soften,
-	(*linter).silence, // the last
+	(*linter).lintEmptyCatalogue,
+	(*linter).lintMissingDocs,
+	(*linter).lintPastTense,
+	(*linter).lintUnhandledEvents,
+	(*linter).lintFloatMoney,
+	(*linter).lintUnusedTypes,
+	(*linter).lintConsumerLoops,
+	(*linter).lintShortRetention,
+	(*linter).lintNumberTypes,
+	(*linter).lintUniqueKeys,
+	(*linter).lintHeaders,
+	(*linter).lintQueues,
+	(*linter).lintJobs,
+	(*linter).lintEndpoints,
+	(*linter).lintMissingSubjects,
+	(*linter).lintUnrecordedSchemas,
+	(*linter).lintDroppedFields,
+	(*linter).lintClosedEnums,
+	(*linter).lintDeprecatedEvents,
+	(*linter).lintSchemaNames,
+	(*linter).softenLaterLints,
+	(*linter).dropIgnoredLints,
 }
 
 type linter struct {
@@ -34,9 +51,9 @@ var laterLints = []string{
 	diag.LintIDPII, diag.LintSubject, diag.LintJobUnique, diag.LintJobSchedule,
 }
 
-// soften turns later warnings into advice for a catalogue with legacy defaults, because any warning
-// makes the command lint fail.
-func (l *linter) soften() {
+// softenLaterLints turns later warnings into advice for a catalogue with legacy defaults, because
+// any warning makes the command lint fail.
+func (l *linter) softenLaterLints() {
 	for i, d := range *l.list {
 		if l.Legacy && slices.Contains(laterLints, d.Rule) {
 			(*l.list)[i].Severity = diag.Info
@@ -44,14 +61,14 @@ func (l *linter) soften() {
 	}
 }
 
-func (l *linter) empty() {
+func (l *linter) lintEmptyCatalogue() {
 	if len(l.Events)+len(l.Consumers)+len(l.Jobs)+len(l.Endpoints) == 0 && !l.TypesOnly() {
 		l.list.Add(diag.New(diag.LintCatalogueEmpty, l.pos, "the catalogue has no events").
 			WithHelp("add one under events, such as order.placed@1"))
 	}
 }
 
-func (l *linter) docs() {
+func (l *linter) lintMissingDocs() {
 	for _, e := range l.eventDrafts {
 		if e.Doc == "" {
 			l.list.Add(diag.New(diag.LintEventDoc, e.Pos, "%s has no doc", e.TypeName()).
@@ -60,9 +77,9 @@ func (l *linter) docs() {
 	}
 }
 
-// headers reports headers that one publisher rejects. They are not errors, because the catalogue
-// does not name its broker and they work on the other one.
-func (l *linter) headers() {
+// lintHeaders reports headers that one publisher rejects. They are not errors, because the
+// catalogue does not name its broker and they work on the other one.
+func (l *linter) lintHeaders() {
 	for _, e := range l.eventDrafts {
 		for _, p := range e.headerPairs {
 			var broker string
@@ -100,8 +117,8 @@ var irregular = func() map[string]bool {
 	return m
 }()
 
-// tense reports events whose name has no past participle after the noun.
-func (l *linter) tense() {
+// lintPastTense reports events whose name has no past participle after the noun.
+func (l *linter) lintPastTense() {
 	for _, e := range l.eventDrafts {
 		last := e.Name[strings.LastIndexByte(e.Name, '.')+1:]
 		past := func(word string) bool {
@@ -115,9 +132,9 @@ func (l *linter) tense() {
 	}
 }
 
-// unhandled reports events that no consumer handles. If a catalogue has no consumers at all, they
-// are in other repositories.
-func (l *linter) unhandled() {
+// lintUnhandledEvents reports events that no consumer handles. If a catalogue has no consumers at
+// all, they are in other repositories.
+func (l *linter) lintUnhandledEvents() {
 	if len(l.consumerDrafts) == 0 {
 		return
 	}
@@ -139,8 +156,8 @@ var moneyWords = []string{
 	"total", "wage",
 }
 
-func (l *linter) money() {
-	l.allFields(func(f *fieldDraft) {
+func (l *linter) lintFloatMoney() {
+	l.forEachField(func(f *fieldDraft) {
 		looksLike := func(word string) bool {
 			return slices.Contains(moneyWords, strings.TrimSuffix(word, "s"))
 		}
@@ -153,9 +170,9 @@ func (l *linter) money() {
 	})
 }
 
-// forgotten reports consumers that forget an event while it can still be published again from the
-// events that stay readable.
-func (l *linter) forgotten() {
+// lintShortRetention reports consumers that forget an event while it can still be published again
+// from the events that stay readable.
+func (l *linter) lintShortRetention() {
 	for _, c := range l.consumerDrafts {
 		if c.Retention > 0 && c.Retention < l.Relay.Retention {
 			l.list.Add(diag.New(diag.LintConsumerRetention, c.retentionPos,
@@ -174,7 +191,7 @@ func innermost(r Ref) Ref {
 	return r
 }
 
-func (l *linter) unused() {
+func (l *linter) lintUnusedTypes() {
 	used := typeSet{}
 	for _, e := range l.eventDrafts {
 		used.add(e.Payload)

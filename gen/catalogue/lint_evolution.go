@@ -6,8 +6,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// closedEnums reports the enums in the service's own events that are closed only by default.
-func (l *linter) closedEnums() {
+// lintClosedEnums reports the enums in the service's own events that are closed only by default.
+func (l *linter) lintClosedEnums() {
 	sent := typeSet{}
 	for _, e := range l.Events {
 		if !e.External {
@@ -23,8 +23,8 @@ func (l *linter) closedEnums() {
 	}
 }
 
-// deprecatedEvents reports the consumers that keep an event from being removed.
-func (l *linter) deprecatedEvents() {
+// lintDeprecatedEvents reports the consumers that keep an event from being removed.
+func (l *linter) lintDeprecatedEvents() {
 	for _, c := range l.Consumers {
 		for _, e := range c.Received() {
 			if e.Deprecated != "" {
@@ -37,8 +37,8 @@ func (l *linter) deprecatedEvents() {
 	}
 }
 
-// schemaNames reports derived schemas that cannot be compiled together.
-func (l *linter) schemaNames() {
+// lintSchemaNames reports derived schemas that cannot be compiled together.
+func (l *linter) lintSchemaNames() {
 	first := map[[2]string]*Event{} // by codec and full name
 	for _, e := range l.Events {
 		if !slices.ContainsFunc(l.Exports, func(x Export) bool { return e.ExportsAs(x.Format) }) {

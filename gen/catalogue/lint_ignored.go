@@ -57,8 +57,8 @@ func ruleUnknown(rule string, pos diag.Pos) diag.Diagnostic {
 	return x.WithHelp("outboxgen rules lists them")
 }
 
-// silence removes what is ignored from the list, and reports comments that ignore nothing.
-func (l *linter) silence() {
+// dropIgnoredLints removes what is ignored from the list, and reports comments that ignore nothing.
+func (l *linter) dropIgnoredLints() {
 	for _, c := range l.ignored {
 		before := len(*l.list)
 		*l.list = slices.DeleteFunc(*l.list, func(d diag.Diagnostic) bool {

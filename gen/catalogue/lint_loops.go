@@ -6,10 +6,10 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// loops reports circles of consumers in which each emits what the next one handles. It reports one
-// circle for each group of consumers that cause one another's events, at the one that comes first
-// in the file.
-func (l *linter) loops() {
+// lintConsumerLoops reports circles of consumers in which each emits what the next one handles. It
+// reports one circle for each group of consumers that cause one another's events, at the one that
+// comes first in the file.
+func (l *linter) lintConsumerLoops() {
 	nodes := map[*Event]int{} // consumers are numbered first, then events
 	for i, e := range l.eventDrafts {
 		nodes[e.Event] = len(l.consumerDrafts) + i
@@ -26,11 +26,11 @@ func (l *linter) loops() {
 		}
 	}
 	for _, circle := range circles(len(l.consumerDrafts)+len(l.eventDrafts), arrows) {
-		l.loop(circle)
+		l.reportLoop(circle)
 	}
 }
 
-func (l *linter) loop(circle []arrow[*Event]) {
+func (l *linter) reportLoop(circle []arrow[*Event]) {
 	first := l.consumerDrafts[circle[0].from]
 	var steps []string
 	for _, a := range circle {

@@ -10,9 +10,10 @@ import (
 // countWords are what is counted, and never a fraction.
 var countWords = []string{"attempt", "count", "item", "number", "piece", "quantity", "version"}
 
-// numbers reports fields whose type will have to change some day, which breaks their readers.
-func (l *linter) numbers() {
-	l.allFields(func(f *fieldDraft) {
+// lintNumberTypes reports fields whose type will have to change some day, which breaks their
+// readers.
+func (l *linter) lintNumberTypes() {
+	l.forEachField(func(f *fieldDraft) {
 		words := strings.Split(f.Name, "_")
 		last := strings.TrimSuffix(words[len(words)-1], "s")
 		switch scalar := innermost(f.Type).Scalar; {
@@ -28,8 +29,8 @@ func (l *linter) numbers() {
 	})
 }
 
-// keys reports keys that differ from event to event, and so keep no order.
-func (l *linter) keys() {
+// lintUniqueKeys reports keys that differ from event to event, and so keep no order.
+func (l *linter) lintUniqueKeys() {
 	for _, e := range l.eventDrafts {
 		if len(e.Key) > 0 && e.Ordering != OrderingNone &&
 			slices.Contains([]string{"event_id", "message_id"}, e.Key[len(e.Key)-1].Name) {
@@ -40,8 +41,8 @@ func (l *linter) keys() {
 	}
 }
 
-// allFields calls f for every field of every struct and payload.
-func (l *linter) allFields(f func(*fieldDraft)) {
+// forEachField calls f for every field of every struct and payload.
+func (l *linter) forEachField(f func(*fieldDraft)) {
 	for _, t := range l.typeDrafts {
 		for _, field := range t.fieldDrafts {
 			f(field)

@@ -12,7 +12,7 @@ import (
 // sqliteJobTime is a third of the default lease. A longer transaction would block its renewal.
 const sqliteJobTime = 10 * time.Second
 
-func (l *linter) queues() {
+func (l *linter) lintQueues() {
 	for _, q := range l.Queues {
 		if len(q.Jobs) == 0 {
 			l.list.Add(diag.New(diag.LintQueueUnused, q.Pos, "no job uses queue %s", q.Name).
@@ -21,15 +21,15 @@ func (l *linter) queues() {
 	}
 }
 
-func (l *linter) jobs() {
+func (l *linter) lintJobs() {
 	for _, j := range l.jobDrafts {
 		if l.Database.Engine == "sqlite" && j.Transaction && j.Timeout > sqliteJobTime {
 			l.list.Add(diag.New(diag.LintJobTransaction, j.timeoutPos,
 				"on SQLite, a job's transaction is cancelled after %s", sqliteJobTime).
 				WithHelp("add transaction: false, and write in Complete or Checkpoint"))
 		}
-		l.uniqueness(j)
-		l.cronSteps(j)
+		l.lintUniqueJob(j)
+		l.lintCronSteps(j)
 		finishes := func(e *Endpoint) bool { return e.Finish != nil && e.Finish.Job == j.Job }
 		if len(j.Result) > 0 && j.Retention == 0 && (j.Unique == nil || j.Unique.Period == 0) &&
 			!slices.ContainsFunc(l.Endpoints, finishes) {
@@ -40,7 +40,7 @@ func (l *linter) jobs() {
 	}
 }
 
-func (l *linter) uniqueness(j *jobDraft) {
+func (l *linter) lintUniqueJob(j *jobDraft) {
 	switch u := j.Unique; {
 	case u == nil:
 	case len(u.By) == 0 && len(j.Args) > 0:
@@ -99,7 +99,7 @@ var cronFields = []struct {
 	{"days", "week", 7},
 }
 
-func (l *linter) cronSteps(j *jobDraft) {
+func (l *linter) lintCronSteps(j *jobDraft) {
 	if j.Schedule == nil {
 		return
 	}
@@ -116,7 +116,7 @@ func (l *linter) cronSteps(j *jobDraft) {
 	}
 }
 
-func (l *linter) endpoints() {
+func (l *linter) lintEndpoints() {
 	for _, e := range l.Endpoints {
 		if e.Scope == "none" && e.Key == "text" {
 			l.list.Add(diag.New(diag.LintEndpointScope, e.Pos,

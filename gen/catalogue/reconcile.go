@@ -63,7 +63,7 @@ func (d *decoder) identifier(name string, pos diag.Pos) string {
 	return name
 }
 
-func (k *checker) reconciliations() {
+func (k *checker) resolveReconciliations() {
 	for _, e := range k.eventDrafts {
 		r := e.Reconcile
 		if r == nil || k.isCopy {

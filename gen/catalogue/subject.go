@@ -37,8 +37,8 @@ func (o subjectOwner) add(path []*Field) {
 	}
 }
 
-// subjects resolves the subjects of events and jobs.
-func (k *checker) subjects() {
+// resolveAllSubjects resolves the subjects of events and jobs.
+func (k *checker) resolveAllSubjects() {
 	var events, jobs []subjectOwner
 	for _, e := range k.eventDrafts {
 		if e.valid {
@@ -86,7 +86,7 @@ func (k *checker) subjectPath(o subjectOwner, w word) (path []*Field) {
 	for i, name := range steps {
 		f := findField(fields, name)
 		if f == nil {
-			k.unknownKeyField(reference{word: w, what: "subject"}, name, owner, fields)
+			k.reportUnknownKeyField(reference{word: w, what: "subject"}, name, owner, fields)
 			return nil
 		}
 		if f.expr == nil {
@@ -158,8 +158,8 @@ func (k *checker) inheritedSubject(fields []*fieldDraft, other []*Field) (path [
 	return path
 }
 
-// subjects reports personal data that erase cannot attribute to a person.
-func (l *linter) subjects() {
+// lintMissingSubjects reports personal data that erase cannot attribute to a person.
+func (l *linter) lintMissingSubjects() {
 	warn := func(pos diag.Pos, name string) {
 		l.list.Add(diag.New(diag.LintSubject, pos,
 			"%s has personal data but no subject, so it cannot be erased for one person", name).

@@ -102,8 +102,8 @@ func (f *Field) form() string {
 	return "number"
 }
 
-// payloads gives each event whose payload names a struct a copy of that struct's fields.
-func (k *checker) payloads() {
+// copyPayloadFields gives each event whose payload names a struct a copy of that struct's fields.
+func (k *checker) copyPayloadFields() {
 	for _, e := range k.eventDrafts {
 		if len(e.fieldDrafts) != 1 || !e.fieldDrafts[0].Whole {
 			continue

@@ -10,16 +10,19 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// others compares the attributes of a field or type that have no comparison of their own. What
-// nobody has thought about is taken to break readers, so that the language can grow without a gap.
-func (c *comparer) others(o owner, at []string, subject string, old, next any, own ...string) {
+// compareRemainingAttributes compares the attributes of a field or type that have no comparison of
+// their own. What nobody has thought about is taken to break readers, so that the language can grow
+// without a gap.
+func (c *comparer) compareRemainingAttributes(
+	o owner, at []string, subject string, old, next any, own ...string,
+) {
 	before, after := attributes(old), attributes(next)
 	for _, name := range keys(before, after) {
 		a, b := before[name], after[name]
 		if a == b || slices.Contains(own, name) {
 			continue
 		}
-		c.breaks(diag.FieldSameType, wire|Source, below(at, name), subject,
+		c.addViolation(diag.FieldSameType, wire|Source, below(at, name), subject,
 			fmt.Sprintf("%s of %s is %s", name, subject, was(a, b)), o.help)
 	}
 }

@@ -20,7 +20,7 @@ func TestAnAttributeWithoutARuleBreaksReaders(t *testing.T) {
 	c := &comparer{}
 	old := part{Type: "int64", Union: &union{Tag: "kind"}}
 	next := part{Type: "int32", Encode: "string", Union: &union{Tag: "type"}}
-	c.others(owner{}, nil, "Payment", old, next, "type")
+	c.compareRemainingAttributes(owner{}, nil, "Payment", old, next, "type")
 	want := map[string]string{
 		"encode of Payment is string, but was not set":               diag.FieldSameType,
 		`union of Payment is {"tag":"type"}, but was {"tag":"kind"}`: diag.FieldSameType,

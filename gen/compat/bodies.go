@@ -56,19 +56,19 @@ func (b body) help() string {
 	return "add a new endpoint beside " + b.owner
 }
 
-// bodies compares bodies with those of the old model, including the ones of removed jobs.
-func (c *comparer) bodies() {
+// compareBodies compares bodies with those of the old model, including the ones of removed jobs.
+func (c *comparer) compareBodies() {
 	for _, name := range keys(c.nextBodies, nil) {
 		b, start := c.nextBodies[name], len(c.changes)
 		o := owner{name: name, at: []string{b.section, b.owner, b.role}, help: b.help()}
 		if old, ok := c.oldBodies[name]; ok {
-			c.fields(o, old.fields, b.fields)
+			c.compareFields(o, old.fields, b.fields)
 			if b.role == "request" {
 				serversFirst(c.changes[start:])
 			}
 			if hasConstraints(old.fields) && !hasConstraints(b.fields) &&
 				!slices.ContainsFunc(c.changes[start:], Change.Breaking) {
-				c.lostName(o.at, name, "the Validate method of "+name)
+				c.reportLostName(o.at, name, "the Validate method of "+name)
 			}
 		} else if p, ok := c.old.Removed[name]; ok {
 			c.readRemoved(p, name, o, b.fields, wire, nowhere)
@@ -94,8 +94,8 @@ func serversFirst(changes []Change) {
 	}
 }
 
-func (c *comparer) lostName(at []string, subject, what string) {
-	c.breaks(diag.GoNameNoDelete, Source, at, subject, what+" is no longer generated",
+func (c *comparer) reportLostName(at []string, subject, what string) {
+	c.addViolation(diag.GoNameNoDelete, Source, at, subject, what+" is no longer generated",
 		"remove its uses and add an exception (breaking.allow)")
 }
 
@@ -110,10 +110,11 @@ func (d declaration) at(key string) []string {
 	return below([]string{d.section, d.name}, strings.Split(key, ".")...)
 }
 
-// safe reports a setting that may change freely, if it has changed.
-func (d declaration) safe(key, old, next string) {
+// compareSafe reports a setting that may change freely, if it has changed.
+func (d declaration) compareSafe(key, old, next string) {
 	if old != next {
-		d.c.fine(d.at(key), d.name, fmt.Sprintf("%s of %s is %s", key, d.name, was(old, next)))
+		d.c.addCompatible(d.at(key), d.name,
+			fmt.Sprintf("%s of %s is %s", key, d.name, was(old, next)))
 	}
 }
 
@@ -127,16 +128,16 @@ type harm struct {
 // check reports a setting if it has changed: as h if the change is harmful, and otherwise as safe.
 func (d declaration) check(key, old, next string, harmful bool, h harm) {
 	if old == next || !harmful {
-		d.safe(key, old, next)
+		d.compareSafe(key, old, next)
 		return
 	}
-	d.c.breaks(h.rule, h.whom, d.at(key), d.name,
+	d.c.addViolation(h.rule, h.whom, d.at(key), d.name,
 		fmt.Sprintf("%s of %s is %s: %s", key, d.name, was(old, next), h.effect), h.help)
 }
 
-// removed reports a removal, which is only a warning after a deprecation.
-func (d declaration) removed(deprecated string, h harm) {
-	d.c.breaks(h.rule, h.whom, []string{d.section, d.name}, d.name,
+// reportRemoval reports a removal, which is only a warning after a deprecation.
+func (d declaration) reportRemoval(deprecated string, h harm) {
+	d.c.addViolation(h.rule, h.whom, []string{d.section, d.name}, d.name,
 		fmt.Sprintf("removes %s %s: %s", strings.TrimSuffix(d.section, "s"), d.name, h.effect),
 		h.help)
 	if deprecated != "" {
@@ -144,8 +145,8 @@ func (d declaration) removed(deprecated string, h harm) {
 	}
 }
 
-// emits compares lists of events and jobs, each of which is a method of the transaction.
-func (d declaration) emits(key string, old, next []string) {
+// compareEmits compares lists of events and jobs, each of which is a method of the transaction.
+func (d declaration) compareEmits(key string, old, next []string) {
 	c := d.c
 	isLive := func(name string) bool { // Otherwise its removal is reported, or was announced.
 		_, isEvent := c.next.Events[name]

@@ -81,17 +81,17 @@ func Compare(old, next lock.Model) []Change {
 	c.oldBodies, c.nextBodies = bodies(old), bodies(next)
 	c.indexEvents()
 	c.consumerNames = c.renamedConsumers()
-	c.settings()
-	c.types()
-	c.events()
-	c.schemas()
-	c.consumers()
-	c.queues()
-	c.jobs()
-	c.endpoints()
-	c.bodies()
-	c.methods()
-	c.personalData()
+	c.compareSettings()
+	c.compareTypes()
+	c.compareEvents()
+	c.compareSchemas()
+	c.compareConsumers()
+	c.compareQueues()
+	c.compareJobs()
+	c.compareEndpoints()
+	c.compareBodies()
+	c.compareMethods()
+	c.reportNewPersonalData()
 	Since(old, c.changes)
 	for i := range c.changes {
 		change := &c.changes[i]
@@ -148,13 +148,13 @@ type comparer struct {
 	structural bool
 }
 
-// fine adds a change that breaks nobody.
-func (c *comparer) fine(at []string, subject, text string) {
+// addCompatible adds a change that breaks nobody.
+func (c *comparer) addCompatible(at []string, subject, text string) {
 	c.changes = append(c.changes, Change{Subject: subject, Text: text, at: at})
 }
 
-// breaks adds a change that breaks a rule.
-func (c *comparer) breaks(rule string, whom Breaks, at []string, subject, text, help string) {
+// addViolation adds a change that breaks a rule.
+func (c *comparer) addViolation(rule string, whom Breaks, at []string, subject, text, help string) {
 	c.changes = append(c.changes, Change{
 		Subject: subject, Text: text, Rule: rule, Severity: diag.SeverityOf(rule), Breaks: whom,
 		Help: help, at: at,

@@ -12,10 +12,10 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// constraints compares the limits of the values of one type. Writers and readers check them alike,
-// so that a value that one release lets through must be one that the other takes.
-// The limits of the type itself are given, too: one that says the same excludes nothing.
-func (c *comparer) constraints(
+// compareConstraints compares the limits of the values of one type. Writers and readers check them
+// alike, so that a value that one release lets through must be one that the other takes. The limits
+// of the type itself are given, too: one that says the same excludes nothing.
+func (c *comparer) compareConstraints(
 	o owner, at []string, subject string, before, after, ofType map[string]string,
 ) {
 	for _, name := range keys(before, after) {
@@ -28,11 +28,13 @@ func (c *comparer) constraints(
 		refusesOld, refusesNew := tightened(name, a, b), tightened(name, b, a)
 		switch {
 		case refusesOld && refusesNew:
-			c.breaks(diag.ConstraintTightened, wire, below(at, name), subject, text, o.help)
+			c.addViolation(diag.ConstraintTightened, wire, below(at, name), subject, text, o.help)
 		case refusesOld:
-			c.breaks(diag.ConstraintTightened, NewReaders, below(at, name), subject, text, o.help)
+			c.addViolation(diag.ConstraintTightened, NewReaders, below(at, name), subject, text,
+				o.help)
 		case refusesNew:
-			c.breaks(diag.ConstraintLoosened, OldReaders, below(at, name), subject, text, o.help)
+			c.addViolation(diag.ConstraintLoosened, OldReaders, below(at, name), subject, text,
+				o.help)
 		}
 	}
 }

@@ -9,40 +9,40 @@ import (
 
 const newEndpoint = "keep it, and add a new endpoint beside this one"
 
-func (c *comparer) endpoints() {
+func (c *comparer) compareEndpoints() {
 	for _, name := range keys(c.old.Endpoints, c.next.Endpoints) {
 		old, before := c.old.Endpoints[name]
 		next, now := c.next.Endpoints[name]
 		d := declaration{c, "endpoints", name}
 		if next.Route != old.Route {
-			d.shadowedRoutes(next.Route)
+			d.reportShadowedRoutes(next.Route)
 		}
 		switch {
 		case !before:
-			c.fine([]string{"endpoints", name}, name, "adds endpoint "+name)
+			c.addCompatible([]string{"endpoints", name}, name, "adds endpoint "+name)
 		case !now:
 			if c.serves(old.Route) { // A rename is unsafe even after a deprecation.
 				old.Deprecated = ""
 			}
-			d.removed(old.Deprecated, harm{diag.EndpointNoDelete, Topology | Source,
+			d.reportRemoval(old.Deprecated, harm{diag.EndpointNoDelete, Topology | Source,
 				"its keys belong to this name, so a retry under another name runs again",
 				"keep the name until the endpoint is deprecated and no client calls it"})
 		default:
-			d.idempotency(old, next)
-			d.http(old, next)
-			d.errors(old.Errors, next.Errors)
-			d.emits("emits", old.Emits, next.Emits)
-			d.safe("wait", plain(old.Wait), plain(next.Wait))
-			d.safe("isolation", old.Isolation, next.Isolation)
-			d.safe("timeout", plain(old.Timeout), plain(next.Timeout))
-			d.safe("finish.wait", plain(old.FinishWait), plain(next.FinishWait))
-			d.safe("deprecated", old.Deprecated, next.Deprecated)
+			d.compareIdempotency(old, next)
+			d.compareHTTP(old, next)
+			d.compareErrors(old.Errors, next.Errors)
+			d.compareEmits("emits", old.Emits, next.Emits)
+			d.compareSafe("wait", plain(old.Wait), plain(next.Wait))
+			d.compareSafe("isolation", old.Isolation, next.Isolation)
+			d.compareSafe("timeout", plain(old.Timeout), plain(next.Timeout))
+			d.compareSafe("finish.wait", plain(old.FinishWait), plain(next.FinishWait))
+			d.compareSafe("deprecated", old.Deprecated, next.Deprecated)
 		}
 	}
 }
 
-// idempotency compares the settings that decide whether a retry finds its stored response.
-func (d declaration) idempotency(old, next lock.Endpoint) {
+// compareIdempotency compares the settings that decide whether a retry finds its stored response.
+func (d declaration) compareIdempotency(old, next lock.Endpoint) {
 	d.check("scope", old.Scope, next.Scope, true, harm{diag.EndpointSameScope, Storage,
 		"stored keys are not found, so retries run again", newEndpoint})
 	d.check("key", old.Key, next.Key, true, harm{diag.EndpointSameKey, Storage,
@@ -60,8 +60,8 @@ func (d declaration) idempotency(old, next lock.Endpoint) {
 		"stored keys refer to another kind of result", newEndpoint})
 }
 
-// http compares the settings that clients see.
-func (d declaration) http(old, next lock.Endpoint) {
+// compareHTTP compares the settings that clients see.
+func (d declaration) compareHTTP(old, next lock.Endpoint) {
 	d.check("route", old.Route, next.Route, old.Route != "", harm{diag.EndpointSameRoute, Topology,
 		"existing clients call the old route", newEndpoint})
 	d.check("status", number(old.Status), number(next.Status), old.Route != "",
@@ -79,16 +79,16 @@ func (d declaration) http(old, next lock.Endpoint) {
 	for _, role := range []string{"request", "response"} {
 		name := d.name + "." + role
 		if old.Route == "" && d.c.oldBodies[name].role != "" && d.c.nextBodies[name].role == "" {
-			d.c.lostName(d.at(role), name, "the struct for "+name)
+			d.c.reportLostName(d.at(role), name, "the struct for "+name)
 		}
 	}
 }
 
-func (d declaration) errors(old, next map[string]lock.EndpointError) {
+func (d declaration) compareErrors(old, next map[string]lock.EndpointError) {
 	for _, name := range keys(old, next) {
 		a, b, key := old[name], next[name], "errors."+name
 		if b.Status == 0 {
-			d.c.lostName(d.at(key), d.name+"."+key, "error "+name+" of "+d.name)
+			d.c.reportLostName(d.at(key), d.name+"."+key, "error "+name+" of "+d.name)
 			continue
 		}
 		d.check(key, errorText(a), errorText(b), a.Status != 0, harm{diag.EndpointSameResponse,

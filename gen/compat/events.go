@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-func (c *comparer) events() {
+func (c *comparer) compareEvents() {
 	before, after := c.before, c.after
 	for _, name := range keys(c.old.Events, c.next.Events) {
 		old, wasThere := c.old.Events[name]
@@ -20,24 +20,24 @@ func (c *comparer) events() {
 		base, _ := splitVersion(name)
 		switch {
 		case wasThere && isThere:
-			c.event(owner{
+			c.compareEvent(owner{
 				name: name, at: []string{"events", name, "payload"}, help: c.newVersion(name),
 				frozen: c.frozen(name), reserved: next.Reserved,
 			}, old, next)
 		case wasThere && c.renamedEvent(name) != "":
 			to := c.renamedEvent(name)
 			if _, was := c.old.Events[to]; was {
-				c.replacedEvent(name, to, old)
+				c.reportReplacedEvent(name, to, old)
 				continue
 			}
-			c.breaks(diag.EventNoDelete, OldReaders, []string{"events", to}, name,
+			c.addViolation(diag.EventNoDelete, OldReaders, []string{"events", to}, name,
 				fmt.Sprintf("event %s is renamed to %s, which deployed readers and other "+
 					"services do not recognise", name, to),
 				fmt.Sprintf("deprecate it, and enqueue %s as a separate event in the same "+
 					"transaction until no consumer handles %s", to, name))
 			c.last().was = []string{"events", name}
 			start := len(c.changes)
-			c.event(owner{
+			c.compareEvent(owner{
 				name: to, at: []string{"events", to, "payload"},
 				help: "keep the payload of " + name, reserved: c.next.Events[to].Reserved,
 			}, old, c.next.Events[to])
@@ -46,16 +46,16 @@ func (c *comparer) events() {
 					change.was = below([]string{"events", name}, change.at[2:]...)
 				}
 			}
-			c.derivedFromName(name, to)
+			c.checkIDAfterRename(name, to)
 		case wasThere:
-			c.removedEvent(name, old, len(after[base]) > 0)
+			c.reportRemovedEvent(name, old, len(after[base]) > 0)
 		case !c.isRenamed(next):
-			c.addedEvent(name, next, len(before[base]) > 0)
+			c.reportAddedEvent(name, next, len(before[base]) > 0)
 		}
 	}
-	c.returnedEvents()
-	c.reusedWireTypes()
-	c.readersFirst()
+	c.compareReturnedEvents()
+	c.compareReusedWireTypes()
+	c.checkUnhandledVersions()
 }
 
 // frozen returns the name of an event if the version after it has taken its place, or else "". An
@@ -79,21 +79,22 @@ func (c *comparer) newVersion(name string) string {
 	return fmt.Sprintf("copy %s to %s, and change the copy", name, joinVersion(base, latest+1))
 }
 
-// replacedEvent reports that an event is gone, and that another one, which was there, stands for
-// what is left of it.
-func (c *comparer) replacedEvent(name, by string, old lock.Event) {
+// reportReplacedEvent reports that an event is gone, and that another one, which was there, stands
+// for what is left of it.
+func (c *comparer) reportReplacedEvent(name, by string, old lock.Event) {
 	if old.Deprecated != "" {
-		c.fine([]string{"events", by}, name, fmt.Sprintf("removes deprecated event %s: consumers "+
-			"read its remaining messages as %s", name, by))
-		c.readAs(c.old, name, by, NewReaders, "keep both events")
+		c.addCompatible([]string{"events", by}, name,
+			fmt.Sprintf("removes deprecated event %s: consumers read its remaining messages as %s",
+				name, by))
+		c.compareWithNewReader(c.old, name, by, NewReaders, "keep both events")
 		return
 	}
-	c.breaks(diag.EventNoDelete, OldReaders|Source, []string{"events", by}, name,
+	c.addViolation(diag.EventNoDelete, OldReaders|Source, []string{"events", by}, name,
 		fmt.Sprintf("replaces event %s with %s: deployed readers still expect the old event", name,
 			by),
 		"deprecate it first, and enqueue "+by+" as well until no consumer handles "+name)
 	c.last().was = []string{"events", name}
-	c.readAs(c.old, name, by, NewReaders, "keep both events")
+	c.compareWithNewReader(c.old, name, by, NewReaders, "keep both events")
 }
 
 // formerEvent returns what an event was called in the old catalogue, which may be the same.
@@ -109,19 +110,19 @@ func (c *comparer) formerEvent(name string) string {
 	return name
 }
 
-// derivedFromName reports an event whose id is another one by its new name.
-func (c *comparer) derivedFromName(old, next string) {
+// checkIDAfterRename reports an event whose id is another one by its new name.
+func (c *comparer) checkIDAfterRename(old, next string) {
 	before, _ := splitVersion(old)
 	e := c.next.Events[next]
 	switch now, _ := splitVersion(next); {
 	case now == before:
 	case e.External != nil:
-		c.breaks(diag.EventSameID, Topology, []string{"events", next, "id"}, next,
+		c.addViolation(diag.EventSameID, Topology, []string{"events", next, "id"}, next,
 			fmt.Sprintf("the id of %s also depends on its name, which was %s: a redelivered "+
 				"message would be applied again", next, before),
 			"keep the name; or add an exception (breaking.allow) if none can be redelivered")
 	case len(e.ID) > 0:
-		c.breaks(diag.EventSameID, Topology, []string{"events", next, "id"}, next,
+		c.addViolation(diag.EventSameID, Topology, []string{"events", next, "id"}, next,
 			fmt.Sprintf("the id of %s also depends on its name, which was %s: an event enqueued "+
 				"under both names would be handled twice", next, before),
 			"keep the name, or make sure that no fact is enqueued by both releases")
@@ -170,17 +171,17 @@ func splitVersion(name string) (base string, version int) {
 
 func joinVersion(base string, version int) string { return base + "@" + strconv.Itoa(version) }
 
-func (c *comparer) removedEvent(name string, old lock.Event, hasOthers bool) {
+func (c *comparer) reportRemovedEvent(name string, old lock.Event, hasOthers bool) {
 	at := []string{"events", name}
 	if old.Deprecated != "" {
-		c.fine(at, name, fmt.Sprintf("removes event %s, which was deprecated", name))
+		c.addCompatible(at, name, fmt.Sprintf("removes event %s, which was deprecated", name))
 		return
 	}
 	rule := diag.EventNoDelete
 	if hasOthers {
 		rule = diag.EventVersionNoDelete
 	}
-	c.breaks(rule, NewReaders|Source, at, name,
+	c.addViolation(rule, NewReaders|Source, at, name,
 		fmt.Sprintf("removes event %s, which may still be stored or in transit", name),
 		"deprecate it first; outboxgen retire "+name+" lists the obstacles")
 	if old.Stability != "" {
@@ -188,14 +189,14 @@ func (c *comparer) removedEvent(name string, old lock.Event, hasOthers bool) {
 	}
 }
 
-func (c *comparer) addedEvent(name string, next lock.Event, hasOthers bool) {
+func (c *comparer) reportAddedEvent(name string, next lock.Event, hasOthers bool) {
 	text := fmt.Sprintf("adds event %s on %s", name, next.Topic)
 	if hasOthers {
 		text = fmt.Sprintf("adds event %s, a new version: deploy its readers before its producers",
 			name)
 	}
-	c.fine([]string{"events", name}, name, text)
-	c.successor(name, next)
+	c.addCompatible([]string{"events", name}, name, text)
+	c.compareSuccessor(name, next)
 }
 
 // derived says what an event's id is.
@@ -206,9 +207,9 @@ func derived(from []string) string {
 	return "derived from " + list(from)
 }
 
-// readersFirst finds consumers that know an event, but not a later version of it. Unless they say
-// what becomes of such versions, messages wait for them.
-func (c *comparer) readersFirst() {
+// checkUnhandledVersions finds consumers that know an event, but not a later version of it. Unless
+// they say what becomes of such versions, messages wait for them.
+func (c *comparer) checkUnhandledVersions() {
 	for _, consumer := range keys(c.next.Consumers, nil) {
 		old, next := c.old.Consumers[c.formerConsumer(consumer)], c.next.Consumers[consumer]
 		was, is := awaited(old, c.before), awaited(next, c.after)
@@ -217,7 +218,7 @@ func (c *comparer) readersFirst() {
 			if was[former] != "" || slices.Contains(handled(old), former) {
 				continue // It was so before, or it is reported that the consumer takes it no more.
 			}
-			c.breaks(diag.ReadersFirst, Topology, []string{"consumers", consumer, "handles"},
+			c.addViolation(diag.ReadersFirst, Topology, []string{"consumers", consumer, "handles"},
 				consumer, fmt.Sprintf("%s handles %s but not %s, whose messages would wait",
 					consumer, is[name], name),
 				fmt.Sprintf("handle %s, or set a policy for unknown versions (unknown: ignore); "+
@@ -245,37 +246,37 @@ func awaited(consumer lock.Consumer, versions map[string][]int) map[string]strin
 	return waiting
 }
 
-// event compares what an event says of itself, and its payload.
-func (c *comparer) event(o owner, old, next lock.Event) {
+// compareEvent compares what an event says of itself, and its payload.
+func (c *comparer) compareEvent(o owner, old, next lock.Event) {
 	name, at := o.name, []string{"events", o.name}
 	if old.Topic != next.Topic {
-		c.breaks(diag.TopicSame, Topology, below(at, "topic"), name,
+		c.addViolation(diag.TopicSame, Topology, below(at, "topic"), name,
 			fmt.Sprintf("the topic of %s is %s", name, was(old.Topic, next.Topic)),
 			fmt.Sprintf("deploy every consumer with extra_topics: [%s, %s] first; then add an "+
 				"exception (breaking.allow), because the two topics have no common order",
 				old.Topic, next.Topic))
 	}
 	if !c.isSamePath(old, next, old.Key, next.Key) {
-		c.breaks(diag.KeySame, Topology, below(at, "key"), name,
+		c.addViolation(diag.KeySame, Topology, below(at, "key"), name,
 			fmt.Sprintf("the key of %s is %s: old and new events are not ordered relative to "+
 				"each other", name,
 				was(old.Key, next.Key)), keepKey)
 	}
 	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
-		c.breaks(diag.OrderingSame, Topology, below(at, "ordering"), name,
+		c.addViolation(diag.OrderingSame, Topology, below(at, "ordering"), name,
 			fmt.Sprintf("the ordering of %s is %s", name,
 				was(orKey(old.Ordering), orKey(next.Ordering))),
 			"stored events keep the old one")
 	}
 	if old.GoName != next.GoName && (c.hasConsumer[name] || len(next.PreviousNames) == 0) {
-		c.breaks(diag.FieldSameGoName, Source, at, name,
+		c.addViolation(diag.FieldSameGoName, Source, at, name,
 			fmt.Sprintf("%s is called %s in Go, but was %s", name, next.GoName, old.GoName), "")
 	}
 	if old.Deprecated != next.Deprecated {
-		c.fine(at, name, deprecation(name, next.Deprecated))
+		c.addCompatible(at, name, deprecation(name, next.Deprecated))
 	}
 	if retry(old.Retry) != retry(next.Retry) {
-		c.fine(below(at, "retry"), name, fmt.Sprintf("retry of %s is %s", name,
+		c.addCompatible(below(at, "retry"), name, fmt.Sprintf("retry of %s is %s", name,
 			was(retry(old.Retry), retry(next.Retry))))
 	}
 	declaration{c, "events", name}.check("reconcile", old.Reconcile, next.Reconcile,
@@ -283,15 +284,15 @@ func (c *comparer) event(o owner, old, next lock.Event) {
 			"its rule and Repair method are no longer generated",
 			"remove their uses and add an exception (breaking.allow)"})
 	if old.Payload != next.Payload { // its fields are compared below
-		c.fine(below(at, "payload"), name, fmt.Sprintf("the payload type of %s is %s", name,
-			was(old.Payload, next.Payload)))
+		c.addCompatible(below(at, "payload"), name,
+			fmt.Sprintf("the payload type of %s is %s", name, was(old.Payload, next.Payload)))
 	}
-	c.identity(name, at, old, next)
-	c.wireFormat(name, at, old, next)
+	c.compareIdentity(name, at, old, next)
+	c.compareWireFormat(name, at, old, next)
 	start := len(c.changes)
-	c.reserved(o, at, old.Reserved, next.Reserved)
-	c.size(o, at, old.MaxBytes, next.MaxBytes)
-	c.fields(o, old.Fields, next.Fields)
+	c.compareReserved(o, at, old.Reserved, next.Reserved)
+	c.compareMaxBytes(o, at, old.MaxBytes, next.MaxBytes)
+	c.compareFields(o, old.Fields, next.Fields)
 	if old.External != nil && next.External != nil {
 		onlyRead(c.changes[start:])
 	}
@@ -327,53 +328,53 @@ func (c *comparer) isSameID(old, next lock.Event) bool {
 	})
 }
 
-// identity compares what tells an event from others, and what it promises.
-func (c *comparer) identity(name string, at []string, old, next lock.Event) {
+// compareIdentity compares what tells an event from others, and what it promises.
+func (c *comparer) compareIdentity(name string, at []string, old, next lock.Event) {
 	switch text := fmt.Sprintf("the id of %s is %s, but was %s", name, derived(next.ID),
 		derived(old.ID)); {
 	case c.isSameID(old, next):
 	case len(old.ID) == 0:
-		c.fine(below(at, "id"), name, text)
+		c.addCompatible(below(at, "id"), name, text)
 	default:
-		c.breaks(diag.EventSameID, Topology, below(at, "id"), name, text+": an event enqueued by "+
-			"both releases would be handled twice",
+		c.addViolation(diag.EventSameID, Topology, below(at, "id"), name,
+			text+": an event enqueued by both releases would be handled twice",
 			"keep it, or add an event with a different name")
 	}
-	c.formerNames(name, at, old, next)
+	c.compareFormerNames(name, at, old, next)
 	for _, header := range keys(old.Headers, next.Headers) {
 		before, after := old.Headers[header], next.Headers[header]
 		text := fmt.Sprintf("header %s of %s is %s", header, name, was(before, after))
 		switch {
 		case before == after:
 		case before == "":
-			c.fine(below(at, "headers"), name, text)
+			c.addCompatible(below(at, "headers"), name, text)
 		default:
-			c.breaks(diag.HeadersSame, Topology, below(at, "headers"), name, text,
+			c.addViolation(diag.HeadersSame, Topology, below(at, "headers"), name, text,
 				"check who reads it")
 		}
 	}
 	switch {
 	case old.Stability == next.Stability:
 	case next.Stability == "":
-		c.fine(below(at, "stability"), name, name+" is now stable")
+		c.addCompatible(below(at, "stability"), name, name+" is now stable")
 	default:
-		c.breaks(diag.EventStaysStable, wire, below(at, "stability"), name,
+		c.addViolation(diag.EventStaysStable, wire, below(at, "stability"), name,
 			name+" becomes experimental, but its consumers rely on it",
 			"add a new, experimental version")
 	}
 }
 
-// formerNames compares what an event was called, which messages and code may still call it.
-func (c *comparer) formerNames(name string, at []string, old, next lock.Event) {
+// compareFormerNames compares what an event was called, which messages and code may still call it.
+func (c *comparer) compareFormerNames(name string, at []string, old, next lock.Event) {
 	if gone := without(old.PreviousNames, next.PreviousNames); len(gone) > 0 {
-		c.breaks(diag.EventNoDelete, NewReaders|Source, below(at, "previous_names"), name,
+		c.addViolation(diag.EventNoDelete, NewReaders|Source, below(at, "previous_names"), name,
 			fmt.Sprintf("%s drops the previous name %s, which stored or in-transit events may use",
 				name, list(gone)), "keep previous names until no such events remain")
 	}
 	added := without(next.PreviousNames, old.PreviousNames)
 	if len(added) > 0 && !c.isRenamed(next) {
-		c.fine(below(at, "previous_names"), name, fmt.Sprintf("%s is also known as %s", name,
-			list(added)))
+		c.addCompatible(below(at, "previous_names"), name,
+			fmt.Sprintf("%s is also known as %s", name, list(added)))
 	}
 }
 
@@ -395,15 +396,16 @@ func retry(r *lock.Retry) string {
 	return text
 }
 
-// size compares how large a payload may be, which only writers check.
-func (c *comparer) size(o owner, at []string, old, next int) {
+// compareMaxBytes compares how large a payload may be, which only writers check.
+func (c *comparer) compareMaxBytes(o owner, at []string, old, next int) {
 	text := fmt.Sprintf("max_bytes of %s is %s", o.name, was(number(old), number(next)))
 	switch {
 	case old == next:
 	case next != 0 && (old == 0 || next < old):
-		c.fine(below(at, "max_bytes"), o.name, text+": larger payloads are rejected at enqueue")
+		c.addCompatible(below(at, "max_bytes"), o.name,
+			text+": larger payloads are rejected at enqueue")
 	default:
-		c.breaks(diag.ConstraintLoosened, OldReaders, below(at, "max_bytes"), o.name, text,
+		c.addViolation(diag.ConstraintLoosened, OldReaders, below(at, "max_bytes"), o.name, text,
 			"make sure that the broker and every reader accept it; or "+o.help)
 	}
 }

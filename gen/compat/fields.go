@@ -25,19 +25,19 @@ type owner struct {
 // pair is a field in the old and in the new model, under either's name.
 type pair struct{ old, next string }
 
-// fields compares the fields of a struct or payload.
-func (c *comparer) fields(o owner, old, next map[string]lock.Field) {
+// compareFields compares the fields of a struct or payload.
+func (c *comparer) compareFields(o owner, old, next map[string]lock.Field) {
 	for _, p := range match(old, next, o.reserved) {
 		switch {
 		case p.next == "":
-			c.removedField(o, p.old, old[p.old])
+			c.reportRemovedField(o, p.old, old[p.old])
 			c.asRest(o, p.old, old[p.old], next, false)
 		case p.old == "":
 			if !c.asRest(o, p.next, next[p.next], old, true) || !mayLack(next[p.next]) {
-				c.addedField(o, p.next, next[p.next])
+				c.reportAddedField(o, p.next, next[p.next])
 			}
 		default:
-			c.field(o, p, old[p.old], next[p.next], isReused(old[p.old], next[p.next], next))
+			c.compareField(o, p, old[p.old], next[p.next], isReused(old[p.old], next[p.next], next))
 		}
 	}
 }
@@ -116,33 +116,34 @@ func alike(fields map[string]lock.Field, f lock.Field, same func(a, b lock.Field
 	return names
 }
 
-func (c *comparer) addedField(o owner, name string, f lock.Field) {
+func (c *comparer) reportAddedField(o owner, name string, f lock.Field) {
 	subject, at := o.name+"."+name, below(o.at, name)
 	switch {
 	case f.Rest && mayLack(f) && len(o.reserved) > 0 && !acceptsAnyMember(f):
-		c.breaks(diag.FieldSameType, NewReaders, at, subject,
+		c.addViolation(diag.FieldSameType, NewReaders, at, subject,
 			fmt.Sprintf("new rest field %s can reject removed fields that stored events still "+
 				"have: %s", subject, list(o.reserved)),
 			"use {string: json} without constraints; or "+o.help)
 		c.last().was = nowhere
 	case f.Rest && mayLack(f):
-		c.fine(at, subject, fmt.Sprintf("%s keeps the members that %s does not declare", subject,
-			o.name))
+		c.addCompatible(at, subject,
+			fmt.Sprintf("%s keeps the members that %s does not declare", subject, o.name))
 	case !mayLack(f):
-		c.breaks(diag.FieldNoAddRequired, NewReaders, at, subject,
+		c.addViolation(diag.FieldNoAddRequired, NewReaders, at, subject,
 			fmt.Sprintf("new required field %s, which stored events lack", subject),
 			"make it optional; or "+o.help)
 		c.last().was = nowhere
 	case o.frozen != "":
-		c.breaks(diag.EventVersionFrozen, 0, at, subject,
+		c.addViolation(diag.EventVersionFrozen, 0, at, subject,
 			fmt.Sprintf("new optional field %s, but %s has a later version", subject, o.frozen),
 			"add it to the latest version only")
 		c.last().was = nowhere
 	case hasZeroDefault(c.next, f):
-		c.fine(at, subject, fmt.Sprintf("new optional field %s, which old readers ignore", subject))
+		c.addCompatible(at, subject,
+			fmt.Sprintf("new optional field %s, which old readers ignore", subject))
 	}
 	if !hasZeroDefault(c.next, f) {
-		c.breaks(diag.FieldDefaultNotZero, Source, below(at, "default"), subject,
+		c.addViolation(diag.FieldDefaultNotZero, Source, below(at, "default"), subject,
 			fmt.Sprintf("new field %s has the default %s, but producers that do not set it use "+
 				"Go's zero value", subject, quoted(f.Default)),
 			"make it optional; or set it in every producer and add an exception (breaking.allow)")
@@ -209,7 +210,7 @@ func (c *comparer) asRest(
 		}
 		if broken != 0 {
 			subject := o.name + "." + name
-			c.breaks(diag.FieldSameType, broken, below(o.at, name), subject,
+			c.addViolation(diag.FieldSameType, broken, below(o.at, name), subject,
 				fmt.Sprintf("%s is %s, but the other release reads and writes it as part of %s, "+
 					"a %s", subject, f.Type, restName, rest.Type), o.help)
 			// Every imported JSON Schema has such a rest field, and its producers seldom fill it.
@@ -225,15 +226,15 @@ func (c *comparer) asRest(
 	return false
 }
 
-func (c *comparer) removedField(o owner, name string, f lock.Field) {
+func (c *comparer) reportRemovedField(o owner, name string, f lock.Field) {
 	subject, at := o.name+"."+name, below(o.at, name)
 	if !mayLack(f) {
-		c.breaks(diag.FieldNoDeleteRequired, OldReaders|Source, at, subject,
+		c.addViolation(diag.FieldNoDeleteRequired, OldReaders|Source, at, subject,
 			fmt.Sprintf("removes the required field %s, which deployed readers need", subject),
 			o.help)
 		return
 	}
-	c.breaks(diag.FieldNoDeleteOptional, Source, at, subject,
+	c.addViolation(diag.FieldNoDeleteOptional, Source, at, subject,
 		fmt.Sprintf("removes the optional field %s", subject),
 		"list its name under reserved: to prevent reuse, or deprecate it first")
 	switch {
@@ -245,22 +246,23 @@ func (c *comparer) removedField(o owner, name string, f lock.Field) {
 	}
 }
 
-// reserved compares the names that an event or type keeps from being used again.
-func (c *comparer) reserved(o owner, at []string, old, next []string) {
+// compareReserved compares the names that an event or type keeps from being used again.
+func (c *comparer) compareReserved(o owner, at []string, old, next []string) {
 	at = below(at, "reserved")
 	for _, name := range without(next, old) {
-		c.fine(at, o.name, fmt.Sprintf("%s of %s is now reserved", name, o.name))
+		c.addCompatible(at, o.name, fmt.Sprintf("%s of %s is now reserved", name, o.name))
 	}
 	for _, name := range without(old, next) {
-		c.breaks(diag.ReservedNoDelete, wire, at, o.name,
+		c.addViolation(diag.ReservedNoDelete, wire, at, o.name,
 			fmt.Sprintf("%s of %s is no longer reserved: stored events may use it with a "+
 				"different meaning", name, o.name),
 			"keep it reserved, and choose another name")
 	}
 }
 
-// field compares what a field says of itself. Its type and its constraints have rules of their own.
-func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
+// compareField compares what a field says of itself. Its type and its constraints have rules of
+// their own.
+func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused bool) {
 	if !c.structural && reflect.DeepEqual(old, next) && p.old == p.next {
 		return
 	}
@@ -273,11 +275,11 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 		if old.GoName != next.GoName {
 			whom |= Source
 		}
-		c.breaks(diag.FieldSameJSONName, whom, below(at, "json_name"), subject,
+		c.addViolation(diag.FieldSameJSONName, whom, below(at, "json_name"), subject,
 			fmt.Sprintf("%s is called %s in JSON, but was %s", subject, next.JSONName,
 				old.JSONName), o.help)
 	case old.GoName != next.GoName && old.Const == nil && next.Const == nil:
-		c.goName(below(at, "go_name"), subject, old.GoName, next.GoName, isReused,
+		c.compareGoName(below(at, "go_name"), subject, old.GoName, next.GoName, isReused,
 			"keep the name: go_name: "+old.GoName)
 	}
 	before, after := shapeOf(old), shapeOf(next)
@@ -292,37 +294,37 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 		if c.structural && typeOf(old) == typeOf(next) {
 			text = fmt.Sprintf("%s is %s, whose definition has changed", subject, next.Type)
 		}
-		c.breaks(v.rule, v.breaks, below(at, "type"), subject, text, o.help)
+		c.addViolation(v.rule, v.breaks, below(at, "type"), subject, text, o.help)
 	}
 	switch isSame := c.isSameType(before, after); {
 	case before.kind != after.kind:
 	case before.kind != kindName:
-		c.constraints(o, at, subject, limits(old.Constraints), limits(next.Constraints), nil)
+		c.compareConstraints(o, at, subject, limits(old.Constraints), limits(next.Constraints), nil)
 	case isSame && !reflect.DeepEqual(old.Constraints, next.Constraints):
-		c.constraints(o, at, subject, limitsOf(c.old, before), limitsOf(c.next, after),
+		c.compareConstraints(o, at, subject, limitsOf(c.old, before), limitsOf(c.next, after),
 			scalars[scalarOf(c.next, after.name)].limits)
 	}
 	if c.isSameType(before, after) {
-		c.constant(o, at, subject, old, next)
+		c.compareConstant(o, at, subject, old, next)
 	}
-	c.fallback(o, at, subject, old, next)
-	c.others(o, at, subject, old, next, "type", "json_name", "go_name", "pii", "deprecated",
-		"constraints", "previous_names", "encode", "const", "default")
+	c.compareDefault(o, at, subject, old, next)
+	c.compareRemainingAttributes(o, at, subject, old, next, "type", "json_name", "go_name", "pii",
+		"deprecated", "constraints", "previous_names", "encode", "const", "default")
 	if !slices.Equal(old.PreviousNames, next.PreviousNames) {
-		c.fine(below(at, "previous_names"), subject, fmt.Sprintf(
+		c.addCompatible(below(at, "previous_names"), subject, fmt.Sprintf(
 			"the previous names of %s are %s", subject, was(list(old.PreviousNames),
 				list(next.PreviousNames))))
 	}
 	switch {
 	case old.PII && !next.PII:
-		c.breaks(diag.FieldPIIRemoved, 0, below(at, "pii"), subject,
+		c.addViolation(diag.FieldPIIRemoved, 0, below(at, "pii"), subject,
 			fmt.Sprintf("%s is no longer personal data, so it can appear in logs", subject), "")
 	case next.PII && !old.PII:
-		c.fine(at, subject, fmt.Sprintf("%s is now personal data, and is kept out of logs",
+		c.addCompatible(at, subject, fmt.Sprintf("%s is now personal data, and is kept out of logs",
 			subject))
 	}
 	if old.Deprecated != next.Deprecated {
-		c.fine(at, subject, deprecation(subject, next.Deprecated))
+		c.addCompatible(at, subject, deprecation(subject, next.Deprecated))
 	}
 	for i := range c.changes[start:] {
 		if p.old != p.next {
@@ -334,18 +336,20 @@ func (c *comparer) field(o owner, p pair, old, next lock.Field, isReused bool) {
 // constantGoName is the name in Go of a constant. It has no field there.
 const constantGoName = "_"
 
-// goName reports that code calls something by another name. If the old name is that of something
-// else now, the code compiles, and writes what readers take for something else.
-func (c *comparer) goName(at []string, subject, old, now string, isReused bool, help string) {
+// compareGoName reports that code calls something by another name. If the old name is that of
+// something else now, the code compiles, and writes what readers take for something else.
+func (c *comparer) compareGoName(
+	at []string, subject, old, now string, isReused bool, help string,
+) {
 	whom, text := Source, fmt.Sprintf("%s is called %s in Go, but was %s", subject, now, old)
 	if isReused {
 		whom, text = wire, text+", which now names something else"
 	}
-	c.breaks(diag.FieldSameGoName, whom, at, subject, text, help)
+	c.addViolation(diag.FieldSameGoName, whom, at, subject, text, help)
 }
 
-// constant compares the one value that a field may have. Readers refuse others.
-func (c *comparer) constant(o owner, at []string, subject string, old, next lock.Field) {
+// compareConstant compares the one value that a field may have. Readers refuse others.
+func (c *comparer) compareConstant(o owner, at []string, subject string, old, next lock.Field) {
 	if c.isSameValue(next, old.Const, next.Const) {
 		return
 	}
@@ -356,18 +360,19 @@ func (c *comparer) constant(o owner, at []string, subject string, old, next lock
 	case next.Const == nil:
 		whom = OldReaders
 	}
-	c.breaks(diag.FieldSameType, whom, below(at, "const"), subject, fmt.Sprintf("const of %s is %s",
-		subject, was(quoted(old.Const), quoted(next.Const))), o.help)
+	c.addViolation(diag.FieldSameType, whom, below(at, "const"), subject,
+		fmt.Sprintf("const of %s is %s", subject, was(quoted(old.Const), quoted(next.Const))),
+		o.help)
 }
 
-// fallback compares what readers take for what is absent.
-func (c *comparer) fallback(o owner, at []string, subject string, old, next lock.Field) {
+// compareDefault compares what readers take for what is absent.
+func (c *comparer) compareDefault(o owner, at []string, subject string, old, next lock.Field) {
 	if c.isSameValue(next, old.Default, next.Default) {
 		return
 	}
 	at = below(at, "default")
 	if old.Default == nil {
-		c.fine(at, subject, fmt.Sprintf("readers of %s use %s if it is absent", subject,
+		c.addCompatible(at, subject, fmt.Sprintf("readers of %s use %s if it is absent", subject,
 			quoted(next.Default)))
 		return
 	}
@@ -375,8 +380,9 @@ func (c *comparer) fallback(o owner, at []string, subject string, old, next lock
 	if next.Default == nil {
 		whom = NewReaders
 	}
-	c.breaks(diag.FieldSameDefault, whom, at, subject, fmt.Sprintf("default of %s is %s", subject,
-		was(quoted(old.Default), quoted(next.Default))), o.help)
+	c.addViolation(diag.FieldSameDefault, whom, at, subject,
+		fmt.Sprintf("default of %s is %s", subject,
+			was(quoted(old.Default), quoted(next.Default))), o.help)
 }
 
 // isSameValue reports whether two values of a field are one, which numbers can be in two notations.

@@ -9,46 +9,47 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// queues compares queue settings. A queue's stored jobs and Go names are checked with its jobs.
-func (c *comparer) queues() {
+// compareQueues compares queue settings. A queue's stored jobs and Go names are checked with its
+// jobs.
+func (c *comparer) compareQueues() {
 	for _, name := range keys(c.old.Queues, c.next.Queues) {
 		old, before := c.old.Queues[name]
 		next, now := c.next.Queues[name]
 		switch d := (declaration{c, "queues", name}); {
 		case !before:
-			c.fine([]string{"queues", name}, name, "adds queue "+name)
+			c.addCompatible([]string{"queues", name}, name, "adds queue "+name)
 		case !now:
-			c.fine([]string{"queues", name}, name, "removes queue "+name)
+			c.addCompatible([]string{"queues", name}, name, "removes queue "+name)
 		default:
-			d.safe("workers", number(old.Workers), number(next.Workers))
-			d.safe("limit", number(old.Limit), number(next.Limit))
-			d.safe("rate", old.Rate, next.Rate)
-			d.safe("dead_retention", plain(old.DeadRetention), plain(next.DeadRetention))
-			d.safe("cancelled_retention",
+			d.compareSafe("workers", number(old.Workers), number(next.Workers))
+			d.compareSafe("limit", number(old.Limit), number(next.Limit))
+			d.compareSafe("rate", old.Rate, next.Rate)
+			d.compareSafe("dead_retention", plain(old.DeadRetention), plain(next.DeadRetention))
+			d.compareSafe("cancelled_retention",
 				plain(old.CancelledRetention), plain(next.CancelledRetention))
 		}
 	}
 }
 
-func (c *comparer) jobs() {
+func (c *comparer) compareJobs() {
 	for _, name := range keys(c.old.Jobs, c.next.Jobs) {
 		old, before := c.old.Jobs[name]
 		next, now := c.next.Jobs[name]
 		switch d := (declaration{c, "jobs", name}); {
 		case !before:
-			c.fine([]string{"jobs", name}, name, "adds job "+name+" on queue "+next.Queue)
-			d.jobSuccessor(next)
+			c.addCompatible([]string{"jobs", name}, name, "adds job "+name+" on queue "+next.Queue)
+			d.compareJobSuccessor(next)
 		case !now:
-			d.removed(old.Deprecated, harm{diag.JobNoDelete, NewReaders | Source,
+			d.reportRemoval(old.Deprecated, harm{diag.JobNoDelete, NewReaders | Source,
 				"stored jobs of this version would never run",
 				"remove a job only after deprecating it, and when none is unfinished or dead"})
 		default:
-			d.job(old, next)
+			d.compareJob(old, next)
 		}
 	}
 }
 
-func (d declaration) job(old, next lock.Job) {
+func (d declaration) compareJob(old, next lock.Job) {
 	d.check("queue", old.Queue, next.Queue, true, harm{diag.JobSameQueue, Topology | Source,
 		"stored jobs stay in the old queue, where no new worker runs them",
 		"add a new version on the new queue"})
@@ -61,25 +62,25 @@ func (d declaration) job(old, next lock.Job) {
 		d.check("result", list(keys(old.Result, nil)), list(keys(next.Result, nil)), true,
 			signature)
 	}
-	d.emits("emits", old.Emits, next.Emits)
-	d.deathHandler(old.OnDead, next.OnDead)
-	d.safe("isolation", old.Isolation, next.Isolation)
-	d.safe("timeout", plain(old.Timeout), plain(next.Timeout))
-	d.safe("retry", retry(old.Retry), retry(next.Retry))
-	d.safe("priority", old.Priority, next.Priority)
-	d.safe("retention", plain(old.Retention), plain(next.Retention))
-	d.safe("schedule", old.Schedule, next.Schedule)
-	d.safe("deprecated", old.Deprecated, next.Deprecated)
+	d.compareEmits("emits", old.Emits, next.Emits)
+	d.compareDeathHandler(old.OnDead, next.OnDead)
+	d.compareSafe("isolation", old.Isolation, next.Isolation)
+	d.compareSafe("timeout", plain(old.Timeout), plain(next.Timeout))
+	d.compareSafe("retry", retry(old.Retry), retry(next.Retry))
+	d.compareSafe("priority", old.Priority, next.Priority)
+	d.compareSafe("retention", plain(old.Retention), plain(next.Retention))
+	d.compareSafe("schedule", old.Schedule, next.Schedule)
+	d.compareSafe("deprecated", old.Deprecated, next.Deprecated)
 }
 
 var lostDeathHandler = harm{diag.JobSameHandler, Source,
 	"jobs die without compensation",
 	"keep on_dead; or add an exception (breaking.allow)"}
 
-func (d declaration) deathHandler(old, next *lock.DeathHandler) {
+func (d declaration) compareDeathHandler(old, next *lock.DeathHandler) {
 	switch {
 	case old != nil && next != nil:
-		d.emits("on_dead.emits", old.Emits, next.Emits)
+		d.compareEmits("on_dead.emits", old.Emits, next.Emits)
 	case old != nil:
 		d.check("on_dead", "set", "", true, lostDeathHandler)
 	case next != nil:
@@ -113,9 +114,9 @@ func uniqueness(j lock.Job) string {
 	return "[" + strings.Join(j.UniqueBy, " ") + "] while " + plain(j.UniqueWhile)
 }
 
-// jobSuccessor warns if a new version loses the order, uniqueness, death handler or pii of the
-// previous one.
-func (d declaration) jobSuccessor(next lock.Job) {
+// compareJobSuccessor warns if a new version loses the order, uniqueness, death handler or pii of
+// the previous one.
+func (d declaration) compareJobSuccessor(next lock.Job) {
 	c, previous := d.c, 0
 	base, version := splitVersion(d.name)
 	for name := range c.old.Jobs {
@@ -144,7 +145,7 @@ func (d declaration) jobSuccessor(next lock.Job) {
 	}
 	for _, role := range []string{"args", "result"} {
 		name := d.name + "." + role
-		c.lostPII(before, owner{name: name, at: d.at(role)},
+		c.reportLostPII(before, owner{name: name, at: d.at(role)},
 			lock.Type{Fields: c.oldBodies[before+"."+role].fields},
 			lock.Type{Fields: c.nextBodies[name].fields}, map[pair]bool{})
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// lifts compares what a consumer makes of the older versions that it lifts. It can change without a
-// change of either version's JSON: by a default, or by the former name of a field.
-func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
+// compareLifts compares what a consumer makes of the older versions that it lifts. It can change
+// without a change of either version's JSON: by a default, or by the former name of a field.
+func (c *comparer) compareLifts(name string, at []string, old, next lock.Consumer) {
 	at = below(at, "lifts")
 	for _, from := range next.Lifts {
 		base, version := splitVersion(from)
@@ -26,20 +26,22 @@ func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
 		method := "Lift" + c.next.Events[from].GoName
 		switch {
 		case before == nil && after != nil:
-			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s copies the fields of "+
-				"%s and no longer calls %s", name, from, method),
+			c.addViolation(diag.LiftSame, NewReaders, at, name,
+				fmt.Sprintf("%s copies the fields of "+
+					"%s and no longer calls %s", name, from, method),
 				"check that the result is the same")
 		case before != nil && after == nil:
-			c.fine(at, name, fmt.Sprintf("%s needs a method %s", name, method))
+			c.addCompatible(at, name, fmt.Sprintf("%s needs a method %s", name, method))
 		}
 		for _, field := range keys(before, after) {
 			x, y := before[field], after[field]
 			if before == nil || after == nil || x == "" || y == "" || x == y {
 				continue
 			}
-			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s sets %s of %s from %s "+
-				"instead of %s", name, field, from, y, x), "check that this is right for "+
-				"stored events")
+			c.addViolation(diag.LiftSame, NewReaders, at, name,
+				fmt.Sprintf("%s sets %s of %s from %s "+
+					"instead of %s", name, field, from, y, x), "check that this is right for "+
+					"stored events")
 		}
 	}
 }

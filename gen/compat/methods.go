@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// methods reports Go names that are only generated for some events and types, and have gone. It
-// runs last and skips declarations that already have an error, so one edit needs one exception.
-func (c *comparer) methods() {
+// compareMethods reports Go names that are only generated for some events and types, and have gone.
+// It runs last and skips declarations that already have an error, so one edit needs one exception.
+func (c *comparer) compareMethods() {
 	reported := map[[2]string]bool{}
 	for _, change := range c.changes {
 		if change.Breaking() && !change.reserved && len(change.at) >= 2 {
@@ -20,7 +20,7 @@ func (c *comparer) methods() {
 	}
 	check := func(section, name, goName string, had, has bool) {
 		if had && !has && !reported[[2]string{section, name}] {
-			c.lostName([]string{section, name}, name, goName)
+			c.reportLostName([]string{section, name}, name, goName)
 			if c.isExternal(name) || c.onlyExternalUse(name) { // It follows from accepting more.
 				c.last().Severity, c.last().Help = diag.Warning, updateHandlers
 			}
@@ -55,14 +55,15 @@ func hasConstraints(fields map[string]lock.Field) bool {
 	return false
 }
 
-// emits compares the events that a consumer may enqueue. Each is a method of its transaction.
-func (c *comparer) emits(name string, old, next lock.Consumer) {
+// compareEmits compares the events that a consumer may enqueue. Each is a method of its
+// transaction.
+func (c *comparer) compareEmits(name string, old, next lock.Consumer) {
 	at, start := []string{"consumers", name, "emits"}, len(c.changes)
 	for i, event := range c.byNewName(old.Emits) {
 		_, exists := c.next.Events[event] // Otherwise its removal is reported.
 		e := c.old.Events[old.Emits[i]]
 		if exists && e.Deprecated == "" && !slices.Contains(next.Emits, event) {
-			c.breaks(diag.GoNameNoDelete, Source, at, name,
+			c.addViolation(diag.GoNameNoDelete, Source, at, name,
 				fmt.Sprintf("%s no longer emits %s, so %sTx loses Enqueue%s", name, event,
 					next.GoName, e.GoName),
 				"deprecate the event first; or remove the calls and add an exception "+
@@ -73,12 +74,12 @@ func (c *comparer) emits(name string, old, next lock.Consumer) {
 	switch {
 	case len(c.changes) > start, slices.Equal(old.Emits, next.Emits):
 	case hasVersions(old.Emits) && !hasVersions(next.Emits):
-		c.breaks(diag.GoNameNoDelete, Source, at, name,
+		c.addViolation(diag.GoNameNoDelete, Source, at, name,
 			fmt.Sprintf("%s emits one version of each event, so %sTx loses EnqueueVersions", name,
 				next.GoName), "call the Enqueue method of the remaining version")
 		c.last().Severity = diag.Warning // Its calls pass the deprecated version.
 	default:
-		c.fine(at, name,
+		c.addCompatible(at, name,
 			fmt.Sprintf("emits of %s is %s", name, was(list(old.Emits), list(next.Emits))))
 	}
 }

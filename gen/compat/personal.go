@@ -8,12 +8,13 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// personalData names the pii fields that each event, job or endpoint starts to carry, at any depth.
-// A field that is only newly marked is reported with its other changes.
-func (c *comparer) personalData() {
+// reportNewPersonalData names the pii fields that each event, job or endpoint starts to carry, at
+// any depth. A field that is only newly marked is reported with its other changes.
+func (c *comparer) reportNewPersonalData() {
 	report := func(at []string, name string, old, next map[string]lock.Field) {
 		if added := c.addedPersonal(old, next); len(added) > 0 {
-			c.fine(at, name, fmt.Sprintf("%s carries new personal data: %s", name, list(added)))
+			c.addCompatible(at, name,
+				fmt.Sprintf("%s carries new personal data: %s", name, list(added)))
 		}
 	}
 	for _, name := range keys(c.next.Events, nil) {

@@ -39,8 +39,9 @@ func (c *comparer) serves(route string) bool {
 	return false
 }
 
-// shadowedRoutes reports the existing endpoints that lose requests to a new, more specific route.
-func (d declaration) shadowedRoutes(route string) {
+// reportShadowedRoutes reports the existing endpoints that lose requests to a new, more specific
+// route.
+func (d declaration) reportShadowedRoutes(route string) {
 	c := d.c
 	for _, name := range keys(c.old.Endpoints, nil) {
 		old := c.old.Endpoints[name]
@@ -54,7 +55,7 @@ func (d declaration) shadowedRoutes(route string) {
 				effect, wasValid = "which it rejected as invalid", false
 			}
 		}
-		c.breaks(diag.EndpointSameRoute, Topology, d.at("route"), d.name,
+		c.addViolation(diag.EndpointSameRoute, Topology, d.at("route"), d.name,
 			fmt.Sprintf("%s shadows %s: %s no longer receives those requests, %s", route,
 				old.Route, name, effect),
 			"choose another path; or add an exception (breaking.allow) if no client sends them")

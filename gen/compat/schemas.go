@@ -10,19 +10,19 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// schemas compares recorded schemas, and names the subjects that a deploy needs. A service does not
-// start until a registered schema fits each event that the service writes.
-func (c *comparer) schemas() {
-	c.unrecordedImports()
+// compareSchemas compares recorded schemas, and names the subjects that a deploy needs. A service
+// does not start until a registered schema fits each event that the service writes.
+func (c *comparer) compareSchemas() {
+	c.warnOfUnrecordedImports()
 	for _, name := range keys(c.next.Events, nil) {
 		old, next := c.old.Events[name], c.next.Events[name]
 		at := []string{"events", name}
 		isRedefined := isRedefined(old, next)
 		if isRedefined {
-			c.definition(name, below(at, "schema"), old, next)
+			c.compareDefinition(name, below(at, "schema"), old, next)
 		}
 		for _, former := range next.PreviousNames {
-			c.sameNumbers(former, name, "keep both events")
+			c.compareFieldNumbers(former, name, "keep both events")
 		}
 		if next.Codec == "" || next.Framing != "" || next.External != nil {
 			continue
@@ -36,7 +36,7 @@ func (c *comparer) schemas() {
 			help = "the recorded schema is unchanged; check with verify that it still fits"
 		}
 		subject, _, _ := strings.Cut(next.Schema, " ")
-		c.breaks(diag.SchemaRegisterFirst, 0, at, name, fmt.Sprintf(
+		c.addViolation(diag.SchemaRegisterFirst, 0, at, name, fmt.Sprintf(
 			"the subject %s needs a schema for %s before the deploy", subject, name), help)
 		c.last().was = nowhere
 	}
@@ -47,9 +47,9 @@ func isRedefined(old, next lock.Event) bool {
 		!slices.Equal(old.SchemaReferences, next.SchemaReferences)
 }
 
-// definition compares the recorded schemas of an event, which differ.
-func (c *comparer) definition(name string, at []string, old, next lock.Event) {
-	c.fine(at, name, fmt.Sprintf("the recorded schema of %s changes", name))
+// compareDefinition compares the recorded schemas of an event, which differ.
+func (c *comparer) compareDefinition(name string, at []string, old, next lock.Event) {
+	c.addCompatible(at, name, fmt.Sprintf("the recorded schema of %s changes", name))
 	var conflicts []string
 	var warnings []warning
 	switch {
@@ -67,11 +67,11 @@ func (c *comparer) definition(name string, at []string, old, next lock.Event) {
 		conflicts = avroConflicts(old, next)
 	}
 	for _, w := range warnings {
-		c.breaks(w.rule, 0, at, name, "in the schema of "+name+", "+w.text, w.help)
+		c.addViolation(w.rule, 0, at, name, "in the schema of "+name+", "+w.text, w.help)
 		c.last().Severity = diag.Warning
 	}
 	for _, conflict := range conflicts {
-		c.breaks(diag.WireSame, wire, at, name, "in the schema of "+name+", "+conflict,
+		c.addViolation(diag.WireSame, wire, at, name, "in the schema of "+name+", "+conflict,
 			"keep the old encoding; or add an exception once every reader accepts both")
 		if next.External != nil || old.Stability != "" { // the service promises no such schema
 			c.last().Severity = diag.Warning

@@ -112,9 +112,9 @@ func restoredFields(old lock.Event, pairs []typePair) (all []string) {
 	return all
 }
 
-// unrecordedImports warns once of each import that plain events begin to do without. The catalogue
-// is valid, so the import declares no field's type.
-func (c *comparer) unrecordedImports() {
+// warnOfUnrecordedImports warns once of each import that plain events begin to do without. The
+// catalogue is valid, so the import declares no field's type.
+func (c *comparer) warnOfUnrecordedImports() {
 	var known []string
 	for _, name := range keys(c.next.Events, nil) {
 		old, next := c.old.Events[name], c.next.Events[name]
@@ -126,7 +126,7 @@ func (c *comparer) unrecordedImports() {
 			if slices.Contains(loadProto(old).Missing, path) {
 				continue
 			}
-			c.breaks(diag.ReadersFirst, 0, []string{"events", name, "schema"}, name,
+			c.addViolation(diag.ReadersFirst, 0, []string{"events", name, "schema"}, name,
 				"the schema of "+name+" imports "+path+", which is not recorded; no field needs "+
 					"it, but a codec of release 0.6 does not start without it",
 				"upgrade runtime/registry in each service that uses the event, or add the file to "+
@@ -136,8 +136,9 @@ func (c *comparer) unrecordedImports() {
 	}
 }
 
-// sameNumbers compares the definitions of an old plain event and another that reads its messages.
-func (c *comparer) sameNumbers(former, name, remedy string) {
+// compareFieldNumbers compares the definitions of an old plain event and another that reads its
+// messages.
+func (c *comparer) compareFieldNumbers(former, name, remedy string) {
 	old, next := c.old.Events[former], c.next.Events[name]
 	if old.Framing == "" || next.Framing == "" {
 		return
@@ -149,7 +150,7 @@ func (c *comparer) sameNumbers(former, name, remedy string) {
 	})
 	protos.compareAll()
 	for _, conflict := range protos.conflicts {
-		c.breaks(diag.WireSame, wire, []string{"events", name, "schema"}, name,
+		c.addViolation(diag.WireSame, wire, []string{"events", name, "schema"}, name,
 			fmt.Sprintf("the messages of %s are read as %s, but %s", former, name, conflict),
 			"keep the field numbers of "+former+", or "+remedy)
 		if next.External != nil {

@@ -35,7 +35,8 @@ type typePair struct {
 	isMoved bool
 }
 
-// removedField matches the number, name and type with which a derived file records a removed field.
+// reportRemovedField matches the number, name and type with which a derived file records a removed
+// field.
 var removedField = regexp.MustCompile(`reserved (\d+);\s+reserved "(\w+)"; // was (.+)`)
 
 func newProtoComparison(old, next lock.Event) *protoComparison {

@@ -194,7 +194,7 @@ func scalarOf(m lock.Model, name string) string {
 func (c *comparer) compareMembers(nextName string, old, next lock.Type) Breaks {
 	inner := *c
 	inner.changes = nil
-	inner.members(owner{name: nextName, at: []string{"types", nextName}}, old, next)
+	inner.compareTypeContents(owner{name: nextName, at: []string{"types", nextName}}, old, next)
 	var broken Breaks
 	for name, f := range next.Fields {
 		if slices.Contains(old.Reserved, name) || slices.Contains(old.Reserved, f.JSONName) {

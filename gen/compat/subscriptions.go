@@ -10,46 +10,48 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// addedSubscriptions reports the events that an existing consumer starts to handle. It warns about
-// those that an older runtime acknowledges: imported events, and those its catalogue already had.
-func (c *comparer) addedSubscriptions(name string, before, after []string) {
+// reportAddedSubscriptions reports the events that an existing consumer starts to handle. It warns
+// about those that an older runtime acknowledges: imported events, and those its catalogue already
+// had.
+func (c *comparer) reportAddedSubscriptions(name string, before, after []string) {
 	at, known := []string{"consumers", name, "handles"}, setOf(slices.Values(names(before)))
 	for _, event := range without(after, before) {
 		text := fmt.Sprintf("%s takes %s", name, event)
 		base, _ := splitVersion(event)
 		if c.old.Announces || known[base] ||
 			len(c.before[base]) == 0 && !strings.Contains(event, ":") {
-			c.fine(at, name, text)
+			c.addCompatible(at, name, text)
 			continue
 		}
-		c.breaks(diag.ReadersFirst, Topology, at, name, text,
+		c.addViolation(diag.ReadersFirst, Topology, at, name, text,
 			"replicas built with an older outboxgen runtime acknowledge it without effect: deploy "+
 				"the runtime upgrade first, or stop them before starting this release")
 		c.last().Severity = diag.Warning
 	}
 }
 
-// startingPoint reports a change of a consumer's since.
-func (c *comparer) startingPoint(name, old, next string) {
+// compareSince reports a change of a consumer's since.
+func (c *comparer) compareSince(name, old, next string) {
 	from, _ := time.Parse(time.RFC3339, old) // the zero time if it is not set
 	to, _ := time.Parse(time.RFC3339, next)
 	at := []string{"consumers", name, "since"}
 	text := fmt.Sprintf("since of %s is %s", name, was(old, next))
 	switch {
 	case to.After(from):
-		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, at, name,
+		c.addViolation(diag.ConsumerSubscriptionNoDelete, Topology, at, name,
 			text+": earlier events that are still in transit are skipped",
 			"keep it, or add an exception (breaking.allow) once the consumer has passed that time")
 	case old != next:
-		c.fine(at, name, text+"; events that it has skipped are not delivered again")
+		c.addCompatible(at, name, text+"; events that it has skipped are not delivered again")
 	}
 }
 
 const checkDrained = "check that the producer has stopped sending those messages, and none remain"
 
-// droppedSubscription reports an event that still exists, but that a consumer no longer takes. The
-// producer of a deprecated event waits for its importers, so they must be able to go first.
-func (c *comparer) droppedSubscription(name, event string, old, next lock.Consumer) {
+// reportDroppedSubscription reports an event that still exists, but that a consumer no longer
+// takes. The producer of a deprecated event waits for its importers, so they must be able to go
+// first.
+func (c *comparer) reportDroppedSubscription(name, event string, old, next lock.Consumer) {
 	help := "handle it until none remain"
 	if strings.Contains(event, ":") {
 		help = "handle it until its producer deprecates it and you have released that update"
@@ -58,7 +60,7 @@ func (c *comparer) droppedSubscription(name, event string, old, next lock.Consum
 	if slices.Contains(handled(next), joinVersion(base, version+1)) {
 		help += ", or lift it: lifts: [" + event + "]"
 	}
-	c.breaks(diag.ConsumerSubscriptionNoDelete, Topology|Source,
+	c.addViolation(diag.ConsumerSubscriptionNoDelete, Topology|Source,
 		[]string{"consumers", name, "handles"}, name,
 		fmt.Sprintf("%s no longer handles %s, which may still be in transit", name, event), help)
 	if slices.Contains(c.byNewName(old.Retiring), event) {
@@ -66,22 +68,22 @@ func (c *comparer) droppedSubscription(name, event string, old, next lock.Consum
 	}
 }
 
-// extraTopics compares the topics that a consumer reads while its events move.
-func (c *comparer) extraTopics(name string, old, next []string) {
+// compareExtraTopics compares the topics that a consumer reads while its events move.
+func (c *comparer) compareExtraTopics(name string, old, next []string) {
 	at := []string{"consumers", name, "extra_topics"}
 	text := fmt.Sprintf("extra_topics of %s is %s", name, was(list(old), list(next)))
 	switch {
 	case len(without(old, next)) > 0:
-		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, at, name,
+		c.addViolation(diag.ConsumerSubscriptionNoDelete, Topology, at, name,
 			text+": messages on a topic that its events have left stay unread", checkDrained)
 		c.last().Severity = diag.Warning
 	case !slices.Equal(old, next):
-		c.fine(at, name, text)
+		c.addCompatible(at, name, text)
 	}
 }
 
-// sources reports a consumer that accepts fewer services.
-func (c *comparer) sources(name string, old, next lock.Consumer) {
+// compareSources reports a consumer that accepts fewer services.
+func (c *comparer) compareSources(name string, old, next lock.Consumer) {
 	isImplied := hasImpliedSources(c.next, next)
 	switch {
 	case len(next.Sources) == 0,
@@ -89,7 +91,8 @@ func (c *comparer) sources(name string, old, next lock.Consumer) {
 		isImplied && (len(old.Sources) == 0 || hasImpliedSources(c.old, old)):
 		return
 	}
-	c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, []string{"consumers", name, "sources"},
+	c.addViolation(diag.ConsumerSubscriptionNoDelete, Topology,
+		[]string{"consumers", name, "sources"},
 		name, fmt.Sprintf("sources of %s is %s: events from other services are parked", name,
 			was(list(old.Sources), list(next.Sources))),
 		"keep the existing sources; or add an exception (breaking.allow) once they send nothing")

@@ -12,8 +12,8 @@ import (
 
 const keepKey = "keep the key; or add an exception (breaking.allow) if no consumer needs that order"
 
-// returnedEvents compares events that use the name of a removed event with its last payload.
-func (c *comparer) returnedEvents() {
+// compareReturnedEvents compares events that use the name of a removed event with its last payload.
+func (c *comparer) compareReturnedEvents() {
 	for _, name := range keys(c.old.Removed, nil) {
 		p := c.old.Removed[name]
 		writers := lock.Model{
@@ -24,16 +24,21 @@ func (c *comparer) returnedEvents() {
 		switch by := c.renamedEvent(name); {
 		case wasThere:
 		case isThere:
-			c.readAs(writers, name, name, wire, "use a version that this event has never had")
+			c.compareWithNewReader(writers, name, name, wire,
+				"use a version that this event has never had")
 		case by != "":
-			c.readAs(writers, name, by, NewReaders, "remove "+name+" from previous_names")
+			c.compareWithNewReader(writers, name, by, NewReaders,
+				"remove "+name+" from previous_names")
 		}
 	}
 }
 
-// readAs compares the payload of a removed event with that of the event that now reads its
-// messages. It reports the differences that break the given readers or expose personal data.
-func (c *comparer) readAs(writers lock.Model, name, by string, whom Breaks, help string) {
+// compareWithNewReader compares the payload of a removed event with that of the event that now
+// reads its messages. It reports the differences that break the given readers or expose personal
+// data.
+func (c *comparer) compareWithNewReader(
+	writers lock.Model, name, by string, whom Breaks, help string,
+) {
 	c.readRemoved(lock.Payload{Fields: writers.Events[name].Fields, Types: writers.Types}, name,
 		owner{
 			name: by, at: []string{"events", by, "payload"}, help: help,
@@ -62,13 +67,13 @@ func (c *comparer) payloadChanges(
 	inner := &comparer{
 		old: lock.Model{Types: types}, next: c.next, pairs: newTypePairs(), structural: true,
 	}
-	inner.fields(o, old, next)
+	inner.compareFields(o, old, next)
 	return inner.changes
 }
 
-// successor compares a new version of an event with the previous one, which the same change may
-// have removed. The payload is free to differ, but both versions describe the same facts.
-func (c *comparer) successor(name string, next lock.Event) {
+// compareSuccessor compares a new version of an event with the previous one, which the same change
+// may have removed. The payload is free to differ, but both versions describe the same facts.
+func (c *comparer) compareSuccessor(name string, next lock.Event) {
 	base, version := splitVersion(name)
 	previous := 0
 	for _, v := range slices.Concat(c.before[base], c.after[base]) {
@@ -85,16 +90,16 @@ func (c *comparer) successor(name string, next lock.Event) {
 		versions.old = c.old
 	}
 	old := versions.old.Events[before]
-	versions.routing(before, name, old, next)
-	versions.lostPII(before, owner{name: name, at: []string{"events", name, "payload"}},
+	versions.compareRouting(before, name, old, next)
+	versions.reportLostPII(before, owner{name: name, at: []string{"events", name, "payload"}},
 		lock.Type{Fields: old.Fields}, lock.Type{Fields: next.Fields}, map[pair]bool{})
 	c.changes = append(c.changes, versions.changes...)
 }
 
-// routing compares the settings that route, order and identify two versions of an event.
-func (c *comparer) routing(before, name string, old, next lock.Event) {
+// compareRouting compares the settings that route, order and identify two versions of an event.
+func (c *comparer) compareRouting(before, name string, old, next lock.Event) {
 	report := func(rule, key, what, a, b, effect, help string) {
-		c.breaks(rule, Topology, []string{"events", name, key}, name,
+		c.addViolation(rule, Topology, []string{"events", name, key}, name,
 			fmt.Sprintf("the %s of %s is %s, and that of %s is %s%s", what, name,
 				cmp.Or(b, "not set"), before, cmp.Or(a, "not set"), effect), help)
 	}
@@ -148,12 +153,12 @@ func (c *comparer) isSameKey(old, next lock.Event, a, b string) bool {
 	return x == y || x == "" || y == ""
 }
 
-// lostPII reports fields, at any depth, that are personal data in the previous version only.
-func (c *comparer) lostPII(before string, o owner, old, next lock.Type, seen map[pair]bool) {
+// reportLostPII reports fields, at any depth, that are personal data in the previous version only.
+func (c *comparer) reportLostPII(before string, o owner, old, next lock.Type, seen map[pair]bool) {
 	descend := func(a, b string) {
 		if p := (pair{parseShape(a).core(), parseShape(b).core()}); !seen[p] {
 			seen[p] = true
-			c.lostPII(before, owner{name: p.next, at: []string{"types", p.next, "fields"}},
+			c.reportLostPII(before, owner{name: p.next, at: []string{"types", p.next, "fields"}},
 				c.old.Types[p.old], c.next.Types[p.next], seen)
 		}
 	}
@@ -167,7 +172,7 @@ func (c *comparer) lostPII(before string, o owner, old, next lock.Type, seen map
 		case p.old == "" || p.next == "" || b.PII:
 		case a.PII:
 			subject := o.name + "." + p.next
-			c.breaks(diag.FieldPIIRemoved, 0, below(o.at, p.next), subject,
+			c.addViolation(diag.FieldPIIRemoved, 0, below(o.at, p.next), subject,
 				fmt.Sprintf("%s can reach logs, but %s is personal data in %s", subject, p.old,
 					before), "add pii: true")
 		default:

@@ -13,8 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// prefixes reports a changed prefix of a feature that was in use.
-func (c *comparer) prefixes() {
+// comparePrefixes reports a changed prefix of a feature that was in use.
+func (c *comparer) comparePrefixes() {
 	old, next := c.old.Database.Prefixes, c.next.Database.Prefixes
 	for _, p := range []struct {
 		feature, old, next string
@@ -25,14 +25,14 @@ func (c *comparer) prefixes() {
 		{"idempotency", old.Idempotency, next.Idempotency, len(c.old.Endpoints) > 0},
 	} {
 		if subject := "database.prefixes." + p.feature; p.used && p.old != p.next {
-			c.breaks(diag.TableSameName, Storage, strings.Split(subject, "."), subject,
+			c.addViolation(diag.TableSameName, Storage, strings.Split(subject, "."), subject,
 				subject+" is "+was(p.old, p.next)+": the code will use different tables", "keep it")
 		}
 	}
 }
 
-// settings compares what a catalogue says of all of its events.
-func (c *comparer) settings() {
+// compareSettings compares what a catalogue says of all of its events.
+func (c *comparer) compareSettings() {
 	old, next := c.old, c.next
 	for _, s := range []struct {
 		subject, old, next, rule string
@@ -66,46 +66,49 @@ func (c *comparer) settings() {
 		case s.old == s.next:
 		case old.Database.Engine == "" && s.old == "":
 			// A catalogue of types alone has no tables, and may have no package, that could break.
-			c.fine(strings.Split(s.subject, "."), s.subject, s.subject+" is "+was(s.old, s.next))
+			c.addCompatible(strings.Split(s.subject, "."), s.subject,
+				s.subject+" is "+was(s.old, s.next))
 		default:
-			c.breaks(s.rule, s.breaks, strings.Split(s.subject, "."), s.subject,
+			c.addViolation(s.rule, s.breaks, strings.Split(s.subject, "."), s.subject,
 				fmt.Sprintf("%s is %s: %s", s.subject, was(s.old, s.next), s.what), s.help)
 		}
 	}
-	c.prefixes()
-	c.payloadsPackage()
+	c.comparePrefixes()
+	c.comparePayloadsPackage()
 	for name, r := range map[string][2]string{
 		"retention":      {old.Relay.Retention, next.Relay.Retention},
 		"dead_retention": {old.Relay.DeadRetention, next.Relay.DeadRetention},
 	} {
 		if r[0] != r[1] {
 			subject := "relay." + name
-			c.fine([]string{"relay", name}, subject, subject+" is "+was(plain(r[0]), plain(r[1])))
+			c.addCompatible([]string{"relay", name}, subject,
+				subject+" is "+was(plain(r[0]), plain(r[1])))
 		}
 	}
 	used := sync.OnceValue(c.usedTypes)
 	for _, name := range keys(old.Go.Types, next.Go.Types) {
 		before, after := old.Go.Types[name], next.Go.Types[name]
 		if before != after && used()[name] {
-			c.breaks(diag.FieldSameGoType, Source, []string{"go", "types", name}, name,
+			c.addViolation(diag.FieldSameGoType, Source, []string{"go", "types", name}, name,
 				fmt.Sprintf("%s in Go is %s", name, was(before, after)),
 				"change the code that uses it in the same release")
 		}
 	}
-	c.imports()
-	c.migrations()
+	c.compareImports()
+	c.reportNewTables()
 }
 
-// payloadsPackage compares go.payloads. Adding the key breaks nothing, because aliases remain.
-func (c *comparer) payloadsPackage() {
+// comparePayloadsPackage compares go.payloads. Adding the key breaks nothing, because aliases
+// remain.
+func (c *comparer) comparePayloadsPackage() {
 	old, next := c.old.Go.Payloads, c.next.Go.Payloads
 	at, text := []string{"go", "payloads"}, "go.payloads is "+was(old, next)
 	switch old {
 	case next:
 	case "":
-		c.fine(at, "go.payloads", text)
+		c.addCompatible(at, "go.payloads", text)
 	default:
-		c.breaks(diag.PackageSamePath, Source, at, "go.payloads",
+		c.addViolation(diag.PackageSamePath, Source, at, "go.payloads",
 			text+": code that imports it will not compile", "change that code in the same release")
 	}
 }
@@ -133,8 +136,9 @@ func (c *comparer) usedTypes() map[string]bool {
 	return used
 }
 
-// imports compares the services whose events consumers handle. Each has a package of its own.
-func (c *comparer) imports() {
+// compareImports compares the services whose events consumers handle. Each has a package of its
+// own.
+func (c *comparer) compareImports() {
 	old, next := c.old.Imports, c.next.Imports
 	for _, name := range keys(old, next) {
 		_, before := old[name]
@@ -142,10 +146,10 @@ func (c *comparer) imports() {
 		at, service := []string{"imports", name}, next[name].Service
 		switch {
 		case before && now && old[name] != next[name] && c.acceptsFormerService(name):
-			c.fine(at, name, fmt.Sprintf("import %s refers to %s", name,
+			c.addCompatible(at, name, fmt.Sprintf("import %s refers to %s", name,
 				was(old[name].Service, service)))
 		case before && now && old[name] != next[name]:
-			c.breaks(diag.ServiceSame, Topology, at, name,
+			c.addViolation(diag.ServiceSame, Topology, at, name,
 				fmt.Sprintf("import %s refers to %s: consumers will park messages from the old "+
 					"service", name,
 					was(old[name].Service, service)),
@@ -154,14 +158,15 @@ func (c *comparer) imports() {
 		case before && now:
 		case before && importOf(old[name].Service, next, old) != "":
 			to := importOf(old[name].Service, next, old)
-			c.breaks(diag.PackageSamePath, Source, []string{"imports", to}, to,
+			c.addViolation(diag.PackageSamePath, Source, []string{"imports", to}, to,
 				fmt.Sprintf("import %s and its package are renamed to %s: code that imports it "+
 					"will not compile", name, to), "change that code in the same release")
 			c.last().was = at
 		case before:
-			c.fine(at, name, fmt.Sprintf("removes import %s of %s", name, old[name].Service))
+			c.addCompatible(at, name,
+				fmt.Sprintf("removes import %s of %s", name, old[name].Service))
 		case importOf(service, old, next) == "":
-			c.fine(at, name, fmt.Sprintf("import %s refers to %s", name, service))
+			c.addCompatible(at, name, fmt.Sprintf("import %s refers to %s", name, service))
 		}
 	}
 }
@@ -194,19 +199,20 @@ func (c *comparer) byNewName(events []string) []string {
 	return events
 }
 
-// migrations says which tables are needed for the first time.
-func (c *comparer) migrations() {
+// reportNewTables says which tables are needed for the first time.
+func (c *comparer) reportNewTables() {
 	if len(c.old.Consumers) == 0 && len(c.next.Consumers) > 0 {
-		c.fine([]string{"consumers"}, "migrations", "needs a migration: the inbox tables")
+		c.addCompatible([]string{"consumers"}, "migrations", "needs a migration: the inbox tables")
 	}
 	if len(c.old.Jobs) == 0 && len(c.next.Jobs) > 0 {
-		c.fine([]string{"jobs"}, "migrations", "needs a migration: the job tables")
+		c.addCompatible([]string{"jobs"}, "migrations", "needs a migration: the job tables")
 	}
 	if len(c.old.Endpoints) == 0 && len(c.next.Endpoints) > 0 {
-		c.fine([]string{"endpoints"}, "migrations", "needs a migration: the idempotency key table")
+		c.addCompatible([]string{"endpoints"}, "migrations",
+			"needs a migration: the idempotency key table")
 	}
 	if plain(c.old.Relay.Retention) == "" && plain(c.next.Relay.Retention) != "" {
-		c.fine([]string{"relay", "retention"}, "migrations",
+		c.addCompatible([]string{"relay", "retention"}, "migrations",
 			"needs a migration: the table of published events")
 	}
 }
@@ -221,7 +227,7 @@ func (c *comparer) formerConsumer(name string) string {
 	return name
 }
 
-func (c *comparer) consumers() {
+func (c *comparer) compareConsumers() {
 	renamed := c.consumerNames
 	for _, name := range keys(c.old.Consumers, c.next.Consumers) {
 		old, before := c.old.Consumers[name]
@@ -229,27 +235,28 @@ func (c *comparer) consumers() {
 		at := []string{"consumers", name}
 		switch to, isRenamed := renamed[name]; {
 		case isRenamed && identity(to, c.next.Consumers[to]) == identity(name, old):
-			c.fine([]string{"consumers", to}, to, fmt.Sprintf("consumer %s is renamed to %s; the "+
-				"inbox and brokers keep using its original name", name, to))
-			c.consumer(to, name, old, c.next.Consumers[to])
+			c.addCompatible([]string{"consumers", to}, to,
+				fmt.Sprintf("consumer %s is renamed to %s; the "+
+					"inbox and brokers keep using its original name", name, to))
+			c.compareConsumer(to, name, old, c.next.Consumers[to])
 		case isRenamed:
 			help := "write previous_names: [" + list(formerNames(name, old)) + "] to keep its inbox"
 			if len(c.next.Consumers[to].PreviousNames) > 0 {
 				help = "keep " + name + " until it has no messages left: consumers cannot merge " +
 					"inboxes"
 			}
-			c.breaks(diag.ConsumerSameName, Topology|Source, []string{"consumers", to}, to,
+			c.addViolation(diag.ConsumerSameName, Topology|Source, []string{"consumers", to}, to,
 				fmt.Sprintf("consumer %s is renamed to %s: redelivered events would be handled "+
 					"twice",
 					name, to),
 				help)
 			c.last().was = at
 		case before && now:
-			c.consumer(name, name, old, next)
+			c.compareConsumer(name, name, old, next)
 		case before && !slices.ContainsFunc(old.Handles, c.isThere):
-			c.fine(at, name, "removes consumer "+name+", whose events were removed")
+			c.addCompatible(at, name, "removes consumer "+name+", whose events were removed")
 		case before:
-			c.breaks(diag.ConsumerNoDelete, Topology|Source, at, name,
+			c.addViolation(diag.ConsumerNoDelete, Topology|Source, at, name,
 				fmt.Sprintf("removes consumer %s: its messages in transit will not be handled",
 					name),
 				"stop its subscription first, then add an exception (breaking.allow)")
@@ -257,7 +264,8 @@ func (c *comparer) consumers() {
 				c.last().Severity, c.last().Help = diag.Warning, checkDrained
 			}
 		case !isTarget(renamed, name):
-			c.fine(at, name, fmt.Sprintf("adds consumer %s of %s", name, list(next.Handles)))
+			c.addCompatible(at, name,
+				fmt.Sprintf("adds consumer %s of %s", name, list(next.Handles)))
 		}
 	}
 }
@@ -340,39 +348,39 @@ const parks, waits = "park", "wait"
 // handled returns the events that a consumer takes, as they are or lifted.
 func handled(c lock.Consumer) []string { return slices.Concat(c.Handles, c.Lifts) }
 
-// consumer compares a consumer that had another name, or the same.
-func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
+// compareConsumer compares a consumer that had another name, or the same.
+func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer) {
 	at := []string{"consumers", name}
 	known := append(slices.Clone(next.PreviousNames), name)
 	if identity(former, old) != identity(name, next) {
-		c.breaks(diag.ConsumerSameName, Topology, below(at, "previous_names"), name,
+		c.addViolation(diag.ConsumerSameName, Topology, below(at, "previous_names"), name,
 			fmt.Sprintf("the inbox name of %s is %s: redelivered events would be handled twice",
 				name,
 				was(identity(name, old), identity(name, next))),
 			"keep the first of its previous names")
 	} else if gone := without(formerNames(former, old), known); len(gone) > 0 {
-		c.breaks(diag.ConsumerSameName, Source, below(at, "previous_names"), name,
+		c.addViolation(diag.ConsumerSameName, Source, below(at, "previous_names"), name,
 			fmt.Sprintf("code can no longer refer to %s by its former name %s", name, list(gone)),
 			"keep it for as long as code uses it")
 	}
 	if old.Deprecated != next.Deprecated {
-		c.fine(at, name, deprecation(name, next.Deprecated))
+		c.addCompatible(at, name, deprecation(name, next.Deprecated))
 	}
 	before := c.byNewName(handled(old))
 	for _, event := range without(before, handled(next)) {
 		if _, ok := c.next.Events[event]; !ok && !strings.Contains(event, ":") {
-			c.leftovers(name, at, event, next)
+			c.checkRemovedVersion(name, at, event, next)
 			continue // Its removal is reported.
 		}
-		c.droppedSubscription(name, event, old, next)
+		c.reportDroppedSubscription(name, event, old, next)
 	}
-	c.addedSubscriptions(name, before, handled(next))
-	c.startingPoint(name, old.Since, next.Since)
-	c.extraTopics(name, old.ExtraTopics, next.ExtraTopics)
-	c.lifts(name, at, old, next)
-	c.sources(name, old, next)
+	c.reportAddedSubscriptions(name, before, handled(next))
+	c.compareSince(name, old.Since, next.Since)
+	c.compareExtraTopics(name, old.ExtraTopics, next.ExtraTopics)
+	c.compareLifts(name, at, old, next)
+	c.compareSources(name, old, next)
 	if forgetsSooner(old.Retention, next.Retention) {
-		c.breaks(diag.ConsumerRetentionNoShrink, Topology, below(at, "retention"), name,
+		c.addViolation(diag.ConsumerRetentionNoShrink, Topology, below(at, "retention"), name,
 			fmt.Sprintf("%s remembers events for %s, not for %s: later redeliveries are "+
 				"applied again", name, orEver(next.Retention), orEver(old.Retention)),
 			"keep it longer than any redelivery or replay can take")
@@ -387,25 +395,25 @@ func (c *comparer) consumer(name, former string, old, next lock.Consumer) {
 		{"set", number(old.Set), number(next.Set)},
 	} {
 		if s.old != s.next {
-			c.fine(below(at, s.key), name,
+			c.addCompatible(below(at, s.key), name,
 				fmt.Sprintf("%s of %s is %s", s.key, name, was(s.old, s.next)))
 		}
 	}
-	c.emits(name, old, next)
-	declaration{c, "consumers", name}.emits("emits", old.Enqueues, next.Enqueues)
+	c.compareEmits(name, old, next)
+	declaration{c, "consumers", name}.compareEmits("emits", old.Enqueues, next.Enqueues)
 }
 
-// leftovers reports that an event is gone of which a consumer takes another version: it takes what
-// is left of it for a version that a newer process will know. What is left of an event that is gone
-// as a whole is ignored.
-func (c *comparer) leftovers(name string, at []string, event string, next lock.Consumer) {
+// checkRemovedVersion reports that an event is gone of which a consumer takes another version: it
+// takes what is left of it for a version that a newer process will know. What is left of an event
+// that is gone as a whole is ignored.
+func (c *comparer) checkRemovedVersion(name string, at []string, event string, next lock.Consumer) {
 	base, _ := splitVersion(event)
 	takesOther := slices.ContainsFunc(handled(next), func(other string) bool {
 		is, _ := splitVersion(other)
 		return is == base
 	})
 	if takesOther && c.old.Events[event].Deprecated != "" {
-		c.breaks(diag.ConsumerSubscriptionNoDelete, Topology, below(at, "handles"), name,
+		c.addViolation(diag.ConsumerSubscriptionNoDelete, Topology, below(at, "handles"), name,
 			fmt.Sprintf("%s no longer recognises %s: remaining messages wait and block their keys",
 				name, event),
 			fmt.Sprintf("check for them with outboxgen retire %s", event))

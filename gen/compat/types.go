@@ -14,8 +14,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// types compares the named types. A change of one reaches every event that has it.
-func (c *comparer) types() {
+// compareTypes compares the named types. A change of one reaches every event that has it.
+func (c *comparer) compareTypes() {
 	c.renamed = c.renames()
 	c.reached = reach(c.old)
 	targets := setOf(maps.Values(c.renamed))
@@ -32,11 +32,11 @@ func (c *comparer) types() {
 		start := len(c.changes)
 		switch to, renamed := c.renamed[name]; {
 		case renamed && slices.Contains(c.next.Types[to].PreviousNames, name):
-			c.fine([]string{"types", to}, name, fmt.Sprintf(
+			c.addCompatible([]string{"types", to}, name, fmt.Sprintf(
 				"type %s is renamed to %s; code can still use the old name", name, to))
-			c.typeIn(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
+			c.compareNamedType(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
 		case renamed:
-			c.breaks(diag.TypeRenamed, Source, []string{"types", to}, name,
+			c.addViolation(diag.TypeRenamed, Source, []string{"types", to}, name,
 				fmt.Sprintf("type %s is renamed to %s; its JSON is unchanged", name, to),
 				"keep the name; or write previous_names: ["+name+"] under types, or change the "+
 					"code that uses it in the same release")
@@ -44,26 +44,26 @@ func (c *comparer) types() {
 			if strings.Contains(to, ".") { // previous_names cannot name another catalogue's type
 				c.last().Help = "use " + c.next.Types[to].GoName + " in your code"
 			}
-			c.typeIn(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
+			c.compareNamedType(to, withConstantsOf(old, c.next.Types[to]), c.next.Types[to])
 		case before && now:
-			c.typeIn(name, old, next)
+			c.compareNamedType(name, old, next)
 		case before && old.Deprecated != "":
-			c.fine(at, name, "removes type "+name+", which was deprecated")
+			c.addCompatible(at, name, "removes type "+name+", which was deprecated")
 		case before && len(c.reached[name]) > 0 && len(kept()[name]) == 0:
-			c.fine(at, name,
+			c.addCompatible(at, name,
 				"removes type "+name+", which only deprecated or reserved declarations used")
 		case before && strings.Contains(name, "."): // The fields that had the type are compared.
-			c.fine(at, name, "no longer uses type "+name)
+			c.addCompatible(at, name, "no longer uses type "+name)
 		case before:
-			c.breaks(diag.TypeNoDelete, Source, at, name, "removes type "+name,
+			c.addViolation(diag.TypeNoDelete, Source, at, name, "removes type "+name,
 				"keep it for as long as code uses it")
 		case !targets[name]:
-			c.fine(at, name, "adds type "+name)
+			c.addCompatible(at, name, "adds type "+name)
 		}
 		if isPayload[name] && len(c.reached[name]) == 0 {
 			spareReaders(c.changes[start:], "see the events with this payload")
 		}
-		c.tellReach(c.changes[start:], slices.DeleteFunc(slices.Clone(c.reached[name]),
+		c.addAffectedEvents(c.changes[start:], slices.DeleteFunc(slices.Clone(c.reached[name]),
 			func(event string) bool {
 				if _, ok := c.next.Events[event]; !ok {
 					event = cmp.Or(c.renamedEvent(event), event)
@@ -103,9 +103,9 @@ func (c *comparer) withoutDeprecated() lock.Model {
 	return m
 }
 
-// tellReach says which events changes of a type reach: those that have it in both releases. If
-// there are none, no reader can tell.
-func (c *comparer) tellReach(changes []Change, events []string) {
+// addAffectedEvents says which events changes of a type reach: those that have it in both releases.
+// If there are none, no reader can tell.
+func (c *comparer) addAffectedEvents(changes []Change, events []string) {
 	isExperimental := func(name string) bool { return c.old.Events[name].Stability != "" }
 	stable := slices.DeleteFunc(slices.Clone(events), isExperimental)
 	switch {
@@ -214,8 +214,8 @@ func withConstantsOf(old, next lock.Type) lock.Type {
 // typeName matches the names in a type of a field.
 var typeName = regexp.MustCompile(`[A-Za-z][A-Za-z0-9_.]*`)
 
-// typeIn compares a type that both models have.
-func (c *comparer) typeIn(name string, old, next lock.Type) {
+// compareNamedType compares a type that both models have.
+func (c *comparer) compareNamedType(name string, old, next lock.Type) {
 	if reflect.DeepEqual(old, next) {
 		return
 	}
@@ -231,71 +231,72 @@ func (c *comparer) typeIn(name string, old, next lock.Type) {
 		help = followProducer
 	}
 	if form(old) != form(next) {
-		c.breaks(diag.FieldSameType, wire|Source, at, name,
+		c.addViolation(diag.FieldSameType, wire|Source, at, name,
 			fmt.Sprintf("%s is %s, but was %s", name, form(next), form(old)), help)
 		return
 	}
 	o := owner{name: name, at: at, help: help, reserved: next.Reserved, frozen: frozen}
-	c.reserved(o, at, old.Reserved, next.Reserved)
-	c.members(o, old, next)
+	c.compareReserved(o, at, old.Reserved, next.Reserved)
+	c.compareTypeContents(o, old, next)
 	before := shape{name: old.Type, limits: old.Constraints}
 	after := shape{name: next.Type, limits: next.Constraints}
 	for _, v := range c.compareShapes(before, after) {
-		c.breaks(v.rule, v.breaks, below(at, "type"), name,
+		c.addViolation(v.rule, v.breaks, below(at, "type"), name,
 			fmt.Sprintf("%s is %s", name, was(old.Type, next.Type)), help)
 	}
 	if old.Type == next.Type {
-		c.scalarLimits(o, name, limits(old.Constraints), limits(next.Constraints), next.Type)
+		c.compareScalarLimits(o, name, limits(old.Constraints), limits(next.Constraints), next.Type)
 	}
-	c.others(o, at, name, old, next, "go_name", "fields", "values", "open", "type", "constraints",
-		"union", "reserved", "deprecated", "previous_names")
+	c.compareRemainingAttributes(o, at, name, old, next, "go_name", "fields", "values", "open",
+		"type", "constraints", "union", "reserved", "deprecated", "previous_names")
 	if old.Deprecated != next.Deprecated {
-		c.fine(at, name, deprecation(name, next.Deprecated))
+		c.addCompatible(at, name, deprecation(name, next.Deprecated))
 	}
 	added := slices.DeleteFunc(without(next.PreviousNames, old.PreviousNames),
 		func(former string) bool { return c.renamed[former] == name }) // which is reported
 	if len(added) > 0 {
-		c.fine(below(at, "previous_names"), name,
+		c.addCompatible(below(at, "previous_names"), name,
 			fmt.Sprintf("code can also refer to %s as %s", name, list(added)))
 	}
 	if gone := without(old.PreviousNames, next.PreviousNames); len(gone) > 0 {
-		c.breaks(diag.TypeRenamed, Source, below(at, "previous_names"), name,
+		c.addViolation(diag.TypeRenamed, Source, below(at, "previous_names"), name,
 			fmt.Sprintf("code can no longer refer to %s by its former name %s", name, list(gone)),
 			"keep it for as long as code uses it")
 	}
 }
 
-// scalarLimits compares the limits of a named scalar.
-func (c *comparer) scalarLimits(
+// compareScalarLimits compares the limits of a named scalar.
+func (c *comparer) compareScalarLimits(
 	o owner, name string, before, after map[string]string, scalar string,
 ) {
 	for _, limit := range keys(before, after) {
 		if before[limit] != after[limit] && !c.isFelt(name, limit) {
-			c.fine(below(o.at, limit), name, fmt.Sprintf("%s of %s is %s, but fields of this "+
-				"type accept the same values as before",
-				limit, name, was(before[limit], after[limit])))
+			c.addCompatible(below(o.at, limit), name,
+				fmt.Sprintf("%s of %s is %s, but fields of this "+
+					"type accept the same values as before",
+					limit, name, was(before[limit], after[limit])))
 			delete(before, limit)
 			delete(after, limit)
 		}
 	}
-	c.constraints(o, o.at, name, before, after, scalars[scalar].limits)
+	c.compareConstraints(o, o.at, name, before, after, scalars[scalar].limits)
 }
 
-// members compares what is inside a struct, a union or an enum.
-func (c *comparer) members(o owner, old, next lock.Type) {
+// compareTypeContents compares what is inside a struct, a union or an enum.
+func (c *comparer) compareTypeContents(o owner, old, next lock.Type) {
 	inFields := o
 	inFields.at = below(o.at, "fields")
-	c.fields(inFields, old.Fields, next.Fields)
+	c.compareFields(inFields, old.Fields, next.Fields)
 	if old.Union != nil {
-		c.union(o, o.at, old, next)
+		c.compareUnion(o, o.at, old, next)
 	}
-	c.values(o, old, next)
+	c.compareEnumValues(o, old, next)
 	switch {
 	case old.Open && !next.Open:
-		c.breaks(diag.EnumOpenToClosed, NewReaders, below(o.at, "open"), o.name,
+		c.addViolation(diag.EnumOpenToClosed, NewReaders, below(o.at, "open"), o.name,
 			o.name+" is now closed: stored events may have other values", o.help)
 	case next.Open && !old.Open:
-		c.breaks(diag.EnumClosedToOpen, OldReaders, below(o.at, "open"), o.name,
+		c.addViolation(diag.EnumClosedToOpen, OldReaders, below(o.at, "open"), o.name,
 			o.name+" is now open: deployed readers reject other values",
 			"update and deploy every reader before you add or write another value")
 	}
@@ -331,8 +332,8 @@ func form(t lock.Type) string {
 
 const openFirst = "release open: true first, and add the value once every reader has that; or "
 
-// values compares the values of an enum. An open one keeps those that it does not know.
-func (c *comparer) values(o owner, old, next lock.Type) {
+// compareEnumValues compares the values of an enum. An open one keeps those that it does not know.
+func (c *comparer) compareEnumValues(o owner, old, next lock.Type) {
 	name, at := o.name, below(o.at, "enum")
 	for _, value := range keys(old.Values, next.Values) {
 		subject := name + "." + value
@@ -341,7 +342,7 @@ func (c *comparer) values(o owner, old, next lock.Type) {
 		isReused := before && constant != now && hasValue(next.Values, constant)
 		switch {
 		case !after && isReused:
-			c.breaks(diag.EnumValueNoDelete, wire, at, subject,
+			c.addViolation(diag.EnumValueNoDelete, wire, at, subject,
 				fmt.Sprintf("removes the value %s of %s, and %s now names a different value",
 					value, name,
 					constant), "keep it, and give the new value another go_name")
@@ -350,22 +351,22 @@ func (c *comparer) values(o owner, old, next lock.Type) {
 			if next.Open && value != "" {
 				whom, why = Source, "which readers still preserve"
 			}
-			c.breaks(diag.EnumValueNoDelete, whom, at, subject,
+			c.addViolation(diag.EnumValueNoDelete, whom, at, subject,
 				fmt.Sprintf("removes the value %s of %s, %s", value, name, why),
 				"keep it, and stop writing it")
 			c.last().reserved = slices.Contains(next.Reserved, value)
 		case !before && value == "":
-			c.breaks(diag.EnumValueAdded, OldReaders, at, subject,
+			c.addViolation(diag.EnumValueAdded, OldReaders, at, subject,
 				fmt.Sprintf("new empty value of %s: deployed readers reject it", name), o.help)
 		case !before && old.Open:
-			c.fine(at, subject, fmt.Sprintf("new value %s of %s, which old readers preserve",
-				value, name))
+			c.addCompatible(at, subject,
+				fmt.Sprintf("new value %s of %s, which old readers preserve", value, name))
 		case !before:
-			c.breaks(diag.EnumValueAdded, OldReaders, at, subject,
+			c.addViolation(diag.EnumValueAdded, OldReaders, at, subject,
 				fmt.Sprintf("new value %s of %s, which is closed: deployed readers reject it",
 					value, name), openFirst+o.help)
 		case constant != now:
-			c.goName(at, subject, constant, now, isReused, "keep the name")
+			c.compareGoName(at, subject, constant, now, isReused, "keep the name")
 		}
 	}
 }

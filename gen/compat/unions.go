@@ -10,12 +10,12 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// union compares the forms that a value of a union can have. An open one keeps those that it does
-// not know.
-func (c *comparer) union(o owner, at []string, old, next lock.Type) {
+// compareUnion compares the forms that a value of a union can have. An open one keeps those that it
+// does not know.
+func (c *comparer) compareUnion(o owner, at []string, old, next lock.Type) {
 	at = below(at, "union")
 	if old.Union.Tag != next.Union.Tag {
-		c.breaks(diag.UnionSameTag, wire|Source, below(at, "tag"), o.name,
+		c.addViolation(diag.UnionSameTag, wire|Source, below(at, "tag"), o.name,
 			fmt.Sprintf("the tag of %s is %s", o.name, was(old.Union.Tag, next.Union.Tag)), o.help)
 	}
 	retagged := retagged(old.Union.Of, next.Union.Of)
@@ -27,27 +27,28 @@ func (c *comparer) union(o owner, at []string, old, next lock.Type) {
 		byMembers := old.Union.Tag == "" && strings.HasPrefix(value, "object ")
 		switch {
 		case wasThere && isThere && before != now && hasValue(next.Union.Of, before):
-			c.breaks(diag.UnionSameTagValue, wire|Source, below(at, "of", value), subject,
+			c.addViolation(diag.UnionSameTagValue, wire|Source, below(at, "of", value), subject,
 				fmt.Sprintf("%s is %s", subject, was(before, now)), o.help)
 		case wasThere && isThere:
 			for _, v := range c.compareShapes(parseShape(before), parseShape(now)) {
-				c.breaks(v.rule, v.breaks, below(at, "of", value), subject,
+				c.addViolation(v.rule, v.breaks, below(at, "of", value), subject,
 					fmt.Sprintf("%s is %s", subject, was(before, now)), o.help)
 			}
 		case wasThere && retagged[before] != "":
-			c.breaks(diag.UnionSameTagValue, wire, at, subject, fmt.Sprintf(
+			c.addViolation(diag.UnionSameTagValue, wire, at, subject, fmt.Sprintf(
 				"%s is tagged as %s, but was %s", before, retagged[before], value), o.help)
 		case wasThere:
-			c.removedVariant(at, subject, next.Open && !byMembers)
+			c.reportRemovedVariant(at, subject, next.Open && !byMembers)
 			c.last().reserved = slices.Contains(next.Reserved, value)
 		case retagged[now] != "": // It is reported under its old value.
 		case old.Open && byMembers:
-			c.breaks(diag.UnionVariantAdded, OldReaders, at, subject, fmt.Sprintf(
+			c.addViolation(diag.UnionVariantAdded, OldReaders, at, subject, fmt.Sprintf(
 				"new variant %s has no tag: deployed readers may select another", now), o.help)
 		case old.Open:
-			c.fine(at, subject, fmt.Sprintf("new variant %s, which old readers preserve", subject))
+			c.addCompatible(at, subject,
+				fmt.Sprintf("new variant %s, which old readers preserve", subject))
 		default:
-			c.breaks(diag.UnionVariantAdded, OldReaders, at, subject, fmt.Sprintf(
+			c.addViolation(diag.UnionVariantAdded, OldReaders, at, subject, fmt.Sprintf(
 				"new variant %s of a closed union: deployed readers reject it", subject), o.help)
 		}
 	}
@@ -57,12 +58,12 @@ func hasValue(names map[string]string, value string) bool {
 	return slices.Contains(slices.Collect(maps.Values(names)), value)
 }
 
-func (c *comparer) removedVariant(at []string, subject string, open bool) {
+func (c *comparer) reportRemovedVariant(at []string, subject string, open bool) {
 	whom, why := NewReaders|Source, "which stored events may have"
 	if open {
 		whom, why = Source, "which readers still preserve"
 	}
-	c.breaks(diag.UnionVariantNoDelete, whom, at, subject,
+	c.addViolation(diag.UnionVariantNoDelete, whom, at, subject,
 		fmt.Sprintf("removes the variant %s, %s", subject, why), "keep it, and stop writing it")
 }
 

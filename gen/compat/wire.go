@@ -10,11 +10,11 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// wireFormat compares the form of an event's messages.
-func (c *comparer) wireFormat(name string, at []string, old, next lock.Event) {
+// compareWireFormat compares the form of an event's messages.
+func (c *comparer) compareWireFormat(name string, at []string, old, next lock.Event) {
 	changed := func(what, key, before, after, help string) {
 		if before != after {
-			c.breaks(diag.WireSame, Topology, below(at, key), name,
+			c.addViolation(diag.WireSame, Topology, below(at, key), name,
 				fmt.Sprintf("the %s of %s is %s", what, name, was(before, after)), help)
 		}
 	}
@@ -71,9 +71,9 @@ func namesDefaultRecord(old, next lock.Event) bool {
 // hasNoType reports whether every message of an event's topic is that event.
 func hasNoType(e lock.Event) bool { return e.External["type"] == "none" }
 
-// reusedWireTypes compares each added event with the old events whose messages look the same. Other
-// systems see a topic and a wire type, never a catalogue name.
-func (c *comparer) reusedWireTypes() {
+// compareReusedWireTypes compares each added event with the old events whose messages look the
+// same. Other systems see a topic and a wire type, never a catalogue name.
+func (c *comparer) compareReusedWireTypes() {
 	byTopic := map[string][]string{}
 	for _, name := range keys(c.old.Events, nil) {
 		if e := c.old.Events[name]; e.WireType != "" {
@@ -87,7 +87,7 @@ func (c *comparer) reusedWireTypes() {
 			if (old.WireType == next.WireType || hasNoType(old) && hasNoType(next)) &&
 				!slices.Contains(next.PreviousNames, former) { // events has compared those.
 				start := len(c.changes)
-				c.sameMessages(former, name)
+				c.compareSameWireType(former, name)
 				for i := range c.changes[start:] {
 					c.changes[start+i].was = []string{"events", former}
 				}
@@ -96,22 +96,22 @@ func (c *comparer) reusedWireTypes() {
 	}
 }
 
-// sameMessages compares an added event with an old one that has its topic and wire type.
-func (c *comparer) sameMessages(former, name string) {
+// compareSameWireType compares an added event with an old one that has its topic and wire type.
+func (c *comparer) compareSameWireType(former, name string) {
 	old, next, at := c.old.Events[former], c.next.Events[name], []string{"events", name}
 	if _, remains := c.next.Events[former]; !remains {
-		c.wireFormat(name, at, old, next)
-		c.derivedFromName(former, name)
+		c.compareWireFormat(name, at, old, next)
+		c.checkIDAfterRename(former, name)
 	}
 	before, _ := splitVersion(former)
 	if now, _ := splitVersion(name); now != before && !c.isSameKey(old, next, old.Key, next.Key) {
-		c.breaks(diag.KeySame, Topology, below(at, "key"), name,
+		c.addViolation(diag.KeySame, Topology, below(at, "key"), name,
 			fmt.Sprintf("%s has the wire type of %s, but another key", name, former), keepKey)
 	}
 	if old.Stability != "" {
 		return
 	}
-	c.sameNumbers(former, name, "give "+name+" its own wire_type")
+	c.compareFieldNumbers(former, name, "give "+name+" its own wire_type")
 	whom, help := wire, "give "+name+" its own wire_type; or add an exception (breaking.allow) "+
 		"once every other system accepts both payloads"
 	if next.External != nil {

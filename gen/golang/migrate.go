@@ -14,7 +14,7 @@ type storeMigration struct {
 }
 
 // Steps returns the migrations for Store.Migrate.
-func (h holes) Steps() ([]storeMigration, error) {
+func (h templateData) Steps() ([]storeMigration, error) {
 	all, err := sql.Migrations(*h.Database)
 	var steps []storeMigration
 	for _, m := range all {

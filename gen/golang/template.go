@@ -27,7 +27,7 @@ const adapterDir = "internal/outboxstore"
 // storeFiles returns outbox.gen.go and the adapter. The adapter's NAME.gen.go is the template
 // store/NAME, portable/NAME and ENGINE/NAME; each may be absent. Templates hold only declarations.
 func (g *generator) storeFiles() ([]File, error) {
-	h, err := g.holes()
+	h, err := g.templateData()
 	if err != nil {
 		return nil, fmt.Errorf("golang: %w", err)
 	}
@@ -135,8 +135,8 @@ var storeImports = []string{
 	runtimePath + "/adapter/migrator", "github.com/jackc/pgx/v5/stdlib",
 }
 
-// holes is the data of the store's templates.
-type holes struct {
+// templateData is the data of the store's templates.
+type templateData struct {
 	Engine, Service          string
 	Tx, Pool                 string // the driver's types
 	DBTX                     string // the variable tx as an outboxdb.DBTX
@@ -168,16 +168,16 @@ type holes struct {
 
 // Lacks reports whether the team's own files lack a name, such as Store.Migrate. Earlier releases
 // only promoted such methods from the adapter, so a team can have declared its own.
-func (h holes) Lacks(name string) bool { return !slices.Contains(h.declared, name) }
+func (h templateData) Lacks(name string) bool { return !slices.Contains(h.declared, name) }
 
 // Tables returns the quoted names of a PostgreSQL store's tables, as lines of Go literals.
-func (h holes) Tables() ([]string, error) {
+func (h templateData) Tables() ([]string, error) {
 	names, err := sql.Tables(*h.Database, h.Service)
 	return literalLines(names), err
 }
 
 // Indexes returns the names of the store's indexes, as lines of Go literals.
-func (h holes) Indexes() ([]string, error) {
+func (h templateData) Indexes() ([]string, error) {
 	names, err := sql.Indexes(*h.Database, h.Service)
 	return literalLines(names), err
 }
@@ -196,7 +196,7 @@ func literalLines(names []string) (lines []string) {
 }
 
 // needs reports whether the catalogue uses the feature that a template is named after.
-func (h holes) needs(name string) bool {
+func (h templateData) needs(name string) bool {
 	switch name {
 	case "inbox", "dead_inbox", "holds", "lone":
 		return h.Consumers
@@ -218,9 +218,9 @@ func (h holes) needs(name string) bool {
 	return true
 }
 
-func (g *generator) holes() (h holes, err error) {
+func (g *generator) templateData() (h templateData, err error) {
 	c := g.catalogue
-	h = holes{
+	h = templateData{
 		Engine:        g.dialect.Name,
 		Service:       c.Service,
 		Legacy:        c.Legacy,
