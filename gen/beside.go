@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
-// checkEvents looks at the team's own files beside the generated events.
+// checkEvents checks the hand-written files in the package of the generated events.
 func (g *generator) checkEvents() error {
 	for _, i := range g.catalogue.Imports {
 		if i.Contract == nil {
@@ -40,7 +40,7 @@ func (g *generator) checkEvents() error {
 	})
 }
 
-// checkSQLC looks at files beside what sqlc has made.
+// checkSQLC checks the hand-written files in the package of sqlc's output.
 func (g *generator) checkSQLC() error {
 	return g.checkBeside(g.sqlDir(), sql.Package,
 		func(string) string {

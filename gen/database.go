@@ -18,7 +18,7 @@ import (
 // sqlDir returns the directory of the SQL and of the package that sqlc makes of it.
 func (g *generator) sqlDir() string { return path.Join(g.catalogue.Go.Dir, sql.Package) }
 
-// addSQL adds the SQL, and what sqlc makes of it.
+// addSQL adds the SQL files and the Go code that sqlc compiles from them.
 func (g *generator) addSQL(ctx context.Context) error {
 	rendered, err := sql.Render(g.catalogue.Database, g.catalogue.Service)
 	if err != nil {
@@ -59,8 +59,8 @@ func (g *generator) compiled(ctx context.Context) (map[string][]byte, error) {
 	return compiled, nil
 }
 
-// compiledBefore returns what sqlc made in an earlier run, if the SQL is the same and all of it is
-// on disk unchanged.
+// compiledBefore returns sqlc's output from an earlier run, if the SQL is the same and all of that
+// output is on disk unchanged.
 func (g *generator) compiledBefore() (map[string][]byte, bool, error) {
 	if g.old.SQL != g.next.SQL {
 		return nil, false, nil

@@ -128,7 +128,7 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 		r.Changes = append(r.Changes, changesOfCopy(i, former[i.Name])...)
 		r.Notes = append(r.Notes, leftTopics(c, i, former[i.Name])...)
 	}
-	// What is wrong with exceptions is for the comparison with a release to say.
+	// Expired and unused exceptions are reported by the command breaking, not here.
 	compat.Accept(r.Changes, c.Exceptions, time.Now())
 	g.plan.Sums = map[string]string{}
 	for _, f := range copies {
@@ -156,8 +156,8 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 const legacyNote = "this project keeps the defaults of release 0.2; record that with " +
 	"legacy_defaults: true, and read docs/reference/compatibility.md before you turn it off"
 
-// keepOldHashes serves a catalogue with errors: its files can be compared with what the last run
-// generated.
+// keepOldHashes lets check compare the disk with the files of the last run, when errors in the
+// catalogue prevent a new plan.
 func (r *Result) keepOldHashes(old *lock.Lock) {
 	if old != nil {
 		r.Known.Sums = old.Files
@@ -197,8 +197,8 @@ type generator struct {
 	othersFiles map[string]map[string]string
 }
 
-// planFiles runs every step, even if one of them fails: the results of the others can still be
-// compared with the disk.
+// planFiles adds every generated file to the plan. It continues after a step fails, so that the
+// files of the other steps can still be compared with the disk.
 func (g *generator) planFiles(ctx context.Context, emitted func() ([]golang.File, error)) error {
 	g.checkCustomTypes()
 	if g.catalogue.TypesOnly() {
@@ -225,7 +225,7 @@ func (g *generator) planFiles(ctx context.Context, emitted func() ([]golang.File
 	return g.failed
 }
 
-// recordError records the error of a step, if any: as diagnostics if possible.
+// recordError records the error of a step, as diagnostics if it has a position. It ignores nil.
 func (g *generator) recordError(err error) {
 	if err != nil && !g.addDiagnostics(err, g.result) {
 		g.failed = errors.Join(g.failed, err)
@@ -339,7 +339,7 @@ func (g *generator) addLock() error {
 	g.plan.Lock = output.File{Path: lock.Name, Data: data}
 	before, err := fs.ReadFile(g.Dir, lock.Name)
 	if err == nil && (output.Same(before, data) || g.old.Same(g.next)) {
-		// It may say so in an older format, or in the order that a merge has left.
+		// Keep an equivalent lock, even if it has an older format or a merge has reordered it.
 		g.plan.Lock.Data = before
 		return nil
 	}
@@ -347,10 +347,10 @@ func (g *generator) addLock() error {
 	return err
 }
 
-// interimLock returns the lock that is on disk while the other files are being written. It is the
-// lock of the last run with the new files added: if the run is killed and the catalogue changed
-// before the next one, they are still known to be generated. So are the new places of migrations,
-// which stand before the old ones: of two places of one migration, the last is where it was.
+// interimLock returns the lock that is on disk while the other files are being moved. It is the
+// last run's lock with the new files added, so they are known to be generated even if this run is
+// killed and the catalogue then changes. A moved migration is listed twice: its new path first, and
+// then its old path.
 func (g *generator) interimLock() *lock.Lock {
 	l := *g.next
 	l.Model, l.Files = g.old.Model, maps.Clone(g.next.Files)

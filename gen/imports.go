@@ -19,11 +19,10 @@ import (
 	"github.com/outboxgen/outboxgen/internal/exporter"
 )
 
-// copyImports sees to it that the copy of every import has the events and types in use, and no
-// others. It fetches an import if its copy lacks one, was edited or is from another place, or if
-// that is asked for. What has gone wrong is a matter of the import, about which the catalogue is
-// checked. The result has the files, and the former copies of what was fetched, by the names of
-// their imports.
+// copyImports makes the copy of each import hold exactly the events and types in use. It fetches an
+// import if its copy is incomplete, was edited or came from another location, or if Input.Update
+// lists it. A failure is recorded on the import, and Parse reports it. The results are the files to
+// write and, by import name, the previous copies of the fetched imports.
 func (in Input) copyImports(
 	ctx context.Context, text *catalogue.Text, old *lock.Lock,
 ) (files []output.File, former map[string]*catalogue.Text) {
@@ -184,8 +183,9 @@ func serviceOf(from *catalogue.Text) string {
 	return ""
 }
 
-// changesOfCopy leaves out that an import is of another service, which is a change of the catalogue
-// itself. So are changes to the imported types that the catalogue's own fields have.
+// changesOfCopy returns the changes between the previous copy of an import and the current one. It
+// omits a change of the import's service, and changes to imported types that the catalogue's own
+// fields use, because Compare reports those.
 func changesOfCopy(i *catalogue.Import, was *catalogue.Text) []compat.Change {
 	return slices.DeleteFunc(changesOf(i, i.Events, was, i.Copy),
 		func(c compat.Change) bool { return c.Rule == diag.ServiceSame })
@@ -277,10 +277,10 @@ func isFrom(i *catalogue.Import) bool {
 	return bytes.Contains(i.Copy.Files[i.Copy.Name], []byte("\n"+origin(i)))
 }
 
-// origin is how the second line of a copy begins.
+// origin returns the start of a copy's second line, which says where the copy came from.
 func origin(i *catalogue.Import) string { return "# From " + i.From.String() + ": " }
 
-// cut returns the file that has what consumers here rely on of another catalogue.
+// cut returns the copy of an import: the part of the other catalogue that this one relies on.
 func cut(from *catalogue.Text, i *catalogue.Import) ([]byte, error) {
 	data, list := from.Cut(i.Used())
 	if data == nil {

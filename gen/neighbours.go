@@ -165,9 +165,9 @@ func (g *generator) checkCopiedLock() error {
 
 var serviceConstant = regexp.MustCompile(`(?m)^(?:\t|const )Service += (".*")$`)
 
-// checkStranger refuses to overwrite the package of another service that no lock knows: that
-// service's lock may not be committed, or be in another place. If the lock of this catalogue was
-// lost, the package is this service's own, and may be overwritten.
+// checkStranger refuses to overwrite another service's package that no lock lists, which happens if
+// that service's lock is not committed or is elsewhere. A package of this service may be
+// overwritten, because its lock may have been lost.
 func (g *generator) checkStranger() error {
 	for _, dir := range []string{g.catalogue.Go.Dir, g.catalogue.Go.Payloads} {
 		for _, name := range []string{dir + "/outbox.gen.go", dir + "/service.gen.go"} {
@@ -192,8 +192,7 @@ func (g *generator) checkStranger() error {
 	return nil
 }
 
-// othersMigrations returns the catalogues that have migrations in the catalogue's directory of
-// them.
+// othersMigrations returns the other catalogues that write migrations into the same directory.
 func (g *generator) othersMigrations() ([]migrate.Other, error) {
 	dir := g.catalogue.Migrations.Dir
 	if dir == "" {

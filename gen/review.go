@@ -83,7 +83,8 @@ func (g *generator) hasOwnAttributes(name string) bool {
 		func(line string) bool { return line[0] != '#' && !slices.Contains(generated, line) })
 }
 
-// filesToReview returns the planned files that say what other services and the database will see.
+// filesToReview returns the planned files that describe what other services and the database will
+// see.
 func (g *generator) filesToReview() []string {
 	names := []string{path.Join(g.catalogue.Go.Dir, contractName)}
 	if g.catalogue.Migrations.Dir == "" {

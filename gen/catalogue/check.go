@@ -27,7 +27,8 @@ func check(c *draft, list *diag.List) {
 	k.complete()
 }
 
-// checks are the steps, in an order in which each can rely on those before it.
+// checks run in this order, and each may rely on those before it. A step whose name starts with
+// check only reports problems. The others also change the draft.
 var checks = []func(*checker){
 	(*checker).assignJSONNames,
 	(*checker).resolveGoTypes,
@@ -83,7 +84,8 @@ type checker struct {
 // names that there are, which takes minutes if thousands of them are wrong.
 const maxSearches = 100
 
-// nearest calls the function of that name, maxSearches times at most.
+// nearest suggests the candidate that is closest to a misspelt name. It returns "" after
+// maxSearches calls.
 func (k *checker) nearest(s string, candidates []string) string {
 	if k.searches++; k.searches > maxSearches {
 		return ""
@@ -128,7 +130,8 @@ func (k *checker) indexNames() {
 	}
 }
 
-// nameObjects names the types that are declared in place, and puts each behind what it is part of.
+// nameObjects names the types that are declared in place, and lists each after the declaration that
+// contains it.
 func (k *checker) nameObjects() {
 	var all []*typeDraft
 	root, declaredBy := "", ""
@@ -175,7 +178,7 @@ func (x *typeExpr) innermost() typeExpr {
 	return *x
 }
 
-// complete puts the drafts' parts of the model together.
+// complete copies the resolved parts of the drafts into the Catalogue.
 func (k *checker) complete() {
 	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		t.Fields = fieldsOf(t.fieldDrafts)
@@ -319,7 +322,7 @@ func enumText(e *Enum, value string) string {
 	return quoted(value)
 }
 
-// assignTopics gives every event its topic.
+// assignTopics sets the topic of every event.
 func (k *checker) assignTopics() {
 	for _, e := range k.eventDrafts {
 		switch {
@@ -335,7 +338,8 @@ func (k *checker) assignTopics() {
 	}
 }
 
-// applyDefaultPolicies completes what events say of their order and their retries.
+// applyDefaultPolicies fills in each event's ordering and retry settings from the catalogue's
+// defaults.
 func (k *checker) applyDefaultPolicies() {
 	for _, e := range k.eventDrafts {
 		if e.Retry.MaxAttempts == 0 {
@@ -357,7 +361,7 @@ func (k *checker) applyDefaultPolicies() {
 	}
 }
 
-// checkMigrationTool checks that the tool for migrations knows the database.
+// checkMigrationTool reports a migration format whose tool does not support the database engine.
 func (k *checker) checkMigrationTool() {
 	if e := k.Database.Engine; k.Migrations.Format == tern && (e == "sqlite" || e == "mysql") {
 		k.add(diag.New(diag.ValueUnknown, k.Migrations.Pos, "tern supports only PostgreSQL").
@@ -365,9 +369,9 @@ func (k *checker) checkMigrationTool() {
 	}
 }
 
-// checkVersionGaps checks that the versions of an event have no gaps. They need not begin at 1,
-// because old versions are removed some day. A copy of another catalogue has those that are handled
-// here.
+// checkVersionGaps reports gaps between the versions of an event. Versions need not begin at 1,
+// because old ones are removed. The copy of an import may have gaps, because it has only the
+// versions that are handled here.
 func (k *checker) checkVersionGaps() {
 	if k.isCopy {
 		return

@@ -22,7 +22,7 @@ func (r Ref) takes(constraint string) bool {
 	}
 }
 
-// takers names the types that a constraint fits, for people.
+// takers lists the types that a constraint applies to, for use in a message.
 func takers(constraint string) string {
 	names := scalarsThat(func(s Scalar) bool { return s.Takes(constraint) })
 	if len(names) == 0 {
@@ -99,7 +99,7 @@ func (k *checker) resolveEncoding(f *fieldDraft) {
 	}
 }
 
-// constraint checks one constraint and puts it into the others of its type or field.
+// constraint checks one constraint, and stores it in the constraints of its type or field.
 func (k *checker) constraint(r Ref, c constraintDraft, into *Constraints) bool {
 	if !r.takes(c.name) {
 		k.add(diag.New(diag.ConstraintType, c.keyPos, "%s does not apply to type %s", c.name, r).
@@ -158,7 +158,7 @@ func (k *checker) number(c constraintDraft, s Scalar, into **string) bool {
 	return true
 }
 
-// divisor reads the number that others are multiples of.
+// divisor reads the value of multiple_of.
 func (k *checker) divisor(c constraintDraft, s Scalar, into **string) bool {
 	if !k.number(c, s, into) {
 		return false
@@ -187,8 +187,8 @@ func (k *checker) format(c constraintDraft, into *string) bool {
 	return false
 }
 
-// integerLimit returns a function that turns a whole number of so many bits into a Go literal, or
-// says how to mend it.
+// integerLimit returns a function that converts an integer of the given size to a Go literal. If
+// the text is invalid, the function returns advice instead.
 func integerLimit(bits int) func(text string) (literal, help string) {
 	return func(text string) (literal, help string) {
 		n, err := strconv.ParseInt(text, 10, bits)

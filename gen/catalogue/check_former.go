@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// resolveFormerNames checks what types, events and consumers were called: each could be a name, and
-// nothing has it today.
+// resolveFormerNames checks the previous names of types, events and consumers. Each must be a valid
+// name that nothing uses now.
 func (k *checker) resolveFormerNames() {
 	for _, t := range k.typeDrafts {
 		t.PreviousNames = k.former(t.previousWords, diag.TypeName, "a type", t.Name,
@@ -39,8 +39,8 @@ func (k *checker) resolveFormerNames() {
 	}
 }
 
-// assignFormerPartNames names objects that are declared in place after what their type or event was
-// called, too, as far as nothing else has these names.
+// assignFormerPartNames gives each object that is declared in place the Go names that follow from
+// the previous names of its type or event. It skips names that are taken.
 func (k *checker) assignFormerPartNames(s scope) {
 	former := map[string][]Former{}
 	for _, t := range k.typeDrafts {

@@ -34,8 +34,8 @@ func (k *checker) resolveLifts(c *consumerDraft) {
 	}
 }
 
-// markCopyLifts finds the lifts that need no code of the consumer's. The fields are complete by
-// then.
+// markCopyLifts marks the lifts that only copy fields, and so need no code from the consumer. The
+// fields must have been resolved.
 func (k *checker) markCopyLifts() {
 	for _, c := range k.consumerDrafts {
 		for _, l := range c.Lifts {
@@ -44,8 +44,9 @@ func (k *checker) markCopyLifts() {
 	}
 }
 
-// copied returns the fields whose values make an event of its former version, and those that it
-// gets by default. The former is nil if they do not suffice.
+// copied returns the fields that a lift copies from the previous version of an event, and the
+// fields that get their defaults. The first result is nil if copies and defaults cannot fill the
+// event.
 func copied(from, to *Event) (fields []Copy, filled []*Field) {
 	fields = []Copy{}
 	hasRest := slices.ContainsFunc(from.Fields, func(f *Field) bool { return f.Rest })
@@ -66,7 +67,7 @@ func copied(from, to *Event) (fields []Copy, filled []*Field) {
 	return fields, filled
 }
 
-// formerly returns what a field is in the version before, or nil.
+// formerly returns the field of the previous version that corresponds to a field, or nil.
 func formerly(fields []*Field, f *Field) *Field {
 	for _, name := range append([]string{f.Name}, f.PreviousNames...) {
 		i := slices.IndexFunc(fields, func(old *Field) bool { return old.Name == name })

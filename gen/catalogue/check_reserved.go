@@ -2,8 +2,8 @@ package catalogue
 
 import "github.com/outboxgen/outboxgen/gen/diag"
 
-// checkReservedNames checks that no name comes back that once meant something else: old events may
-// still have it.
+// checkReservedNames reports a reserved name that is used again, because stored events may still
+// have the name with its old meaning.
 func (k *checker) checkReservedNames() {
 	for _, t := range k.typeDrafts {
 		has := fieldsByName(t.fieldDrafts)
@@ -25,7 +25,7 @@ func (k *checker) checkReservedNames() {
 	}
 }
 
-// checkPreviousNames checks that no former name of a field is that of another one.
+// checkPreviousNames reports a previous name of a field that is also a name of another field.
 func (k *checker) checkPreviousNames(fields []*fieldDraft) {
 	for _, f := range fields {
 		for _, w := range f.previousWords {

@@ -174,8 +174,8 @@ func (k *checker) resolveSubscriptions() {
 	}
 }
 
-// resolveSources checks that a consumer can tell its events apart, which reach it from several
-// services, and decides whose messages it takes.
+// resolveSources checks that a consumer can tell apart the events that it receives from several
+// services, and sets the services whose messages it accepts.
 func (k *checker) resolveSources(c *consumerDraft) {
 	first, services := map[string]*Event{}, []string{}
 	foreign := false
@@ -283,7 +283,7 @@ func (k *checker) reportUnknownEvent(w word, what string) {
 	k.add(d)
 }
 
-// calledNow returns the event that has an unknown name among its former ones, or "".
+// calledNow returns the event that lists an unknown name among its previous names, or "".
 func (k *checker) calledNow(former string) string {
 	for _, e := range k.eventDrafts {
 		if slices.ContainsFunc(e.previousWords, func(w word) bool { return w.text == former }) {
@@ -299,7 +299,8 @@ func (k *checker) calledNow(former string) string {
 	return ""
 }
 
-// knowsImport reports whether it is known what events an import has. If not, that is reported.
+// knowsImport reports whether the events of an import are known. If they are not, a diagnostic
+// reports that.
 func (k *checker) knowsImport(w word, name string) bool {
 	var names []string
 	for _, i := range k.Imports {

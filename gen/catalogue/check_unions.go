@@ -81,7 +81,7 @@ func (t *Type) form() string {
 	}
 }
 
-// isApart checks that a type of a union is not taken for one of those before it.
+// isApart checks that a reader cannot mistake a variant of a union for an earlier variant.
 func (k *checker) isApart(t *typeDraft, before []UnionMember, m UnionMember) bool {
 	same := func(other UnionMember) bool {
 		areObjects := other.Type.isObject() && m.Type.isObject() // see untaggedObjects
@@ -123,8 +123,8 @@ func (k *checker) hasRoom(t *typeDraft, m UnionMember) bool {
 	return true
 }
 
-// checkUnionsHaveValues reports unions whose types all contain the union again, so that it has no
-// value.
+// checkUnionsHaveValues reports a union whose variants all contain the union again, because no
+// finite value has that type.
 func (k *checker) checkUnionsHaveValues() {
 	ends := map[*Type]bool{}
 	for _, t := range k.importedTypes {

@@ -57,7 +57,7 @@ func (k *checker) example(f *fieldDraft) *string {
 	return &n.Text
 }
 
-// isThere reports whether there is the day or the duration that a text of the right form names.
+// isThere reports whether a well-formed text names a date or a duration that exists.
 func isThere(s Scalar, text string) bool {
 	var err error
 	switch s {
@@ -82,7 +82,8 @@ var textForms = map[Scalar]*regexp.Regexp{
 	JSON:     regexp.MustCompile(`.`),
 }
 
-// checkConstantKeys checks that nothing is said of a constant that holds for variable fields only.
+// checkConstantKeys reports the keys of a constant field that apply only to fields whose value can
+// vary.
 func (k *checker) checkConstantKeys(f *fieldDraft) {
 	report := func(name string, pos diag.Pos) {
 		k.add(diag.New(diag.ConstraintType, pos, "%s does not apply to a constant", name).
@@ -180,7 +181,7 @@ func (k *checker) enumValue(t *Type, n *source.Node) bool {
 	return false
 }
 
-// brokenBy returns the key of a constraint that a value of a scalar does not keep, or "".
+// brokenBy returns the key of a constraint that a scalar value violates, or "".
 func (c Constraints) brokenBy(text string) string {
 	length := utf8.RuneCountInString(text)
 	switch {

@@ -54,7 +54,7 @@ type typeDraft struct {
 	owner            string // the Go name of the type or event that such a field is part of
 }
 
-// what says what it is in a message.
+// what returns the description of the declaration that messages use.
 func (t *typeDraft) what() string {
 	if t.Role != "" {
 		return "the " + t.Role + " of " + t.Owner

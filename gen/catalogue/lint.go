@@ -170,8 +170,8 @@ func (l *linter) lintFloatMoney() {
 	})
 }
 
-// lintShortRetention reports consumers that forget an event while it can still be published again
-// from the events that stay readable.
+// lintShortRetention reports consumers whose inbox forgets an event while the relay still retains
+// it. If such an event is published again, the consumer handles it twice.
 func (l *linter) lintShortRetention() {
 	for _, c := range l.consumerDrafts {
 		if c.Retention > 0 && c.Retention < l.Relay.Retention {

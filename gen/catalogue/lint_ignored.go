@@ -38,7 +38,7 @@ func (d *decoder) ignored(directives []source.Directive) []ignored {
 	return all
 }
 
-// lintRules returns the rules that can be ignored: what they find may be meant so.
+// lintRules returns the rules that a comment can ignore, because what they report may be intended.
 func lintRules() []string {
 	var ids []string
 	for _, r := range diag.Rules() {
@@ -57,7 +57,8 @@ func ruleUnknown(rule string, pos diag.Pos) diag.Diagnostic {
 	return x.WithHelp("outboxgen rules lists them")
 }
 
-// dropIgnoredLints removes what is ignored from the list, and reports comments that ignore nothing.
+// dropIgnoredLints removes the diagnostics that the catalogue's comments ignore, and reports
+// comments that ignore nothing.
 func (l *linter) dropIgnoredLints() {
 	for _, c := range l.ignored {
 		before := len(*l.list)

@@ -10,8 +10,8 @@ import (
 // countWords are what is counted, and never a fraction.
 var countWords = []string{"attempt", "count", "item", "number", "piece", "quantity", "version"}
 
-// lintNumberTypes reports fields whose type will have to change some day, which breaks their
-// readers.
+// lintNumberTypes reports numeric fields that are likely to outgrow their type, because changing
+// the type later breaks readers.
 func (l *linter) lintNumberTypes() {
 	l.forEachField(func(f *fieldDraft) {
 		words := strings.Split(f.Name, "_")
@@ -29,7 +29,8 @@ func (l *linter) lintNumberTypes() {
 	})
 }
 
-// lintUniqueKeys reports keys that differ from event to event, and so keep no order.
+// lintUniqueKeys reports keys that are different for every event, because such a key orders
+// nothing.
 func (l *linter) lintUniqueKeys() {
 	for _, e := range l.eventDrafts {
 		if len(e.Key) > 0 && e.Ordering != OrderingNone &&

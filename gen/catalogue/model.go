@@ -2,6 +2,15 @@
 //
 // It chooses every name in the generated code, so a collision is reported with both positions
 // instead of as a Go compile error. Emitters only render the model.
+//
+// A catalogue passes through five stages. [Read] loads the YAML, and [Text.Parse] runs the rest:
+//
+//  1. Text: the YAML nodes of the catalogue and its includes, with their positions (text.go).
+//  2. Draft: the decoded declarations, which still refer to each other by name (decode_*.go).
+//  3. Check: the steps in checks resolve those names, apply defaults and report errors. The result
+//     is the [Catalogue] (check*.go).
+//  4. Derive: if there are no errors, events get their Avro or Protobuf schemas (derive*.go).
+//  5. Lint: the steps in lints report what is valid but probably a mistake (lint*.go).
 package catalogue
 
 import (
@@ -104,7 +113,7 @@ func (t *GoType) String() string { return t.Path + "." + t.Name }
 
 // Database specifies the engine and the naming of tables.
 type Database struct {
-	Engine string // postgresql
+	Engine string // postgresql, mysql or sqlite
 	Driver string // "" for the engine's default
 	Schema string // "" for the first schema of the connection's search path
 	Prefix string // before every table's name
@@ -121,7 +130,7 @@ type Database struct {
 // Migrations holds the migration settings. Dir is "" if no migrations are generated.
 type Migrations struct {
 	Dir    string
-	Format string // goose or plain
+	Format string // goose, golang-migrate, dbmate, tern, atlas or plain
 	SQLC   string // hide, show, or "" to keep the choice of the first migration
 	Pos    diag.Pos
 }

@@ -107,7 +107,7 @@ func (s Scalar) Takes(constraint string) bool {
 
 func isScalarName(name string) bool { return slices.Contains(Scalars, Scalar(name)) }
 
-// scalarCalled returns the scalar that a name means elsewhere, or "".
+// scalarCalled returns the scalar for a name from another language, such as bigint, or "".
 func scalarCalled(name string) Scalar {
 	for _, row := range scalars {
 		if slices.Contains(strings.Fields(row.others), strings.ToLower(name)) {

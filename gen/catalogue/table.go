@@ -82,8 +82,8 @@ func (t table[T]) decode(d *decoder, n *source.Node, pos diag.Pos, into *T) {
 	}
 }
 
-// saysNothing reports whether a value is none, blank or an empty list. An empty mapping is
-// something.
+// saysNothing reports whether a value is missing, blank or an empty list. An empty mapping counts
+// as a value.
 func saysNothing(v *source.Node) bool {
 	switch v.Kind {
 	case source.Scalar:
@@ -168,8 +168,9 @@ func (d *decoder) fits(p source.Pair, k kind) bool {
 		return false
 	}
 	isText := k == kindText || k == kindOptionalText
-	return want != source.Scalar || d.reads(v, k) ||
-		isText && v.Reading != source.Text // It lacks quotes, but is what refers to it means.
+	// reads reports missing quotes. Keep the value, so that references to it cause no more errors.
+	lacksQuotes := isText && v.Reading != source.Text
+	return want != source.Scalar || d.reads(v, k) || lacksQuotes
 }
 
 // reads reports whether a scalar is of its kind. If not, it adds a diagnostic.

@@ -185,7 +185,7 @@ func choiceNames(choices []choice) []string {
 	return names
 }
 
-// offeredNames lists what can be chosen: a, b or c.
+// offeredNames lists the valid choices for a message, as in "a, b or c".
 func offeredNames(choices []choice) string {
 	names := choiceNames(choices)
 	last := len(names) - 1

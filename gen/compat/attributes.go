@@ -11,8 +11,8 @@ import (
 )
 
 // compareRemainingAttributes compares the attributes of a field or type that have no comparison of
-// their own. What nobody has thought about is taken to break readers, so that the language can grow
-// without a gap.
+// their own. Any change counts as breaking readers, so a new key of the catalogue is covered before
+// it has a rule.
 func (c *comparer) compareRemainingAttributes(
 	o owner, at []string, subject string, old, next any, own ...string,
 ) {
@@ -27,8 +27,8 @@ func (c *comparer) compareRemainingAttributes(
 	}
 }
 
-// attributes returns what a part of the model says of itself, as text, by the keys of the
-// catalogue. It leaves out what is not set.
+// attributes returns the attributes of a part of the model as text, by their keys in the catalogue.
+// It omits those that are not set.
 func attributes(part any) map[string]string {
 	set := map[string]string{}
 	v := reflect.ValueOf(part)

@@ -12,9 +12,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// compareConstraints compares the limits of the values of one type. Writers and readers check them
-// alike, so that a value that one release lets through must be one that the other takes. The limits
-// of the type itself are given, too: one that says the same excludes nothing.
+// compareConstraints compares the constraints on the values of one type. Writers and readers both
+// check them, so each release must accept every value that the other allows. A constraint that only
+// repeats a limit of the type itself is ignored.
 func (c *comparer) compareConstraints(
 	o owner, at []string, subject string, before, after, ofType map[string]string,
 ) {
@@ -78,8 +78,8 @@ func combined(name, a, b string) string {
 	return x.FloatString(digits)
 }
 
-// isFelt reports whether a field of a named scalar takes other values than before, now that a limit
-// of the scalar is another one. None does if each has or had the same limit itself.
+// isFelt reports whether a changed limit of a named scalar changes the values that any field of
+// that type accepts. It does not if every such field has, or had, the same limit itself.
 func (c *comparer) isFelt(name, limit string) bool {
 	isUsed := false
 	feltBy := func(old, next map[string]lock.Field, reserved []string) bool {

@@ -69,7 +69,7 @@ func (c *comparer) frozen(name string) string {
 	return name
 }
 
-// newVersion says how to change an event without breaking anybody.
+// newVersion returns advice on changing an event without breaking its readers.
 func (c *comparer) newVersion(name string) string {
 	if c.isExternal(name) {
 		return followProducer
@@ -79,8 +79,8 @@ func (c *comparer) newVersion(name string) string {
 	return fmt.Sprintf("copy %s to %s, and change the copy", name, joinVersion(base, latest+1))
 }
 
-// reportReplacedEvent reports that an event is gone, and that another one, which was there, stands
-// for what is left of it.
+// reportReplacedEvent reports that an event was removed, and that another existing event now reads
+// its remaining messages.
 func (c *comparer) reportReplacedEvent(name, by string, old lock.Event) {
 	if old.Deprecated != "" {
 		c.addCompatible([]string{"events", by}, name,
@@ -110,7 +110,8 @@ func (c *comparer) formerEvent(name string) string {
 	return name
 }
 
-// checkIDAfterRename reports an event whose id is another one by its new name.
+// checkIDAfterRename reports a renamed event whose ids change, because they are derived from the
+// event's name.
 func (c *comparer) checkIDAfterRename(old, next string) {
 	before, _ := splitVersion(old)
 	e := c.next.Events[next]
@@ -129,7 +130,7 @@ func (c *comparer) checkIDAfterRename(old, next string) {
 	}
 }
 
-// renamedEvent returns the event whose former name is that of one that is gone, or "".
+// renamedEvent returns the event that lists a removed event among its previous names, or "".
 func (c *comparer) renamedEvent(name string) string { return c.eventNames[name] }
 
 func (c *comparer) indexEvents() {
@@ -144,7 +145,7 @@ func (c *comparer) indexEvents() {
 	}
 }
 
-// isRenamed reports whether an event is what one is called now that is gone.
+// isRenamed reports whether an event is a removed event under a new name.
 func (c *comparer) isRenamed(next lock.Event) bool {
 	return slices.ContainsFunc(next.PreviousNames, func(name string) bool {
 		_, was := c.old.Events[name]
@@ -199,7 +200,7 @@ func (c *comparer) reportAddedEvent(name string, next lock.Event, hasOthers bool
 	c.compareSuccessor(name, next)
 }
 
-// derived says what an event's id is.
+// derived describes how an event's id is made, for use in a message.
 func derived(from []string) string {
 	if len(from) == 0 {
 		return "random"
@@ -207,8 +208,8 @@ func derived(from []string) string {
 	return "derived from " + list(from)
 }
 
-// checkUnhandledVersions finds consumers that know an event, but not a later version of it. Unless
-// they say what becomes of such versions, messages wait for them.
+// checkUnhandledVersions reports consumers that handle an event but not a later version of it.
+// Messages of that version wait, unless the consumer has a setting for unknown versions.
 func (c *comparer) checkUnhandledVersions() {
 	for _, consumer := range keys(c.next.Consumers, nil) {
 		old, next := c.old.Consumers[c.formerConsumer(consumer)], c.next.Consumers[consumer]
@@ -246,7 +247,7 @@ func awaited(consumer lock.Consumer, versions map[string][]int) map[string]strin
 	return waiting
 }
 
-// compareEvent compares what an event says of itself, and its payload.
+// compareEvent compares an event's settings and its payload.
 func (c *comparer) compareEvent(o owner, old, next lock.Event) {
 	name, at := o.name, []string{"events", o.name}
 	if old.Topic != next.Topic {
@@ -364,7 +365,8 @@ func (c *comparer) compareIdentity(name string, at []string, old, next lock.Even
 	}
 }
 
-// compareFormerNames compares what an event was called, which messages and code may still call it.
+// compareFormerNames compares an event's previous names, which stored messages and Go code may
+// still use.
 func (c *comparer) compareFormerNames(name string, at []string, old, next lock.Event) {
 	if gone := without(old.PreviousNames, next.PreviousNames); len(gone) > 0 {
 		c.addViolation(diag.EventNoDelete, NewReaders|Source, below(at, "previous_names"), name,

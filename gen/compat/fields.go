@@ -42,7 +42,7 @@ func (c *comparer) compareFields(o owner, old, next map[string]lock.Field) {
 	}
 }
 
-// isReused reports whether code that uses a field compiles, and means another field.
+// isReused reports whether code that uses a field still compiles, but now refers to another field.
 func isReused(old, next lock.Field, all map[string]lock.Field) bool {
 	if old.GoName == next.GoName || old.GoName == constantGoName {
 		return false
@@ -55,10 +55,10 @@ func isReused(old, next lock.Field, all map[string]lock.Field) bool {
 	return false
 }
 
-// match pairs the fields of two releases: by their name in JSON, then by name or a previous one.
-// What is left may have been renamed: a field that is gone is paired with a new one of the same
-// type, if there is one such field on either side. One that was deprecated or is reserved now is
-// gone on purpose.
+// match pairs the fields of two releases, first by JSON name and then by name or previous name. Of
+// the remaining fields, a removed one and an added one count as a rename if they are the only ones
+// of their type. A removed field that was deprecated, or whose name is now reserved, is never
+// paired.
 func match(old, next map[string]lock.Field, reserved []string) []pair {
 	var pairs []pair
 	gone, added := maps.Clone(old), maps.Clone(next)
@@ -260,8 +260,7 @@ func (c *comparer) compareReserved(o owner, at []string, old, next []string) {
 	}
 }
 
-// compareField compares what a field says of itself. Its type and its constraints have rules of
-// their own.
+// compareField compares a field's attributes. Its type and its constraints have rules of their own.
 func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused bool) {
 	if !c.structural && reflect.DeepEqual(old, next) && p.old == p.next {
 		return
@@ -336,8 +335,8 @@ func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused 
 // constantGoName is the name in Go of a constant. It has no field there.
 const constantGoName = "_"
 
-// compareGoName reports that code calls something by another name. If the old name is that of
-// something else now, the code compiles, and writes what readers take for something else.
+// compareGoName reports a changed Go name. If the old name now belongs to something else, existing
+// code still compiles, but writes a value that readers misinterpret.
 func (c *comparer) compareGoName(
 	at []string, subject, old, now string, isReused bool, help string,
 ) {
@@ -365,7 +364,7 @@ func (c *comparer) compareConstant(o owner, at []string, subject string, old, ne
 		o.help)
 }
 
-// compareDefault compares what readers take for what is absent.
+// compareDefault compares the value that readers use when a field is absent.
 func (c *comparer) compareDefault(o owner, at []string, subject string, old, next lock.Field) {
 	if c.isSameValue(next, old.Default, next.Default) {
 		return
@@ -385,7 +384,8 @@ func (c *comparer) compareDefault(o owner, at []string, subject string, old, nex
 			was(quoted(old.Default), quoted(next.Default))), o.help)
 }
 
-// isSameValue reports whether two values of a field are one, which numbers can be in two notations.
+// isSameValue reports whether two values of a field are equal. Numbers can be equal in different
+// notations.
 func (c *comparer) isSameValue(f lock.Field, a, b *string) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -394,7 +394,7 @@ func (c *comparer) isSameValue(f lock.Field, a, b *string) bool {
 	return *a == *b || isNumber && sameNumber(*a, *b)
 }
 
-// quoted returns a value as people can see it, or "" for none.
+// quoted formats a value for a message. It returns "" if there is no value.
 func quoted(value *string) string {
 	if value == nil {
 		return ""

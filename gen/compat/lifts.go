@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// compareLifts compares what a consumer makes of the older versions that it lifts. It can change
-// without a change of either version's JSON: by a default, or by the former name of a field.
+// compareLifts compares how a consumer converts the older versions that it lifts. A default or a
+// field's previous name can change the result, even if the JSON of both versions stays the same.
 func (c *comparer) compareLifts(name string, at []string, old, next lock.Consumer) {
 	at = below(at, "lifts")
 	for _, from := range next.Lifts {
@@ -46,8 +46,8 @@ func (c *comparer) compareLifts(name string, at []string, old, next lock.Consume
 	}
 }
 
-// lifted returns where each field of an event's next version comes from. It returns nil if code of
-// the consumer's says that. The rules are those of package catalogue.
+// lifted returns the source of each field of an event's next version, by the rules of package
+// catalogue. It returns nil if the consumer's own code does the conversion.
 func lifted(from, to lock.Event) map[string]string {
 	sources := map[string]string{}
 	hasRest := false

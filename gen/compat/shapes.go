@@ -32,7 +32,7 @@ func shapeOf(f lock.Field) shape {
 	return s
 }
 
-// typeOf returns what a field's values are, for people.
+// typeOf describes a field's type for use in a message.
 func typeOf(f lock.Field) string {
 	switch {
 	case f.Const != nil:
@@ -83,8 +83,8 @@ type verdict struct {
 	breaks Breaks
 }
 
-// compareShapes returns what is wrong with a change from one type to another: nothing, or one
-// verdict on the type itself, or on that of its elements, and one on whether it is optional.
+// compareShapes returns the problems of a change from one type to another. There is at most one
+// verdict on the type or its elements, and one on whether the value is optional.
 func (c *comparer) compareShapes(old, next shape) []verdict {
 	var found []verdict
 	switch {
@@ -126,8 +126,8 @@ func compareAbsence(old, next shape) verdict {
 	}
 }
 
-// isSameType reports whether two types are one, which may have another name. A change within it is
-// reported there, once.
+// isSameType reports whether two types are the same, possibly after a rename. Changes inside such a
+// type are reported once, with the type.
 func (c *comparer) isSameType(old, next shape) bool {
 	if _, isNamed := c.old.Types[old.name]; isNamed && c.structural {
 		return false
@@ -189,8 +189,9 @@ func scalarOf(m lock.Model, name string) string {
 	return name
 }
 
-// compareMembers compares two structs or two unions of different names by what they are in JSON,
-// and returns whose readers refuse what. It reports personal data that is none any more.
+// compareMembers compares the JSON of two structs or two unions that have different names, and
+// returns the readers that would reject values. It also reports fields that are no longer marked as
+// personal data.
 func (c *comparer) compareMembers(nextName string, old, next lock.Type) Breaks {
 	inner := *c
 	inner.changes = nil

@@ -31,7 +31,7 @@ func (c *comparer) comparePrefixes() {
 	}
 }
 
-// compareSettings compares what a catalogue says of all of its events.
+// compareSettings compares the settings that apply to the whole catalogue.
 func (c *comparer) compareSettings() {
 	old, next := c.old, c.next
 	for _, s := range []struct {
@@ -270,7 +270,7 @@ func (c *comparer) compareConsumers() {
 	}
 }
 
-// isThere reports whether an event is there that a consumer handled, by whatever name.
+// isThere reports whether an event that a consumer handled still exists, possibly under a new name.
 func (c *comparer) isThere(event string) bool {
 	_, ok := c.next.Events[event]
 	return ok || strings.Contains(event, ":") || c.renamedEvent(event) != ""
@@ -290,8 +290,8 @@ func identity(name string, c lock.Consumer) string {
 	return name
 }
 
-// renamedConsumers pairs consumers that are gone with new ones that were called so or, if none
-// says that, handle the same events in some version.
+// renamedConsumers pairs each removed consumer with the new consumer that lists it as a previous
+// name. Failing that, it chooses a new consumer that handles the same events, in any version.
 func (c *comparer) renamedConsumers() map[string]string {
 	byEvents := func(in, but map[string]lock.Consumer) map[string][]string {
 		found := map[string][]string{}
@@ -348,7 +348,7 @@ const parks, waits = "park", "wait"
 // handled returns the events that a consumer takes, as they are or lifted.
 func handled(c lock.Consumer) []string { return slices.Concat(c.Handles, c.Lifts) }
 
-// compareConsumer compares a consumer that had another name, or the same.
+// compareConsumer compares a consumer with its old declaration, which may have had another name.
 func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer) {
 	at := []string{"consumers", name}
 	known := append(slices.Clone(next.PreviousNames), name)
@@ -403,9 +403,9 @@ func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer)
 	declaration{c, "consumers", name}.compareEmits("emits", old.Enqueues, next.Enqueues)
 }
 
-// checkRemovedVersion reports that an event is gone of which a consumer takes another version: it
-// takes what is left of it for a version that a newer process will know. What is left of an event
-// that is gone as a whole is ignored.
+// checkRemovedVersion reports a removed version of an event that the consumer still handles in
+// another version. Its remaining messages count as an unknown version. In contrast, the messages of
+// an event that was removed completely are ignored.
 func (c *comparer) checkRemovedVersion(name string, at []string, event string, next lock.Consumer) {
 	base, _ := splitVersion(event)
 	takesOther := slices.ContainsFunc(handled(next), func(other string) bool {
@@ -421,8 +421,8 @@ func (c *comparer) checkRemovedVersion(name string, at []string, event string, n
 	}
 }
 
-// hasImpliedSources reports whether a consumer's sources are those of its events, some of which are
-// imported. Nobody has written them, and they say no more than the events do.
+// hasImpliedSources reports whether a consumer's sources were not declared, but follow from its
+// events, some of which are imported.
 func hasImpliedSources(m lock.Model, consumer lock.Consumer) bool {
 	services, isForeign := []string{}, false
 	for _, event := range handled(consumer) {

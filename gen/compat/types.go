@@ -74,8 +74,8 @@ func (c *comparer) compareTypes() {
 	}
 }
 
-// withoutDeprecated returns the old model without the events and fields that were deprecated, or
-// are reserved now: a type that nothing else has goes with them.
+// withoutDeprecated returns the old model without the events and fields that were deprecated or are
+// now reserved, and without the types that only they used.
 func (c *comparer) withoutDeprecated() lock.Model {
 	m := lock.Model{Types: map[string]lock.Type{}, Events: map[string]lock.Event{}}
 	keep := func(fields map[string]lock.Field, reserved []string) map[string]lock.Field {
@@ -103,8 +103,8 @@ func (c *comparer) withoutDeprecated() lock.Model {
 	return m
 }
 
-// addAffectedEvents says which events changes of a type reach: those that have it in both releases.
-// If there are none, no reader can tell.
+// addAffectedEvents records on the changes of a type which events use the type in both releases. If
+// there are none, the changes cannot break a reader.
 func (c *comparer) addAffectedEvents(changes []Change, events []string) {
 	isExperimental := func(name string) bool { return c.old.Events[name].Stability != "" }
 	stable := slices.DeleteFunc(slices.Clone(events), isExperimental)
@@ -131,7 +131,7 @@ func (c *comparer) addAffectedEvents(changes []Change, events []string) {
 	}
 }
 
-// spareReaders takes back that changes break readers, and says why.
+// spareReaders marks changes as not breaking readers, and adds the reason to their text.
 func spareReaders(changes []Change, why string) {
 	for i := range changes {
 		change := &changes[i]
@@ -332,7 +332,8 @@ func form(t lock.Type) string {
 
 const openFirst = "release open: true first, and add the value once every reader has that; or "
 
-// compareEnumValues compares the values of an enum. An open one keeps those that it does not know.
+// compareEnumValues compares the values of an enum. Readers of an open enum preserve unknown
+// values.
 func (c *comparer) compareEnumValues(o owner, old, next lock.Type) {
 	name, at := o.name, below(o.at, "enum")
 	for _, value := range keys(old.Values, next.Values) {

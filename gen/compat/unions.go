@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// compareUnion compares the forms that a value of a union can have. An open one keeps those that it
-// does not know.
+// compareUnion compares the variants of a union. Readers of an open union preserve unknown
+// variants.
 func (c *comparer) compareUnion(o owner, at []string, old, next lock.Type) {
 	at = below(at, "union")
 	if old.Union.Tag != next.Union.Tag {

@@ -104,8 +104,8 @@ func limitsAt(value, kind string) map[string]string {
 	}
 }
 
-// inBase64 returns limits of bytes with the lengths that their texts have: of four characters for
-// each three bytes that have begun.
+// inBase64 converts limits on the length of bytes to limits on the length of their base64 text,
+// which has four characters for every three bytes, rounded up.
 func inBase64(limits map[string]string) map[string]string {
 	texts := map[string]string{}
 	for name, limit := range limits {
@@ -116,7 +116,8 @@ func inBase64(limits map[string]string) map[string]string {
 	return texts
 }
 
-// enumValues returns what an enum can be. An open one keeps everything but the empty text.
+// enumValues returns the values that an enum can have. An open enum accepts any value except the
+// empty string.
 func enumValues(t lock.Type) valueSet {
 	switch {
 	case t.Open && t.Type != "":
