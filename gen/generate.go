@@ -1,12 +1,8 @@
-// Package gen compiles a catalogue: load, check, emit, plan. It writes no files; package output
-// carries out the plan.
 package gen
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -79,78 +75,137 @@ type Result struct {
 // Generate compiles a catalogue. It reports problems in the catalogue as diagnostics, and others,
 // such as a corrupt lock or a missing sqlc, as an error.
 func Generate(ctx context.Context, in Input) (Result, error) {
-	lockRead := parallel.Start(in.readLock)
+	awaitLock := parallel.Start(in.readLock)
 	text := catalogue.Read(in.File, in.Data, in.Dir)
-	old, err := lockRead()
-	copies, former := in.copyImports(ctx, text, old)
+	old, lockErr := awaitLock()
+
+	copies, formerCopies := in.copyImports(ctx, text, old)
 	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	}
-	text.Legacy = err == nil && old.IsLegacy()
+
+	// Errors in the catalogue are reported even if the lock cannot be read.
+	text.Legacy = lockErr == nil && old.IsLegacy()
+	c, result := in.parseCatalogue(text)
+	if c == nil || result.Diagnostics.HasErrors() {
+		result.keepOldHashes(old)
+		return result, nil
+	}
+	if lockErr != nil {
+		return result, lockErr
+	}
+
+	g := newGenerator(in, text, c, old, &result)
+	g.restoreHistory()
+
+	// Emitting Go takes longest, so it runs beside the following steps.
+	awaitGo := parallel.Start(g.emitGo)
+	g.listChanges(formerCopies)
+	g.addCopies(copies)
+	err := g.planFiles(ctx, awaitGo)
+
+	g.completeResult(err)
+	return result, err
+}
+
+// parseCatalogue checks a catalogue and its output paths, and starts the result with their
+// diagnostics. The catalogue is nil if it cannot be parsed.
+func (in Input) parseCatalogue(text *catalogue.Text) (*catalogue.Catalogue, Result) {
 	c, list := text.Parse()
-	r := Result{Sources: text.Files, Diagnostics: list}
+	result := Result{Sources: text.Files, Diagnostics: list}
 	for _, i := range text.Imports {
 		if i.Copy != nil {
-			maps.Copy(r.Sources, i.Copy.Files)
+			maps.Copy(result.Sources, i.Copy.Files)
 		}
 	}
+
 	if c != nil {
-		r.Diagnostics.Add(in.checkPaths(c, text)...)
+		result.Diagnostics.Add(in.checkPaths(c, text)...)
 	}
-	if c == nil || r.Diagnostics.HasErrors() {
-		r.keepOldHashes(old)
-		return r, nil
+	return c, result
+}
+
+func newGenerator(
+	in Input, text *catalogue.Text, c *catalogue.Catalogue, old *lock.Lock, result *Result,
+) *generator {
+	result.Before = old.Files
+	result.imports = text.Imports
+	return &generator{
+		Input:       in,
+		catalogue:   c,
+		text:        text,
+		old:         old,
+		plan:        output.Plan{Sums: map[string]string{}},
+		result:      result,
+		othersFiles: map[string]map[string]string{},
 	}
-	if err != nil {
-		return r, err
-	}
-	r.Before, r.imports = old.Files, text.Imports
-	for _, m := range old.Migrations {
+}
+
+// restoreHistory adds to the catalogue what only the last run's lock knows: the features that have
+// tables, and the removed events and fields. It starts the next lock from the result.
+func (g *generator) restoreHistory() {
+	c := g.catalogue
+	for _, m := range g.old.Migrations {
 		c.Database.Keep(m.Feature)
 	}
-	c.KeepRemoved(old.Model.Definitions())
-	c.FormerEvents = old.FormerEventsOf(c)
-	g := &generator{
-		Input: in, catalogue: c, old: old, next: lock.New(path.Base(in.File), c), result: &r,
-		text: text, othersFiles: map[string]map[string]string{},
-	}
-	g.next.Model.Remember(old.Model)
-	compat.NoteRemovals(old.Model, g.next.Model)
+	c.KeepRemoved(g.old.Model.Definitions())
+	c.FormerEvents = g.old.FormerEventsOf(c)
+
+	g.next = lock.New(path.Base(g.File), c)
+	g.next.Model.Remember(g.old.Model)
+	compat.NoteRemovals(g.old.Model, g.next.Model)
 	for _, e := range c.Events {
 		e.RemovedMembers = g.next.Model.Events[e.TypeName()].RemovedMembers
 	}
 	g.forgetSample()
-	emitted := parallel.Start(g.emitGo) // which takes longest
-	if old.Catalogue != "" {
-		r.Changes = compat.Compare(old.Model, g.next.Model)
+}
+
+// listChanges records how the catalogue and its imports differ from those of the last run.
+// formerCopies has the previous copy of each import that this run has fetched.
+func (g *generator) listChanges(formerCopies map[string]*catalogue.Text) {
+	r := g.result
+	isFirstRun := g.old.Catalogue == ""
+	if !isFirstRun {
+		r.Changes = compat.Compare(g.old.Model, g.next.Model)
 	}
-	for _, i := range c.Imports {
-		r.Changes = append(r.Changes, changesOfCopy(i, former[i.Name])...)
-		r.Notes = append(r.Notes, leftTopics(c, i, former[i.Name])...)
+	for _, i := range g.catalogue.Imports {
+		former := formerCopies[i.Name]
+		r.Changes = append(r.Changes, changesOfCopy(i, former)...)
+		r.Notes = append(r.Notes, leftTopics(g.catalogue, i, former)...)
 	}
+
 	// Expired and unused exceptions are reported by the command breaking, not here.
-	compat.Accept(r.Changes, c.Exceptions, time.Now())
-	g.plan.Sums = map[string]string{}
+	compat.Accept(r.Changes, g.catalogue.Exceptions, time.Now())
+}
+
+// addCopies adds the copies of imports to the plan, and lists them for review.
+func (g *generator) addCopies(copies []output.File) {
 	for _, f := range copies {
 		g.add(f.Path, f.Data, f.Marker)
-		r.Review = append(r.Review, f.Path)
+		g.result.Review = append(g.result.Review, f.Path)
 	}
-	err = g.planFiles(ctx, emitted)
-	switch {
-	case r.Diagnostics.HasErrors():
-		r.keepOldHashes(old)
-	case err != nil:
-		r.Known = g.plan
-	default:
-		r.Plan, r.Known = g.plan, g.plan
-		r.Diagnostics.Add(g.findOrphans()...)
-		r.Notes = append(r.Notes, g.startingPoints()...)
-		r.Review = append(r.Review, g.filesToReview()...)
-		if c.Legacy && text.Legacy && !old.Legacy {
-			r.Notes = append(r.Notes, legacyNote)
-		}
+}
+
+// completeResult puts the plan into the result, given the error of planFiles. After any error,
+// Result.Plan stays empty, so that nothing is written.
+func (g *generator) completeResult(err error) {
+	r := g.result
+	if r.Diagnostics.HasErrors() {
+		r.keepOldHashes(g.old)
+		return
 	}
-	return r, err
+	r.Known = g.plan
+	if err != nil {
+		return
+	}
+
+	r.Plan = g.plan
+	r.Diagnostics.Add(g.findOrphans()...)
+	r.Notes = append(r.Notes, g.startingPoints()...)
+	r.Review = append(r.Review, g.filesToReview()...)
+	if g.catalogue.Legacy && g.text.Legacy && !g.old.Legacy {
+		r.Notes = append(r.Notes, legacyNote)
+	}
 }
 
 const legacyNote = "this project keeps the defaults of release 0.2; record that with " +
@@ -162,25 +217,6 @@ func (r *Result) keepOldHashes(old *lock.Lock) {
 	if old != nil {
 		r.Known.Sums = old.Files
 	}
-}
-
-// readLock reads the lock of the last run. It returns an error if the lock belongs to another
-// catalogue: two in one directory would remove each other's files.
-func (in Input) readLock() (*lock.Lock, error) {
-	data, err := fs.ReadFile(in.Dir, lock.Name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w", lock.Name, output.Reason(err))
-	}
-	old, err := lock.Parse(data)
-	if err != nil {
-		return nil, err
-	}
-	if name := path.Base(in.File); old.Catalogue != "" && old.Catalogue != name {
-		return nil, fmt.Errorf("%s: it belongs to %s, and a directory can hold only one "+
-			"catalogue: move %s elsewhere or, if it was renamed, change the name in the lock",
-			lock.Name, old.Catalogue, name)
-	}
-	return old, nil
 }
 
 // generator collects the plan and the lock of one run.
@@ -199,28 +235,33 @@ type generator struct {
 
 // planFiles adds every generated file to the plan. It continues after a step fails, so that the
 // files of the other steps can still be compared with the disk.
-func (g *generator) planFiles(ctx context.Context, emitted func() ([]golang.File, error)) error {
+func (g *generator) planFiles(ctx context.Context, awaitGo func() ([]golang.File, error)) error {
 	g.checkCustomTypes()
 	if g.catalogue.TypesOnly() {
-		return g.planTypeFiles(emitted)
+		return g.planTypeFiles(awaitGo)
 	}
+
 	g.recordError(g.addMigrations())
 	g.addContract()
 	g.recordError(g.addOpenAPI())
 	g.recordError(g.addConnector())
 	g.addAttributes()
-	g.recordError(g.addGo(emitted()))
+
+	// The following steps run after the Go files are ready, because some of them read those files.
+	g.recordError(g.addGo(awaitGo()))
 	g.recordError(g.addORMs())
 	g.recordError(g.addExports())
 	g.recordError(g.addDeprecated())
 	g.recordError(g.addHandlers())
 	g.recordError(g.checkEvents())
-	g.recordError(g.addSQL(ctx)) // last, since it takes longest
+
+	g.recordError(g.addSQL(ctx)) // late, because running sqlc is slow
 	g.recordError(g.checkSQLC())
 	g.recordError(g.checkNeighbours())
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
+
 	g.recordError(g.addLock())
 	return g.failed
 }
@@ -237,7 +278,8 @@ func (g *generator) recordError(err error) {
 func (g *generator) keepOldHashes(dir string) {
 	for name, sum := range g.old.Files {
 		if path.Dir(name) == dir && path.Ext(name) == ".go" {
-			g.plan.Sums[name], g.next.Files[name] = sum, sum
+			g.plan.Sums[name] = sum
+			g.next.Files[name] = sum
 		}
 	}
 }
@@ -283,6 +325,7 @@ func (g *generator) addMigrations() error {
 		g.next.Migrations = g.old.Migrations
 		return err
 	}
+
 	var packages []migrate.SQLCPackage
 	if dir := g.catalogue.Migrations.Dir; dir != "" && g.OwnSQLC != nil {
 		packages = g.OwnSQLC(dir)
@@ -296,6 +339,7 @@ func (g *generator) addMigrations() error {
 		g.next.Migrations = g.old.Migrations
 		return err
 	}
+
 	g.plan.Files = append(g.plan.Files, result.Files...)
 	g.plan.Stale = append(g.plan.Stale, result.Stale...)
 	g.next.Migrations = result.Known
@@ -322,55 +366,6 @@ func (g *generator) removeMovedMigrations() {
 func (g *generator) add(name string, data []byte, marker string) {
 	g.plan.Files = append(g.plan.Files, output.File{Path: name, Data: data, Marker: marker})
 	g.next.Files[name] = output.Hash(data)
-}
-
-// addLock adds the lock to the plan, and the removal of files that only the last run generated.
-func (g *generator) addLock() error {
-	slices.SortFunc(g.plan.Files, func(a, b output.File) int { return cmp.Compare(a.Path, b.Path) })
-	for _, name := range sortedKeys(g.old.Files) {
-		if _, ok := g.next.Files[name]; !ok && !g.hasOwnAttributes(name) && !g.isOthersFile(name) {
-			g.plan.Stale = append(g.plan.Stale, name)
-		}
-	}
-	data, err := g.next.Encode()
-	if err != nil {
-		return err
-	}
-	g.plan.Lock = output.File{Path: lock.Name, Data: data}
-	before, err := fs.ReadFile(g.Dir, lock.Name)
-	if err == nil && (output.Same(before, data) || g.old.Same(g.next)) {
-		// Keep an equivalent lock, even if it has an older format or a merge has reordered it.
-		g.plan.Lock.Data = before
-		return nil
-	}
-	g.plan.Begun, err = g.interimLock().Encode()
-	return err
-}
-
-// interimLock returns the lock that is on disk while the other files are being moved. It is the
-// last run's lock with the new files added, so they are known to be generated even if this run is
-// killed and the catalogue then changes. A moved migration is listed twice: its new path first, and
-// then its old path.
-func (g *generator) interimLock() *lock.Lock {
-	l := *g.next
-	l.Model, l.Files = g.old.Model, maps.Clone(g.next.Files)
-	l.FormerEvents = slices.Concat(g.old.FormerEvents, g.next.FormerEvents)
-	slices.Sort(l.FormerEvents)
-	l.FormerEvents = slices.Compact(l.FormerEvents)
-	l.Migrations = slices.Clone(g.old.Migrations)
-	for _, m := range slices.Backward(g.next.Migrations) {
-		isOld := func(o lock.Migration) bool {
-			return o.Feature == m.Feature && o.Version == m.Version && o.File != m.File
-		}
-		if slices.ContainsFunc(g.old.Migrations, isOld) {
-			l.Migrations = slices.Insert(l.Migrations, 0, m)
-		}
-	}
-	maps.Copy(l.Files, g.old.Files)
-	if g.old.SQL != g.next.SQL {
-		l.SQL = "" // the files that sqlc made may be those of either run
-	}
-	return &l
 }
 
 // findOrphans returns a warning for each Go file that has the marker of generated files although

@@ -46,9 +46,11 @@ func (g *generator) checkNeighbours() error {
 		}
 		p := outputPathOf(g.catalogue, f.Path)
 		key := strings.Join(p.keys, ".")
-		if owner == "" || reported[key] || !isGo(f.Path) && !g.overwrites(f) {
+		collides := owner != "" && (isGo(f.Path) || g.overwrites(f))
+		if !collides || reported[key] {
 			continue
 		}
+
 		pos, _ := g.text.Find(p.keys)
 		d := diag.New(diag.OutputShared, pos, "%s also generates into %s", owner,
 			g.display(shared)).

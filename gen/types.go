@@ -12,8 +12,8 @@ import (
 )
 
 // planTypeFiles is like planFiles for a catalogue that has only types, and therefore no store.
-func (g *generator) planTypeFiles(emitted func() ([]golang.File, error)) error {
-	g.recordError(g.addGo(emitted()))
+func (g *generator) planTypeFiles(awaitGo func() ([]golang.File, error)) error {
+	g.recordError(g.addGo(awaitGo()))
 	if g.catalogue.Go.Dir != "" {
 		g.recordError(g.checkEvents())
 	}

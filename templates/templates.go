@@ -1,5 +1,38 @@
 // Package templates holds the text that outboxgen renders: SQL, prose, and the Go that is the same
 // for every catalogue of a database engine.
+//
+// # The store's Go files
+//
+// Package gen/golang renders these folders with its type templateData. The adapter's file
+// NAME.gen.go is store/NAME.go.tmpl, followed by portable/NAME.go.tmpl for SQLite and MySQL, and
+// then by ENGINE/NAME.go.tmpl. Any of the three may be absent. With database/sql on PostgreSQL, a
+// template in postgresql/databasesql replaces the engine's template of the same name. The folder
+// package has the files of the user's own package.
+//
+// These templates hold only declarations, because the generator adds the package clause and the
+// imports. A template that is named after a feature is skipped unless the catalogue uses it.
+//
+// # Functions in SQL templates
+//
+// Package gen/sql renders queries and migrations with a catalogue.Database, and these functions:
+//
+//	table NAME             the quoted name with its prefix and schema
+//	name NAME              the quoted name with its prefix, as for an index
+//	raw NAME               the name with its prefix, without quotes
+//	schema                 the quoted schema
+//	qualifier              the quoted schema and a dot, or nothing without a schema
+//	service                the service's name
+//	literal TEXT           the text as an SQL string
+//	has FEATURE            whether the database has the feature
+//	version FEATURE        the version of the feature's tables
+//	function FEATURE NAME  the CREATE FUNCTION statement from the feature's first migration
+//	publication            the name of Debezium's publication
+//	lockKey NAME           the key of an advisory lock
+//	statement EDGE         the migration tool's marker at the "begin" or "end" of a statement that
+//	                       contains semicolons
+//
+// The folders scaffold, handlers, legacy and orm are rendered by package gen, which defines their
+// data and functions beside the code that uses them.
 package templates
 
 import "embed"

@@ -35,6 +35,7 @@ func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
+
 	c.env.Dir = absolute(env, *dir)
 	if !exists(c.env.Dir) {
 		return exitFailed, fmt.Errorf("-C %s: no such directory", *dir)
@@ -98,10 +99,12 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 		return exitFailed, err
 	}
 	defer func() {
-		if clean := s.Clean(); clean != nil {
-			code, err = exitFailed, errors.Join(err, clean)
+		if cleanErr := s.Clean(); cleanErr != nil {
+			code = exitFailed
+			err = errors.Join(err, cleanErr)
 		}
 	}()
+
 	in, err := s.input(ctx, s.Scratch)
 	if err != nil {
 		return exitFailed, err
@@ -110,6 +113,7 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 	in.AlsoUpdates = func(file string) bool {
 		return slices.Contains(s.updated, below(filepath.Dir(s.path), file))
 	}
+
 	result, err := gen.Generate(ctx, in)
 	if err := errors.Join(s.report(result.Diagnostics, result.Sources), err); err != nil {
 		return exitFailed, err
@@ -117,6 +121,7 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 	if result.Diagnostics.HasErrors() {
 		return exitProblems, nil
 	}
+
 	changes, err := output.Compare(s.Dir, result.Plan)
 	if err == nil {
 		err = changes.Apply(ctx, s.Dir)
@@ -124,6 +129,13 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 	if err != nil {
 		return exitFailed, err
 	}
+
+	s.printSummary(result, changes)
+	return exitOK, nil
+}
+
+// printSummary lists the catalogue's changes, the files that were written or removed, and advice.
+func (s *session) printSummary(result gen.Result, changes *output.Changes) {
 	out := s.progress()
 	for i, c := range result.Changes {
 		if i == maxChanges {
@@ -132,18 +144,19 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 		}
 		fmt.Fprintln(out, c.Line())
 	}
+
 	for _, w := range changes.All() {
 		fmt.Fprintln(out, "wrote", s.Display(w.Path))
 	}
 	for _, name := range changes.Remove() {
 		fmt.Fprintln(out, "removed", s.Display(name))
 	}
+
 	for _, note := range result.Notes {
 		fmt.Fprintln(out, "note:", note)
 	}
 	s.warnOfEarlyDirective(changes.Remove())
 	s.printReview(result, changes)
-	return exitOK, nil
 }
 
 // printReview names the files that a reviewer should read. The rest follows from them.

@@ -17,10 +17,12 @@ func check(c *draft, list *diag.List) {
 		draftOf: map[*Type]*typeDraft{}, eventsByName: map[string]*Event{},
 		collisions: map[[2]diag.Pos]bool{}, spellings: c.Go.Initialisms,
 	}
+
 	k.addBodies()
 	k.wrapVariants()
 	k.nameObjects()
 	k.indexNames()
+
 	for _, step := range checks {
 		step(k)
 	}

@@ -28,6 +28,7 @@ func (t *Text) parse() (*draft, diag.List) {
 	if draft != nil {
 		check(draft, &d.list)
 	}
+
 	isWhole := !t.isCopy && !t.isListed
 	if !d.list.HasErrors() && !t.isListed {
 		draft.deriveSchemas(&d.list, isWhole)
@@ -37,6 +38,7 @@ func (t *Text) parse() (*draft, diag.List) {
 	if d.list.HasErrors() {
 		return nil, d.list
 	}
+
 	if isWhole {
 		draft.Database.Features = draft.features()
 		draft.Database.Erasable = draft.hasSubjects()

@@ -78,9 +78,11 @@ func (c Change) Breaking() bool {
 func Compare(old, next lock.Model) []Change {
 	c := &comparer{old: old, next: next, before: versions(old), after: versions(next)}
 	c.pairs = newTypePairs()
-	c.oldBodies, c.nextBodies = bodies(old), bodies(next)
+	c.oldBodies = bodies(old)
+	c.nextBodies = bodies(next)
 	c.indexEvents()
 	c.consumerNames = c.renamedConsumers()
+
 	c.compareSettings()
 	c.compareTypes()
 	c.compareEvents()
@@ -92,10 +94,12 @@ func Compare(old, next lock.Model) []Change {
 	c.compareBodies()
 	c.compareMethods()
 	c.reportNewPersonalData()
+
 	Since(old, c.changes)
 	for i := range c.changes {
 		change := &c.changes[i]
-		change.Text, change.Help = escape.Line(change.Text), escape.Line(change.Help)
+		change.Text = escape.Line(change.Text)
+		change.Help = escape.Line(change.Help)
 		if change.reserved && change.Breaks&wire == 0 {
 			change.Severity = diag.Warning
 		}

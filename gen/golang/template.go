@@ -31,6 +31,7 @@ func (g *generator) storeFiles() ([]File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("golang: %w", err)
 	}
+
 	all := template.New("").Option("missingkey=error")
 	bodies := map[string][]byte{}
 	dirs := []string{"store", g.dialect.Engine, "package"}
@@ -58,6 +59,7 @@ func (g *generator) storeFiles() ([]File, error) {
 			}
 		}
 	}
+
 	var files []File
 	for _, name := range slices.Sorted(maps.Keys(bodies)) {
 		f := File{Path: g.path(name + ".gen.go")}

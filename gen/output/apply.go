@@ -21,6 +21,7 @@ func (c *Changes) Apply(ctx context.Context, dir Dir) (err error) {
 		return nil
 	}
 	defer func() { err = errors.Join(err, dir.Clean()) }()
+
 	if err := dir.prepare(steps); err != nil {
 		return err
 	}
@@ -32,6 +33,8 @@ func (c *Changes) Apply(ctx context.Context, dir Dir) (err error) {
 			return err
 		}
 	}
+
+	// From here on, ctx is ignored, so that a signal does not leave a mixture of two runs.
 	for i, w := range steps {
 		if err := dir.commit(w, i); err != nil {
 			return errors.Join(err, dir.takeBack(steps[:i]))
