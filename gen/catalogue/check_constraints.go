@@ -148,7 +148,7 @@ func (k *checker) count(c constraintDraft, into **int) bool {
 
 // number reads a limit on a number of the given type, as a Go literal.
 func (k *checker) number(c constraintDraft, s Scalar, into **string) bool {
-	literal, help := s.row().limit(c.text)
+	literal, help := s.limit(c.text)
 	if help != "" {
 		k.add(diag.New(diag.ConstraintRange, c.pos, "%s %s is not a number of type %s", c.name,
 			c.text, s).WithHelp("%s", help))
@@ -187,33 +187,28 @@ func (k *checker) format(c constraintDraft, into *string) bool {
 	return false
 }
 
-// integerLimit returns a function that converts an integer of the given size to a Go literal. If
-// the text is invalid, the function returns advice instead.
-func integerLimit(bits int) func(text string) (literal, help string) {
-	return func(text string) (literal, help string) {
-		n, err := strconv.ParseInt(text, 10, bits)
-		switch {
-		case err == nil:
-			return strconv.FormatInt(n, 10), ""
-		case !integerPattern.MatchString(text):
-			return "", "write it without a fraction or exponent"
-		default:
-			most := int64(1)<<(bits-1) - 1
-			return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1,
-				most)
-		}
+// integerLimit converts an integer of the given size to a Go literal. If the text is invalid, it
+// returns advice instead.
+func integerLimit(text string, bits int) (literal, help string) {
+	n, err := strconv.ParseInt(text, 10, bits)
+	switch {
+	case err == nil:
+		return strconv.FormatInt(n, 10), ""
+	case !integerPattern.MatchString(text):
+		return "", "write it without a fraction or exponent"
+	default:
+		most := int64(1)<<(bits-1) - 1
+		return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1, most)
 	}
 }
 
 // unsignedLimit is like integerLimit for unsigned integers.
-func unsignedLimit(bits int) func(text string) (literal, help string) {
-	return func(text string) (literal, help string) {
-		n, err := strconv.ParseUint(text, 10, bits)
-		if err != nil {
-			return "", fmt.Sprintf("write an integer from 0 to %d", ^uint64(0)>>(64-bits))
-		}
-		return strconv.FormatUint(n, 10), ""
+func unsignedLimit(text string, bits int) (literal, help string) {
+	n, err := strconv.ParseUint(text, 10, bits)
+	if err != nil {
+		return "", fmt.Sprintf("write an integer from 0 to %d", ^uint64(0)>>(64-bits))
 	}
+	return strconv.FormatUint(n, 10), ""
 }
 
 // floatLimit turns a number into a Go literal, or says how to mend it. It refuses a number that

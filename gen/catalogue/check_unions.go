@@ -77,7 +77,7 @@ func (t *Type) form() string {
 	case t.Enum != nil:
 		return "string"
 	default:
-		return t.Scalar.row().form
+		return t.Scalar.form()
 	}
 }
 

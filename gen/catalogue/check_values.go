@@ -38,7 +38,7 @@ func (k *checker) example(f *fieldDraft) *string {
 	isEnum := t.Named != nil && t.Named.Enum != nil
 	form, isText := textForms[t.Base()]
 	switch {
-	case !isEnum && !isText && !t.Base().row().hasValues:
+	case !isEnum && !isText && !t.Base().row().HasValues:
 		k.add(diag.New(diag.ConstraintType, n.Pos, "example does not apply to type %s", f.Type).
 			WithHelp("put the example in doc, or on its fields"))
 		return nil
@@ -111,10 +111,10 @@ func (k *checker) value(f *fieldDraft, key string, n *source.Node) *string {
 		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
 			WithHelp("use the plain type: the field always has a value"))
 		return nil
-	case !isEnum && !base.row().hasValues:
+	case !isEnum && !base.row().HasValues:
 		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
 			WithHelp("it applies to enums, %s",
-				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().hasValues }), ", ")))
+				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().HasValues }), ", ")))
 		return nil
 	case isEnum && !k.enumValue(f.Type.Named, n), !isEnum && !k.scalarValue(base, key, n):
 		return nil

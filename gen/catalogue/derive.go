@@ -178,20 +178,17 @@ func (d *deriver) declare(f *Field, t *Type) (name string, isNew bool) {
 	return name, !known
 }
 
-// scalar returns the name under which avroScalars and protoScalars list a type, or "" for a struct.
-// Enums and decimals are strings, so that a new value or another digit needs no new schema.
-func (d *deriver) scalar(f *Field, r Ref) string {
-	switch base := string(r.Base()); {
+// scalar returns the built-in type that a schema uses for a field, or "" for a struct. An enum is a
+// string or an integer, so that a new value needs no new schema.
+func (d *deriver) scalar(f *Field, r Ref) Scalar {
+	isEnum := r.Named != nil && r.Named.Enum != nil
+	switch {
 	case r.Named == jsonText:
 		return ""
-	case strings.HasPrefix(f.Encode, "unix_"):
-		return "int64"
-	case r.Named != nil && r.Named.Enum != nil:
-		if r.Named.Enum.Integer {
-			return "int64"
-		}
-	case base != "decimal" && base != "duration" && f.Encode != "zoneless":
-		return base
+	case strings.HasPrefix(f.Encode, "unix_"), isEnum && r.Named.Enum.Integer:
+		return Int64
+	case isEnum, f.Encode == "zoneless":
+		return String
 	}
-	return "string"
+	return r.Base()
 }

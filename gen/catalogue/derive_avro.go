@@ -8,15 +8,6 @@ import (
 	"strings"
 )
 
-var avroScalars = map[string]string{
-	"bool": `"boolean"`, "int32": `"int"`, "int64": `"long"`, "float64": `"double"`,
-	"string": `"string"`, "bytes": `"bytes"`, "uint32": `"long"`,
-	"uint64":    `{"type":"bytes","logicalType":"decimal","precision":20,"scale":0}`,
-	"uuid":      `{"type":"string","logicalType":"uuid"}`,
-	"date":      `{"type":"int","logicalType":"date"}`,
-	"timestamp": `{"type":"long","logicalType":"timestamp-micros"}`,
-}
-
 func (d *deriver) avroFile(name string, payload *Type) string {
 	var out bytes.Buffer
 	text := d.avroRecord(d.fullName(name), payload)
@@ -29,11 +20,13 @@ func (d *deriver) avroRecord(name string, t *Type) string {
 	for _, f := range d.schemaFields(t) {
 		r, fallback := f.Type, ""
 		if f.Default != nil && !r.MayLack() {
-			switch d.scalar(f, r) {
-			case "string", "uuid":
+			row := d.scalar(f, r).row()
+			isPrimitive := strings.HasPrefix(row.Avro, `"`)
+			switch {
+			case row.Avro == `"string"`, Scalar(row.Name) == UUID:
 				quoted, _ := json.Marshal(*f.Default)
 				fallback = `,"default":` + string(quoted)
-			case "bool", "int32", "int64", "uint32", "float64":
+			case isPrimitive && row.JSON != "string":
 				if json.Valid([]byte(*f.Default)) {
 					fallback = `,"default":` + *f.Default
 				}
@@ -69,7 +62,7 @@ func (d *deriver) avro(f *Field, r Ref) string {
 	case r.Elem != nil:
 		return `{"type":"array","items":` + d.avro(f, *r.Elem) + `}`
 	case d.scalar(f, r) != "":
-		return avroScalars[d.scalar(f, r)]
+		return d.scalar(f, r).row().Avro
 	}
 	name, isNew := d.declare(f, r.Named)
 	if isNew {

@@ -6,12 +6,6 @@ import (
 	"strings"
 )
 
-var protoScalars = map[string]string{
-	"bool": "bool", "int32": "int32", "int64": "int64", "float64": "double", "string": "string",
-	"bytes": "bytes", "uuid": "string", "date": "string", "timestamp": "google.protobuf.Timestamp",
-	"uint32": "uint32", "uint64": "uint64",
-}
-
 // NumbersComment starts the last line of a derived .proto file, which repeats schema.numbers. A
 // name has the same number in every message of the file, so renaming a type renumbers nothing.
 const NumbersComment = "// Field numbers, from 1:"
@@ -144,7 +138,7 @@ func (d *deriver) protoField(f *Field) string {
 
 func (d *deriver) protoValue(f *Field, r Ref) string {
 	if scalar := d.scalar(f, r); scalar != "" {
-		return protoScalars[scalar]
+		return scalar.row().Proto
 	}
 	name, isNew := d.declare(f, r.Named)
 	if isNew {

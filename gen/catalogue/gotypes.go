@@ -50,7 +50,7 @@ func (k *checker) resolveGoTypes() {
 			scalar = t.Scalar
 		}
 		row := scalar.row()
-		g.Scalar, g.IsText = scalar, row.limit == nil && scalar != Bool
+		g.Scalar, g.IsText = scalar, !row.IsNumber() && scalar != Bool
 		meaning := string(scalar)
 		if t != nil && t.Enum != nil {
 			g.Scalar, g.IsText, g.IsEnum, meaning = String, false, true, t.Enum.describe()
@@ -61,9 +61,9 @@ func (k *checker) resolveGoTypes() {
 		switch {
 		case isImported && !k.knowsImport(word{name, g.Pos}, from):
 		case t != nil && t.isUndefined:
-		case isImported && t == nil && row.scalar == "":
+		case isImported && t == nil && row.Name == "":
 			k.reportUnknownImportedType(word{name, g.Pos})
-		case t == nil && row.scalar == "":
+		case t == nil && row.Name == "":
 			d := diag.New(diag.TypeUnknown, g.Pos, "unknown type %q", name)
 			near := cmp.Or(withDot(name), k.qualifiedName(name), k.nearest(name, k.typeNames))
 			if near != "" {
@@ -71,7 +71,7 @@ func (k *checker) resolveGoTypes() {
 			}
 			k.add(d)
 		case !g.IsEnum &&
-			(row.scalar == "" || !hasGoType(scalar) && (t == nil || scalar != String)):
+			(row.Name == "" || !hasGoType(scalar) && (t == nil || scalar != String)):
 			k.add(diag.New(diag.GoType, g.Pos, "%s cannot have a custom Go type", name).
 				WithHelp("use %s, an enum, or a named scalar: types: {Email: {type: string}}",
 					strings.Join(scalarsThat(hasGoType), ", ")))

@@ -3,20 +3,22 @@ package catalogue
 import (
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 func TestEveryNameOfAScalarMeansOne(t *testing.T) {
 	t.Parallel()
 	means := map[string]Scalar{}
-	for _, row := range scalars {
-		for _, name := range append(strings.Fields(row.others), string(row.scalar)) {
+	for _, row := range scalar.All {
+		for _, name := range append(strings.Fields(row.Aliases), row.Name) {
 			if other, ok := means[name]; ok {
-				t.Errorf("%s means both %s and %s", name, other, row.scalar)
+				t.Errorf("%s means both %s and %s", name, other, row.Name)
 			}
 			if name != strings.ToLower(name) {
 				t.Errorf("%s is not in lower case", name)
 			}
-			means[name] = row.scalar
+			means[name] = Scalar(row.Name)
 		}
 	}
 	if got := scalarCalled("BigInt"); got != Int64 {
@@ -43,7 +45,7 @@ func TestANumberHasLimitsOfItsType(t *testing.T) {
 		{Float64, "0.1", "0.1", false},
 		{Float64, "1e400", "", true},
 	} {
-		literal, help := c.scalar.row().limit(c.text)
+		literal, help := c.scalar.limit(c.text)
 		if literal != c.literal || (help != "") != c.isRefused {
 			t.Errorf("%s of %s: got %q, %q", c.text, c.scalar, literal, help)
 		}

@@ -77,9 +77,9 @@ func isMap(n *source.Node) bool {
 	if len(n.Pairs) != 1 {
 		return false
 	}
-	// Catalogues from before the unsigned types can have fields with their names.
+	// Catalogues from before a type was added can have fields with its name.
 	name := n.Pairs[0].Key.Text
-	return isScalarName(name) && Scalar(name) != Uint32 && Scalar(name) != Uint64
+	return isScalarName(name) && !Scalar(name).row().IsLater
 }
 
 // objectExpr reads the fields of an object that is declared where it is used.

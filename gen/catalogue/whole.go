@@ -63,7 +63,7 @@ func (d *decoder) variant(n *source.Node) *typeExpr {
 func (k *checker) wrapVariants() {
 	isAlias := map[string]bool{}
 	for _, t := range k.typeDrafts {
-		isAlias[t.Name] = t.Scalar != "" && t.Scalar.row().form == ""
+		isAlias[t.Name] = t.Scalar != "" && t.Scalar.form() == ""
 	}
 	for _, t := range k.typeDrafts {
 		if t.tagWord.isSet() {
@@ -95,7 +95,7 @@ func (f *Field) form() string {
 	case r.Base() == "":
 		return ""
 	case f.Encode == "":
-		return cmp.Or(r.Base().row().form, "string")
+		return cmp.Or(r.Base().form(), "string")
 	case f.Encode == "string", f.Encode == "zoneless":
 		return "string"
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 // overlap reports whether some request matches two routes. If so, it returns the values that such a
@@ -68,16 +69,18 @@ func (d declaration) reportShadowedRoutes(route string) {
 
 var (
 	integerSegment = regexp.MustCompile(`^-?[0-9]+$`)
-	// segmentForms match at least the valid path parameters of each type other than string.
+	// segmentForms match at least the valid path parameters of the types with a fixed text.
 	segmentForms = map[string]*regexp.Regexp{
-		"int32": integerSegment, "int64": integerSegment,
-		"uint32": integerSegment, "uint64": integerSegment,
 		"uuid": regexp.MustCompile(`[[:xdigit:]-]{32}`), "date": regexp.MustCompile(`^[0-9-]{10}$`),
 	}
 )
 
 // mayHold reports whether a path parameter might accept a value.
 func mayHold(m lock.Model, param lock.Field, value string) bool {
-	form := segmentForms[scalarOf(m, param.Type)]
+	name := scalarOf(m, param.Type)
+	form := segmentForms[name]
+	if scalar.Named(name).IsInteger() {
+		form = integerSegment
+	}
 	return form == nil || form.MatchString(value)
 }

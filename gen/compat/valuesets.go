@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 // valueSet is what a scalar or an enum can be in JSON. Readers take nothing else, and writers send
@@ -19,26 +20,34 @@ type valueSet struct {
 	values []string          // those of a closed enum, or nil
 }
 
-// scalars has the built-in types as they are in JSON. Limits that follow from the form are there,
-// so that one that says the same excludes nothing.
-var scalars = map[string]valueSet{
-	"bool":    {kind: "boolean"},
-	"int32":   {kind: "number", format: "integer", limits: integers("-2147483648", "2147483647")},
-	"int64":   {kind: "number", format: "integer", limits: integers(minInt64, maxInt64)},
-	"uint32":  {kind: "number", format: "integer", limits: integers("0", "4294967295")},
-	"uint64":  {kind: "number", format: "integer", limits: integers("0", "18446744073709551615")},
-	"float64": {kind: "number"},
-	"string":  {kind: "string"},
-	"decimal": {kind: "string", format: "decimal"},
-	"uuid":    {kind: "string", format: "uuid", limits: lengths("36", "36")},
-	"timestamp": {kind: "string", format: "timestamp",
-		limits: lengths("20", "30")}, // 2006-01-02T15:04:05Z, and with nine digits of a second
-	"date":     {kind: "string", format: "date", limits: lengths("10", "10")},
-	"duration": {kind: "string", format: "duration"},
-	"bytes":    {kind: "string", format: "bytes"},
-}
+// scalars has the values of each built-in type that has one JSON type, by name.
+var scalars = func() map[string]valueSet {
+	sets := map[string]valueSet{}
+	for _, t := range scalar.All {
+		if t.JSON != "" {
+			sets[t.Name] = scalarValues(t)
+		}
+	}
+	return sets
+}()
 
-const minInt64, maxInt64 = "-9223372036854775808", "9223372036854775807"
+// scalarValues returns the values of a built-in type. The set has the limits that the type implies,
+// so that a constraint which repeats one of them does not count as a change.
+func scalarValues(t scalar.Type) valueSet {
+	set := valueSet{kind: t.JSON}
+	switch {
+	case t.IsInteger():
+		least, greatest := t.Range()
+		set.format = "integer"
+		set.limits = integers(strconv.FormatInt(least, 10), strconv.FormatUint(greatest, 10))
+	case t.JSON == "string" && t.Name != "string":
+		set.format = t.Name
+	}
+	if t.Longest > 0 {
+		set.limits = lengths(strconv.Itoa(t.Shortest), strconv.Itoa(t.Longest))
+	}
+	return set
+}
 
 func integers(least, most string) map[string]string {
 	return map[string]string{"min": least, "max": most, "multiple_of": "1"}
@@ -52,9 +61,9 @@ func lengths(least, most string) map[string]string {
 // reports false for a type that is neither a scalar nor an enum.
 func valuesOf(m lock.Model, s shape) (valueSet, bool) {
 	t, isNamed := m.Types[s.name]
-	scalar := s.name
+	name := s.name
 	if isNamed {
-		scalar = t.Type
+		name = t.Type
 	}
 	if isNamed && len(t.Values) > 0 {
 		if s.constant != nil {
@@ -62,7 +71,7 @@ func valuesOf(m lock.Model, s shape) (valueSet, bool) {
 		}
 		return enumValues(t), true
 	}
-	set, ok := scalars[scalar]
+	set, ok := scalars[name]
 	if !ok {
 		return set, false
 	}

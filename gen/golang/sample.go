@@ -14,6 +14,7 @@ import (
 
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 // sample is a value of a catalogue's type: in Go, and as the codec writes it.
@@ -267,6 +268,15 @@ func scalarSample(s catalogue.Scalar, c catalogue.Constraints, text *string) (sa
 		}
 		return otherwise
 	}
+	if scalar.Named(s).IsNumber() {
+		v, ok := sampleNumber(s, c)
+		v = said(v)
+		if s == catalogue.Float64 {
+			v = floatJSON(v)
+		}
+		return sample{code: jen.Id(v), json: v}, (ok || text != nil) && v != ""
+	}
+
 	switch s {
 	case catalogue.Bool:
 		v := said("true")
@@ -277,13 +287,6 @@ func scalarSample(s catalogue.Scalar, c catalogue.Constraints, text *string) (sa
 	case catalogue.Decimal:
 		v := said("1.50")
 		return sample{code: jen.Lit(v), json: strconv.Quote(v)}, true
-	case catalogue.Int32, catalogue.Int64, catalogue.Uint32, catalogue.Uint64, catalogue.Float64:
-		v, ok := sampleNumber(s, c)
-		v = said(v)
-		if s == catalogue.Float64 {
-			v = floatJSON(v)
-		}
-		return sample{code: jen.Id(v), json: v}, (ok || text != nil) && v != ""
 	case catalogue.UUID:
 		v := said("0193b4a0-5d3c-7000-8000-000000000001")
 		return sample{

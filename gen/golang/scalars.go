@@ -5,7 +5,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// scalars has a row for each scalar type of the catalogue: what it is in Go. Its codec is in
+// scalars has the Go code for each type in package internal/scalar. The types' codecs are in
 // runtime/payload.
 var scalars = map[catalogue.Scalar]scalarRow{
 	catalogue.Bool:    {goType: jen.Bool},

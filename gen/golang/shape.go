@@ -2,7 +2,6 @@ package golang
 
 import (
 	"encoding/json"
-	"math"
 	"math/big"
 	"slices"
 	"strconv"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 	"github.com/outboxgen/outboxgen/internal/shape"
 )
 
@@ -150,19 +150,18 @@ var timeUnits = map[string]time.Duration{
 }
 
 func scalarShape(s catalogue.Scalar, encode string) *shape.Type {
-	integer := func(low int64, high uint64) *shape.Type {
-		return &shape.Type{Kind: shape.Integer, Min: big.NewInt(low),
-			Max: new(big.Int).SetUint64(high), Quoted: encode == "string", Unit: timeUnits[encode]}
+	row := scalar.Named(s)
+	if strings.HasPrefix(encode, "unix_") {
+		row = scalar.Named(catalogue.Int64)
 	}
+
 	switch {
-	case s == catalogue.Int32:
-		return integer(math.MinInt32, math.MaxInt32)
-	case s == catalogue.Uint32:
-		return integer(0, math.MaxUint32)
-	case s == catalogue.Uint64:
-		return integer(0, math.MaxUint64)
-	case s == catalogue.Int64, strings.HasPrefix(encode, "unix_"):
-		return integer(math.MinInt64, math.MaxInt64)
+	case row.IsInteger():
+		least, greatest := row.Range()
+		return &shape.Type{
+			Kind: shape.Integer, Min: big.NewInt(least), Max: new(big.Int).SetUint64(greatest),
+			Quoted: encode == "string", Unit: timeUnits[encode],
+		}
 	case encode == "zoneless":
 		return &shape.Type{Kind: shape.Zoneless}
 	}

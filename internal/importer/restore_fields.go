@@ -9,6 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/source"
 	"github.com/outboxgen/outboxgen/internal/payloadschema"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 func (r *restorer) fields(n *node) *source.Node {
@@ -91,11 +92,18 @@ func (r *restorer) element(n *node) string {
 }
 
 // ownScalars maps the exporter's formats, or else JSON types, to built-in types.
-var ownScalars = map[string]string{
-	"int32": "int32", "decimal": "decimal", "signed-duration": "duration", kindBoolean: "bool",
-	kindString: "string", kindInteger: "int64", kindNumber: "float64",
-	"uint32": "uint32", "uint64": "uint64",
-}
+var ownScalars = func() map[string]string {
+	types := map[string]string{
+		"decimal": "decimal", "signed-duration": "duration", kindBoolean: "bool",
+		kindString: "string", kindInteger: "int64", kindNumber: "float64",
+	}
+	for _, t := range scalar.All {
+		if t.IsInteger() {
+			types[t.Name] = t.Name // An integer's format is its name.
+		}
+	}
+	return types
+}()
 
 func (r *restorer) typeText(n *node) string {
 	kind, format := n.str("type"), n.str("format")
@@ -104,15 +112,15 @@ func (r *restorer) typeText(n *node) string {
 	}
 	r.foreign = cmp.Or(r.foreign, n.first("properties", "patternProperties", "enum", "oneOf",
 		"anyOf", "if", "prefixItems", "uniqueItems", "exclusiveMinimum", "exclusiveMaximum"))
-	switch scalar := cmp.Or(formatTypes[format], ownScalars[format], ownScalars[kind]); {
+	switch builtIn := cmp.Or(formatTypes[format], ownScalars[format], ownScalars[kind]); {
 	case referenced(n) != "":
 		return referenced(n)
 	case kind == kindArray:
 		return "[" + r.element(n.get("items")) + "]"
 	case kind == kindObject:
 		return "{string: " + r.element(n.get("additionalProperties")) + "}"
-	case scalar != "":
-		return scalar
+	case builtIn != "":
+		return builtIn
 	case n.get("not") != nil && n.get("not").children == nil:
 		return "never"
 	}

@@ -3,25 +3,18 @@ package payloadschema
 import (
 	"encoding/base64"
 	"maps"
-	"math"
 	"strconv"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 const decimalPattern = `^-?(0|[1-9][0-9]*)(\.[0-9]+)?`
 
+// scalars has the schemas of the types other than integers.
 var scalars = map[catalogue.Scalar]object{
-	catalogue.Bool:   {"type": "boolean"},
-	catalogue.String: {"type": "string"},
-	catalogue.Int32: {
-		"type": "integer", "format": "int32", "minimum": math.MinInt32, "maximum": math.MaxInt32,
-	},
-	catalogue.Uint32: {
-		"type": "integer", "format": "uint32", "minimum": 0, "maximum": int64(math.MaxUint32),
-	},
-	catalogue.Uint64:    {"type": "integer", "format": "uint64", "minimum": 0},
-	catalogue.Int64:     {"type": "integer", "format": "int64"},
+	catalogue.Bool:      {"type": "boolean"},
+	catalogue.String:    {"type": "string"},
 	catalogue.Float64:   {"type": "number", "format": "double"},
 	catalogue.Decimal:   {"type": "string", "pattern": decimalPattern + "$", "maxLength": 1000},
 	catalogue.UUID:      {"type": "string", "format": "uuid"},
@@ -39,8 +32,6 @@ var scalars = map[catalogue.Scalar]object{
 
 // spellings has the keywords that differ with Builder.Spellings.
 var spellings = map[catalogue.Scalar]object{
-	catalogue.Int64:    {"minimum": int64(math.MinInt64), "maximum": int64(math.MaxInt64)},
-	catalogue.Uint64:   {"maximum": uint64(math.MaxUint64)},
 	catalogue.Decimal:  {"type": []string{"string", "number"}, "format": "decimal"},
 	catalogue.Duration: {"format": "signed-duration", "not": object{"pattern": "[PT]$"}},
 	catalogue.Bytes: {
@@ -59,9 +50,28 @@ var perSecond = map[string]float64{
 
 // Scalar returns a new schema for a built-in type.
 func (b *Builder) Scalar(s catalogue.Scalar) object {
+	if t := scalar.Named(s); t.IsInteger() {
+		return b.integer(t)
+	}
+
 	o := maps.Clone(scalars[s])
 	if b.Spellings {
 		maps.Copy(o, spellings[s])
+	}
+	return o
+}
+
+// integer returns the schema of an integer type. It states the large limits of 64-bit types only
+// with Spellings, because tools that read numbers as floats would round them.
+func (b *Builder) integer(t scalar.Type) object {
+	o := object{"type": "integer", "format": t.Name}
+	least, greatest := t.Range()
+	hasLimits := t.Bits < 64 || b.Spellings
+	if hasLimits || t.Unsigned {
+		o["minimum"] = least
+	}
+	if hasLimits {
+		o["maximum"] = greatest
 	}
 	return o
 }
@@ -70,7 +80,7 @@ func (b *Builder) Scalar(s catalogue.Scalar) object {
 func (b *Builder) encoded(r catalogue.Ref, encode string) object {
 	const year0, year10000 = -62167219200, 253402300800
 	integer := `^-?(0|[1-9][0-9]*)$`
-	if r.Base() == catalogue.Uint32 || r.Base() == catalogue.Uint64 {
+	if scalar.Named(r.Base()).Unsigned {
 		integer = `^(0|[1-9][0-9]*)$`
 	}
 	switch {
@@ -154,14 +164,14 @@ func enumBase(e *catalogue.Enum) catalogue.Scalar {
 
 // literal converts a value that the catalogue has checked.
 func literal(s catalogue.Scalar, text string) (v any) {
-	switch s {
-	case catalogue.Bool:
+	switch t := scalar.Named(s); {
+	case s == catalogue.Bool:
 		v = text == "true"
-	case catalogue.Int32, catalogue.Int64:
-		v, _ = strconv.ParseInt(text, 10, 64)
-	case catalogue.Uint32, catalogue.Uint64:
+	case t.Unsigned:
 		v, _ = strconv.ParseUint(text, 10, 64)
-	case catalogue.Float64:
+	case t.IsInteger():
+		v, _ = strconv.ParseInt(text, 10, 64)
+	case t.IsNumber():
 		v, _ = strconv.ParseFloat(text, 64)
 	default:
 		v = text

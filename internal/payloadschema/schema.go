@@ -80,7 +80,7 @@ func (b *Builder) enum(e *catalogue.Enum) object {
 		values, hasEmpty = append(values, literal(base, v.Value)), hasEmpty || v.Value == ""
 	}
 	if !e.Open {
-		return object{"type": scalars[base]["type"], "enum": values}
+		return object{"type": b.Scalar(base)["type"], "enum": values}
 	}
 	o := b.Scalar(base)
 	if o["examples"] = values; b.Spellings && !e.Integer && !hasEmpty {

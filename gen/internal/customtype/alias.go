@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 // typeName identifies a Go type. The path of a predeclared type is "".
@@ -18,15 +19,19 @@ func (n typeName) String() string { return strings.TrimPrefix(n.path+"."+n.name,
 
 const payloadPackage = "github.com/outboxgen/outboxgen/runtime/payload"
 
-// builtIn has the Go types that fields have without go.types.
-var builtIn = map[typeName]catalogue.Scalar{
+// builtIn returns the scalar whose fields have a Go type without go.types, or "" if there is none.
+func builtIn(t typeName) catalogue.Scalar {
+	if t.path == "" && scalar.Named(t.name).IsInteger() {
+		return catalogue.Scalar(t.name)
+	}
+	return otherBuiltIns[t]
+}
+
+// otherBuiltIns has the results of builtIn, apart from the integers that Go names as we do.
+var otherBuiltIns = map[typeName]catalogue.Scalar{
 	{"", "bool"}:    catalogue.Bool,
 	{"", "string"}:  catalogue.String,
 	{"", "rune"}:    catalogue.Int32,
-	{"", "int32"}:   catalogue.Int32,
-	{"", "int64"}:   catalogue.Int64,
-	{"", "uint32"}:  catalogue.Uint32,
-	{"", "uint64"}:  catalogue.Uint64,
 	{"", "float64"}: catalogue.Float64,
 
 	{"github.com/google/uuid", "UUID"}: catalogue.UUID,
@@ -45,9 +50,10 @@ func (k *checker) checkAlias(t *catalogue.GoType) diag.List {
 	}
 
 	taken := k.firstOf[target].Meaning
-	scalar, isBuiltIn := builtIn[target]
+	base := builtIn(target)
+	isBuiltIn := base != ""
 	if isBuiltIn {
-		taken = string(scalar)
+		taken = string(base)
 	}
 	if taken == t.Meaning {
 		return nil
@@ -59,7 +65,7 @@ func (k *checker) checkAlias(t *catalogue.GoType) diag.List {
 		WithHelp("declare a type of its own, without =, or remove the entry from go.types")
 	// Such a catalogue can work, unless it has fields that need the built-in type's own rules.
 	addsRules := t.IsEnum || t.IsText && t.Scalar != catalogue.String
-	if isBuiltIn && !(addsRules && k.hasOtherFields(k.catalogue, t, scalar)) {
+	if isBuiltIn && !(addsRules && k.hasOtherFields(k.catalogue, t, base)) {
 		d.Severity = diag.Warning
 	}
 	return diag.List{d}
@@ -68,7 +74,7 @@ func (k *checker) checkAlias(t *catalogue.GoType) diag.List {
 // hasOtherFields reports whether a catalogue or its imports have a field, not of the custom type t,
 // that is read and written as a built-in scalar.
 func (k *checker) hasOtherFields(
-	c *catalogue.Catalogue, t *catalogue.GoType, scalar catalogue.Scalar,
+	c *catalogue.Catalogue, t *catalogue.GoType, base catalogue.Scalar,
 ) bool {
 	isOther := func(f *catalogue.Field) bool {
 		r := f.Type
@@ -76,9 +82,9 @@ func (k *checker) hasOtherFields(
 			r = *r.Elem
 		}
 		if r.Go == nil {
-			return r.Base() == scalar
+			return r.Base() == base
 		}
-		return r.Go.Meaning != t.Meaning && builtIn[k.resolve(r.Go)] == scalar
+		return r.Go.Meaning != t.Meaning && builtIn(k.resolve(r.Go)) == base
 	}
 
 	var fields []*catalogue.Field
@@ -90,7 +96,7 @@ func (k *checker) hasOtherFields(
 	}
 	return slices.ContainsFunc(fields, isOther) ||
 		slices.ContainsFunc(c.Imports, func(i *catalogue.Import) bool {
-			return i.Contract != nil && k.hasOtherFields(i.Contract, t, scalar)
+			return i.Contract != nil && k.hasOtherFields(i.Contract, t, base)
 		})
 }
 
@@ -98,7 +104,7 @@ func (k *checker) hasOtherFields(
 func (k *checker) resolve(t *catalogue.GoType) typeName {
 	at := typeName{t.Path, t.Name}
 	seen := map[typeName]bool{} // Invalid declarations can form a cycle.
-	for at.path != "" && builtIn[at] == "" && !seen[at] {
+	for at.path != "" && builtIn(at) == "" && !seen[at] {
 		seen[at] = true
 		if d := k.load(at.path).types[at.name]; d != nil && d.Assign.IsValid() {
 			at = k.targetOf(at, d)
@@ -129,7 +135,7 @@ func (k *checker) targetOf(alias typeName, d *declaration) typeName {
 			isMeant = i.Name.Name == qualifier
 		}
 		target := typeName{path, name}
-		if isMeant && (builtIn[target] != "" || k.load(path).types[name] != nil) {
+		if isMeant && (builtIn(target) != "" || k.load(path).types[name] != nil) {
 			return target
 		}
 	}

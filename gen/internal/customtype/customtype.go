@@ -19,19 +19,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/beside"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
-
-// fitting lists the types from which a custom type without methods can be declared.
-var fitting = map[catalogue.Scalar][]string{
-	catalogue.Bool: {"bool"}, catalogue.Float64: {"float64"},
-	catalogue.Int32: {"int32", "int", "rune"}, catalogue.Int64: {"int64", "int", "time.Duration"},
-	catalogue.Uint32: {"uint32", "uint"}, catalogue.Uint64: {"uint64", "uint"},
-	catalogue.String: {"string"}, catalogue.Decimal: {"string"},
-	catalogue.UUID:      {"uuid.UUID", "string"},
-	catalogue.Timestamp: {"time.Time", "string"},
-	catalogue.Date:      {"payload.Date", "string", "struct{Year int; Month time.Month; Day int}"},
-	catalogue.Duration:  {"time.Duration", "string", "int64"},
-}
 
 var directive = regexp.MustCompile(`(?m)^//go:generate .*`)
 
@@ -68,7 +57,7 @@ func (k *checker) load(importPath string) declarations {
 
 // checkDeclaration reports a defined type that lacks the underlying type or methods of its scalar.
 func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
-	if builtIn[typeName{t.Path, t.Name}] != "" {
+	if builtIn(typeName{t.Path, t.Name}) != "" {
 		return nil
 	}
 	p := k.load(t.Path)
@@ -78,8 +67,9 @@ func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
 	}
 	writes, reads := p.methods[t.Name+".MarshalText"], p.methods[t.Name+".UnmarshalText"]
 	underlying := p.underlying(spec.Type)
-	fits := slices.Contains(fitting[t.Scalar], underlying)
-	help := fmt.Sprintf("declare it as: type %s %s", t.Name, fitting[t.Scalar][0])
+	bases := scalar.Named(t.Scalar).CustomBases
+	fits := slices.Contains(bases, underlying)
+	help := fmt.Sprintf("declare it as: type %s %s", t.Name, bases[0])
 	switch {
 	case underlying == "", t.IsText && writes && reads, fits && !(t.IsText && writes):
 		return nil
