@@ -23,7 +23,7 @@ func TestEveryScalarIsExportedImportedAndCompared(t *testing.T) {
 			p := scalarProject{t: t, dir: t.TempDir(), row: scalar.Named(s)}
 			p.checkJSONSchemaAndImport()
 			if s == catalogue.JSON || s == catalogue.Never {
-				p.checkSchemas(`JSONText`, "JSONText")
+				p.checkSchemas("JSONText", "JSONText")
 				return
 			}
 
@@ -53,24 +53,37 @@ func (p scalarProject) write(name, text string) {
 	}
 }
 
-// writeCatalogue writes a catalogue with one event. fields follows the payload's first field.
+// writeCatalogue writes a catalogue with one event. Without a codec, the event is plain JSON.
+// fields follows the payload's first field.
 func (p scalarProject) writeCatalogue(name, codec, fields string) {
 	p.t.Helper()
+	topics := ""
+	if codec != "" {
+		topics = "topics: {tanks: {codec: " + codec + "}}"
+	}
+	schema := ""
+	if codec == "protobuf" {
+		schema = "schema: {numbers: [name, level, outboxgen_json]}"
+	}
+
 	p.write(name, fmt.Sprintf(`outboxgen: 1
 service: shop/tanks
 go: {package: events, dir: events}
 database: {engine: postgresql}
 defaults: {topic: tanks}
-topics: {tanks: {codec: %s}}
+%s
 events:
-  tank.filled@1: {doc: A tank was filled., payload: {name: string, %s}}
-`, codec, fields))
+  tank.filled@1:
+    doc: A tank was filled.
+    payload: {name: string, %s}
+    %s
+`, topics, fields, schema))
 }
 
 // field declares the field level with the type under test.
 func (p scalarProject) field() string {
 	if catalogue.Scalar(p.row.Name) == catalogue.Never {
-		return `level: "never?"` // A required field would leave the event without values.
+		return "level: 'never?'" // A required field would leave the event without values.
 	}
 	return "level: " + p.row.Name
 }
@@ -87,13 +100,12 @@ func (p scalarProject) run(wantCode int, args ...string) (stdout, stderr string)
 }
 
 func (p scalarProject) checkJSONSchemaAndImport() {
-	p.writeCatalogue("outbox.yaml", "json", p.field())
+	p.writeCatalogue("outbox.yaml", "", p.field())
 	schema, _ := p.run(exitOK, "export", "jsonschema")
 	p.write("schema.json", schema)
 
 	imported, _ := p.run(exitOK, "import", "schema.json")
-	want := strings.ReplaceAll(p.field(), `"`, "") + "\n"
-	if !strings.Contains(strings.ReplaceAll(imported, `"`, ""), want) {
+	if want := p.field(); !strings.Contains(imported, want+"}") {
 		p.t.Errorf("the import of the JSON Schema lacks %q:\n%s", want, imported)
 	}
 }
@@ -122,8 +134,8 @@ func (p scalarProject) checkSchemas(wantAvro, wantProto string) {
 func (p scalarProject) checkBreaking() {
 	zeros := map[string]string{"boolean": "false", "number": "0"}
 	if zero := zeros[p.row.JSON]; zero != "" {
-		p.writeCatalogue("old.yaml", "json", "")
-		p.writeCatalogue("outbox.yaml", "json",
+		p.writeCatalogue("old.yaml", "", "")
+		p.writeCatalogue("outbox.yaml", "",
 			fmt.Sprintf("level: {type: %s, default: %s}", p.row.Name, zero))
 		p.run(exitOK, "breaking", "--against", "old.yaml")
 	}
@@ -135,8 +147,8 @@ func (p scalarProject) checkBreaking() {
 	if wider == "" || wider == p.row.Name {
 		return
 	}
-	p.writeCatalogue("old.yaml", "json", p.field())
-	p.writeCatalogue("outbox.yaml", "json", "level: "+wider)
+	p.writeCatalogue("old.yaml", "", p.field())
+	p.writeCatalogue("outbox.yaml", "", "level: "+wider)
 	_, verdict := p.run(exitProblems, "breaking", "--against", "old.yaml")
 	if !strings.Contains(verdict, diag.FieldTypeWidened) {
 		p.t.Errorf("a change to %s: got %s, want %s", wider, verdict, diag.FieldTypeWidened)

@@ -61,8 +61,8 @@ func (b *Builder) Scalar(s catalogue.Scalar) object {
 	return o
 }
 
-// integer returns the schema of an integer type. It states the large limits of 64-bit types only
-// with Spellings, because tools that read numbers as floats would round them.
+// integer returns the schema of an integer type. Without Spellings, it leaves the large limits of a
+// 64-bit type to the format.
 func (b *Builder) integer(t scalar.Type) object {
 	o := object{"type": "integer", "format": t.Name}
 	least, greatest := t.Range()
