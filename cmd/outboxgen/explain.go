@@ -10,7 +10,8 @@ import (
 )
 
 const explainHelp = `
-Describes a rule and shows an example diagnostic.
+Describes a rule and shows an example diagnostic. Rules in the categories output, schema and
+services may have no example.
 `
 
 func runExplain(_ context.Context, args []string, env Env) (int, error) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// examples has a diagnostic of each rule, below a line "=== RULE". The compiler's tests write it,
-// from the cases that they check.
+// examples has a diagnostic below a line "=== RULE" for each rule that checks one catalogue or
+// compares two. A test in package catalogue writes it from the test cases of those rules.
 //
 //go:embed examples.txt
 var examples string
