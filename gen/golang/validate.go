@@ -118,12 +118,11 @@ func (g *generator) validation(goName, receiver string, values []value) ([]jen.C
 		checks = append(checks, valueChecks...)
 	}
 	if len(guarded)+len(checks) > 0 {
-		what := "the fields"
+		doc := validateFieldsDoc
 		if values[0].name == "" {
-			what = "a value"
+			doc = validateScalarDoc
 		}
-		declarations = append(declarations,
-			validateMethod(goName, receiver, what, guarded, checks))
+		declarations = append(declarations, validateMethod(goName, receiver, doc, guarded, checks))
 	}
 	return declarations, nil
 }
@@ -135,16 +134,24 @@ func patternVariable(name, pattern string) jen.Code {
 	return jen.Var().Id(name).Op("=").Qual("regexp", "MustCompile").Call(rawString(pattern))
 }
 
+// The comments of the Validate method of a named scalar, and of a type with fields.
+const (
+	validateScalarDoc = "Validate checks the catalogue's constraints on a value. " +
+		"It is called when enqueueing and decoding."
+	validateFieldsDoc = "Validate checks only the constraints declared on these fields. " +
+		"To check nested values too, as enqueueing and decoding do, call payload.Marshal."
+)
+
 // validateMethod makes:
 //
-//	// Validate checks what the catalogue asks of the fields. …
+//	// Validate checks only the constraints declared on these fields. …
 //	func (v Money) Validate() error {
 //		return payload.Check(
 //			payload.Pattern("currency", &v.Currency, moneyCurrencyPattern),
 //			payload.AtLeast("amount", &v.Amount, 1),
 //		)
 //	}
-func validateMethod(goName, receiver, what string, guarded, checks []jen.Code) jen.Code {
+func validateMethod(goName, receiver, doc string, guarded, checks []jen.Code) jen.Code {
 	var result jen.Code = jen.Nil()
 	switch len(checks) {
 	case 0:
@@ -153,9 +160,7 @@ func validateMethod(goName, receiver, what string, guarded, checks []jen.Code) j
 	default:
 		result = payload("Check").Add(argumentLines(checks...))
 	}
-	return comment("Validate checks the catalogue's constraints " +
-		"on " + what + ". It is called when " +
-		"enqueueing and decoding.").Line().
+	return comment(doc).Line().
 		Func().Params(jen.Id(receiver).Id(goName)).Id("Validate").Params().Error().
 		Block(append(guarded, jen.Return(result))...)
 }
