@@ -13,7 +13,8 @@ type RefundCreateRequest struct {
 	Amount   int64     `json:"amount"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v RefundCreateRequest) Validate() error {
 	return payload.Check(
 		payload.AtLeast("amount", &v.Amount, 1),

@@ -41,7 +41,8 @@ func (e OrderPlacedV1) EventKey() string { return e.OrderID.String() }
 
 func (OrderPlacedV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e OrderPlacedV1) Validate() error {
 	return payload.Check(
 		payload.Items("lines", len(e.Lines), 1, -1),

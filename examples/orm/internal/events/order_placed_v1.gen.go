@@ -29,7 +29,8 @@ func (e OrderPlacedV1) EventKey() string { return strconv.FormatInt(e.OrderID, 1
 
 func (OrderPlacedV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e OrderPlacedV1) Validate() error {
 	return payload.AtLeast("total", &e.Total, 1)
 }

@@ -13,7 +13,8 @@ type OrderCreateRequest struct {
 	Quantity int64  `json:"quantity"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v OrderCreateRequest) Validate() error {
 	return payload.AtLeast("quantity", &v.Quantity, 1)
 }

@@ -36,7 +36,8 @@ func (OrderPlacedV1) EventType() outbox.EventType {
 // EventKey implements outbox.Event.
 func (e OrderPlacedV1) EventKey() string { return e.OrderID.String() }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e OrderPlacedV1) Validate() error {
 	return payload.Check(
 		payload.Items("lines", len(e.Lines), 1, -1),

@@ -54,7 +54,8 @@ var limitSetV1TextMaybePattern = regexp.MustCompile(`a"b\\c`)
 
 var limitSetV1URLCodePattern = regexp.MustCompile(`^x$`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e LimitSetV1) Validate() error {
 	if e.BlobMaybe != nil {
 		if err := payload.Size("blob_maybe", e.BlobMaybe, 1, -1); err != nil {

@@ -27,7 +27,8 @@ func (TagsGivenV1) EventKey() string { return "" }
 
 func (TagsGivenV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e TagsGivenV1) Validate() error {
 	if e.Tags != nil {
 		if err := payload.Items("tags", len(e.Tags), 1, -1); err != nil {

@@ -15,7 +15,8 @@ type Order struct {
 
 var orderItemCodePattern = regexp.MustCompile(`^[A-Z]+$`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Order) Validate() error {
 	return payload.Pattern("item_code", &v.ItemCode, orderItemCodePattern)
 }
@@ -27,7 +28,8 @@ type OrderItem struct {
 
 var orderItemCodePattern2 = regexp.MustCompile("^\\d+`?$")
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v OrderItem) Validate() error {
 	return payload.Pattern("code", &v.Code, orderItemCodePattern2)
 }
@@ -37,7 +39,8 @@ type Bounded struct {
 	One string `json:"one"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Bounded) Validate() error {
 	return payload.Length("one", &v.One, 3, -1)
 }

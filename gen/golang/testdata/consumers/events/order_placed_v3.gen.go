@@ -30,7 +30,8 @@ func (OrderPlacedV3) EventKey() string { return "" }
 
 func (OrderPlacedV3) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e OrderPlacedV3) Validate() error {
 	return payload.Length("note", &e.Note, 0, 100)
 }

@@ -75,7 +75,8 @@ func (ThingDoneV1) event() {}
 
 var thingDoneV1TextPattern = regexp.MustCompile("`\\d\"*/\n%")
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e ThingDoneV1) Validate() error {
 	return payload.Pattern("a`b\"c\\d", &e.Text, thingDoneV1TextPattern)
 }

@@ -94,7 +94,8 @@ type Struct struct {
 
 var structTextPattern = regexp.MustCompile("`\\d\"*/\n%")
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Struct) Validate() error {
 	return payload.Pattern("a`b\"c\\d", &v.Text, structTextPattern)
 }

@@ -39,7 +39,8 @@ func (e ArticleSoldV1) EventKey() string { return string(e.Sku) }
 
 func (ArticleSoldV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e ArticleSoldV1) Validate() error {
 	if e.DigestMaybe != nil {
 		if err := payload.Size("digestMaybe", e.DigestMaybe, 3, -1); err != nil {

@@ -51,7 +51,8 @@ func (e BuyerRegisteredV1) OutboxID() outbox.ID {
 
 var buyerRegisteredV1CurrencyPattern = regexp.MustCompile(`^[A-Z]+$`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e BuyerRegisteredV1) Validate() error {
 	return payload.Check(
 		payload.Items("lines", len(e.Lines), 0, 2),
@@ -65,7 +66,8 @@ type BuyerRegisteredV1Buyer struct {
 	Address *BuyerRegisteredV1BuyerAddress `json:"address,omitempty"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v BuyerRegisteredV1Buyer) Validate() error {
 	return payload.Length("number", &v.Number, 1, -1)
 }

@@ -36,7 +36,8 @@ func (MemberNamedV1) EventKey() string { return "" }
 
 func (MemberNamedV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e MemberNamedV1) Validate() error {
 	return payload.Check(
 		payload.Email("email", &e.Email),

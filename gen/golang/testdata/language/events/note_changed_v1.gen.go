@@ -46,7 +46,8 @@ func (NoteChangedV1) event() {}
 
 var noteChangedV1TextShortPattern = regexp.MustCompile(`^[A-Z]`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e NoteChangedV1) Validate() error {
 	if value := e.Tags; value != nil {
 		if err := payload.Items("tags", len(*value), 1, -1); err != nil {

@@ -212,7 +212,8 @@ type Card struct {
 
 var cardDigitsPattern = regexp.MustCompile(`^[0-9]{4}$`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Card) Validate() error {
 	return payload.Pattern("digits", &v.Digits, cardDigitsPattern)
 }

@@ -18,7 +18,8 @@ type Money struct {
 
 var moneyCurrencyPattern = regexp.MustCompile(`^[A-Z]{3}$`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Money) Validate() error {
 	return payload.Pattern("currency", &v.Currency, moneyCurrencyPattern)
 }
@@ -30,7 +31,8 @@ type OrderLine struct {
 	Price    Money  `json:"price"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v OrderLine) Validate() error {
 	return payload.Check(
 		payload.Length("sku", &v.Sku, 1, 40),

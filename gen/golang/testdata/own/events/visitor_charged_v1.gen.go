@@ -33,7 +33,8 @@ func (e VisitorChargedV1) EventKey() string { return payload.Key(&e.Address) }
 
 func (VisitorChargedV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e VisitorChargedV1) Validate() error {
 	return payload.Check(
 		payload.AtLeast("cents", &e.Cents, 1),

@@ -29,7 +29,8 @@ func (e UnsignedKeyedV1) EventKey() string { return strconv.FormatInt(int64(e.ID
 
 func (UnsignedKeyedV1) event() {}
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e UnsignedKeyedV1) Validate() error {
 	return payload.AtLeast("large", &e.Large, 18446744073709551615)
 }

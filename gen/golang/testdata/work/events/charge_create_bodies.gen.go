@@ -15,7 +15,8 @@ type ChargeCreateRequest struct {
 	Email string `json:"email"` // personal data
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v ChargeCreateRequest) Validate() error {
 	return payload.Email("email", &v.Email)
 }

@@ -17,7 +17,8 @@ type PaymentCaptureV1 struct {
 	Card   PaymentCaptureV1Card `json:"card"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v PaymentCaptureV1) Validate() error {
 	return payload.AtLeast("amount", &v.Amount, 1)
 }
@@ -34,7 +35,8 @@ type PaymentCaptureResult struct {
 
 var paymentCaptureResultReferencePattern = regexp.MustCompile(`^pay_`)
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v PaymentCaptureResult) Validate() error {
 	return payload.Pattern("reference", &v.Reference, paymentCaptureResultReferencePattern)
 }

@@ -43,7 +43,8 @@ func (JSONGivenV1) EventType() outbox.EventType {
 // EventKey implements outbox.Event.
 func (e JSONGivenV1) EventKey() string { return e.ID.String() }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e JSONGivenV1) Validate() error {
 	return payload.Check(
 		payload.AtLeast("quantity", &e.Quantity, 0),

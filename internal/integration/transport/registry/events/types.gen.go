@@ -90,7 +90,8 @@ type Order struct {
 	Labels    map[string]string `json:"labels"`
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (v Order) Validate() error {
 	return payload.Check(
 		payload.AtLeast("quantity", &v.Quantity, 0),

@@ -28,7 +28,8 @@ func (OrderPlacedV1) EventType() outbox.EventType {
 // EventKey implements outbox.Event.
 func (e OrderPlacedV1) EventKey() string { return payload.Key(&e.Tenant) }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e OrderPlacedV1) Validate() error {
 	return payload.Each("tenant", &e.Tenant, func(x string) error {
 		return payload.Check(

@@ -42,7 +42,8 @@ func (e InvoiceSentV1) OutboxID() outbox.ID {
 	return outbox.DerivedID(Service, "invoice.sent", payload.Key(&e.Tenant), strconv.FormatInt(int64(int32(e.Number)), 10))
 }
 
-// Validate checks the catalogue's constraints on the fields. It is called when enqueueing and decoding.
+// Validate checks only the constraints declared on these fields. To check nested values too, as enqueueing
+// and decoding do, call payload.Marshal.
 func (e InvoiceSentV1) Validate() error {
 	return payload.Check(
 		payload.Each("tenant", &e.Tenant, func(x string) error {
