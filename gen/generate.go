@@ -1,12 +1,8 @@
-// Package gen compiles a catalogue: load, check, emit, plan. It writes no files; package output
-// carries out the plan.
 package gen
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -79,108 +75,148 @@ type Result struct {
 // Generate compiles a catalogue. It reports problems in the catalogue as diagnostics, and others,
 // such as a corrupt lock or a missing sqlc, as an error.
 func Generate(ctx context.Context, in Input) (Result, error) {
-	lockRead := parallel.Start(in.readLock)
+	awaitLock := parallel.Start(in.readLock)
 	text := catalogue.Read(in.File, in.Data, in.Dir)
-	old, err := lockRead()
-	copies, former := in.copyImports(ctx, text, old)
+	old, lockErr := awaitLock()
+
+	copies, formerCopies := in.copyImports(ctx, text, old)
 	if ctx.Err() != nil {
 		return Result{}, context.Cause(ctx)
 	}
-	text.Legacy = err == nil && old.IsLegacy()
+
+	// Errors in the catalogue are reported even if the lock cannot be read.
+	text.Legacy = lockErr == nil && old.IsLegacy()
+	c, result := in.parseCatalogue(text)
+	if c == nil || result.Diagnostics.HasErrors() {
+		result.keepOldHashes(old)
+		return result, nil
+	}
+	if lockErr != nil {
+		return result, lockErr
+	}
+
+	g := newGenerator(in, text, c, old, &result)
+	g.restoreHistory()
+
+	// Emitting Go takes longest, so it runs beside the following steps.
+	awaitGo := parallel.Start(g.emitGo)
+	g.listChanges(formerCopies)
+	g.addCopies(copies)
+	err := g.planFiles(ctx, awaitGo)
+
+	g.completeResult(err)
+	return result, err
+}
+
+// parseCatalogue checks a catalogue and its output paths, and starts the result with their
+// diagnostics. The catalogue is nil if it cannot be parsed.
+func (in Input) parseCatalogue(text *catalogue.Text) (*catalogue.Catalogue, Result) {
 	c, list := text.Parse()
-	r := Result{Sources: text.Files, Diagnostics: list}
+	result := Result{Sources: text.Files, Diagnostics: list}
 	for _, i := range text.Imports {
 		if i.Copy != nil {
-			maps.Copy(r.Sources, i.Copy.Files)
+			maps.Copy(result.Sources, i.Copy.Files)
 		}
 	}
+
 	if c != nil {
-		r.Diagnostics.Add(in.checkPaths(c, text)...)
+		result.Diagnostics.Add(in.checkPaths(c, text)...)
 	}
-	if c == nil || r.Diagnostics.HasErrors() {
-		r.recallAll(old)
-		return r, nil
+	return c, result
+}
+
+func newGenerator(
+	in Input, text *catalogue.Text, c *catalogue.Catalogue, old *lock.Lock, result *Result,
+) *generator {
+	result.Before = old.Files
+	result.imports = text.Imports
+	return &generator{
+		Input:       in,
+		catalogue:   c,
+		text:        text,
+		old:         old,
+		plan:        output.Plan{Sums: map[string]string{}},
+		result:      result,
+		othersFiles: map[string]map[string]string{},
 	}
-	if err != nil {
-		return r, err
-	}
-	r.Before, r.imports = old.Files, text.Imports
-	for _, m := range old.Migrations {
+}
+
+// restoreHistory adds to the catalogue what only the last run's lock knows: the features that have
+// tables, and the removed events and fields. It starts the next lock from the result.
+func (g *generator) restoreHistory() {
+	c := g.catalogue
+	for _, m := range g.old.Migrations {
 		c.Database.Keep(m.Feature)
 	}
-	c.KeepRemoved(old.Model.Definitions())
-	c.FormerEvents = old.FormerEventsOf(c)
-	g := &generator{
-		Input: in, catalogue: c, old: old, next: lock.New(path.Base(in.File), c), result: &r,
-		text: text, othersFiles: map[string]map[string]string{},
-	}
-	g.next.Model.Remember(old.Model)
-	compat.NoteRemovals(old.Model, g.next.Model)
+	c.KeepRemoved(g.old.Model.Definitions())
+	c.FormerEvents = g.old.FormerEventsOf(c)
+
+	g.next = lock.New(path.Base(g.File), c)
+	g.next.Model.Remember(g.old.Model)
+	compat.NoteRemovals(g.old.Model, g.next.Model)
 	for _, e := range c.Events {
 		e.RemovedMembers = g.next.Model.Events[e.TypeName()].RemovedMembers
 	}
 	g.forgetSample()
-	emitted := parallel.Start(g.emitGo) // which takes longest
-	if old.Catalogue != "" {
-		r.Changes = compat.Compare(old.Model, g.next.Model)
+}
+
+// listChanges records how the catalogue and its imports differ from those of the last run.
+// formerCopies has the previous copy of each import that this run has fetched.
+func (g *generator) listChanges(formerCopies map[string]*catalogue.Text) {
+	r := g.result
+	isFirstRun := g.old.Catalogue == ""
+	if !isFirstRun {
+		r.Changes = compat.Compare(g.old.Model, g.next.Model)
 	}
-	for _, i := range c.Imports {
-		r.Changes = append(r.Changes, changesOfCopy(i, former[i.Name])...)
-		r.Notes = append(r.Notes, leftTopics(c, i, former[i.Name])...)
+	for _, i := range g.catalogue.Imports {
+		former := formerCopies[i.Name]
+		r.Changes = append(r.Changes, changesOfCopy(i, former)...)
+		r.Notes = append(r.Notes, leftTopics(g.catalogue, i, former)...)
 	}
-	// What is wrong with exceptions is for the comparison with a release to say.
-	compat.Accept(r.Changes, c.Exceptions, time.Now())
-	g.plan.Sums = map[string]string{}
+
+	// Expired and unused exceptions are reported by the command breaking, not here.
+	compat.Accept(r.Changes, g.catalogue.Exceptions, time.Now())
+}
+
+// addCopies adds the copies of imports to the plan, and lists them for review.
+func (g *generator) addCopies(copies []output.File) {
 	for _, f := range copies {
 		g.add(f.Path, f.Data, f.Marker)
-		r.Review = append(r.Review, f.Path)
+		g.result.Review = append(g.result.Review, f.Path)
 	}
-	err = g.run(ctx, emitted)
-	switch {
-	case r.Diagnostics.HasErrors():
-		r.recallAll(old)
-	case err != nil:
-		r.Known = g.plan
-	default:
-		r.Plan, r.Known = g.plan, g.plan
-		r.Diagnostics.Add(g.orphans()...)
-		r.Notes = append(r.Notes, g.startingPoints()...)
-		r.Review = append(r.Review, g.reviewed()...)
-		if c.Legacy && text.Legacy && !old.Legacy {
-			r.Notes = append(r.Notes, legacyNote)
-		}
+}
+
+// completeResult puts the plan into the result, given the error of planFiles. After any error,
+// Result.Plan stays empty, so that nothing is written.
+func (g *generator) completeResult(err error) {
+	r := g.result
+	if r.Diagnostics.HasErrors() {
+		r.keepOldHashes(g.old)
+		return
 	}
-	return r, err
+	r.Known = g.plan
+	if err != nil {
+		return
+	}
+
+	r.Plan = g.plan
+	r.Diagnostics.Add(g.findOrphans()...)
+	r.Notes = append(r.Notes, g.startingPoints()...)
+	r.Review = append(r.Review, g.filesToReview()...)
+	if g.catalogue.Legacy && g.text.Legacy && !g.old.Legacy {
+		r.Notes = append(r.Notes, legacyNote)
+	}
 }
 
 const legacyNote = "this project keeps the defaults of release 0.2; record that with " +
 	"legacy_defaults: true, and read docs/reference/compatibility.md before you turn it off"
 
-// recallAll serves a catalogue with errors: its files can be compared with what the last run
-// generated.
-func (r *Result) recallAll(old *lock.Lock) {
+// keepOldHashes lets check compare the disk with the files of the last run, when errors in the
+// catalogue prevent a new plan.
+func (r *Result) keepOldHashes(old *lock.Lock) {
 	if old != nil {
 		r.Known.Sums = old.Files
 	}
-}
-
-// readLock reads the lock of the last run. It returns an error if the lock belongs to another
-// catalogue: two in one directory would remove each other's files.
-func (in Input) readLock() (*lock.Lock, error) {
-	data, err := fs.ReadFile(in.Dir, lock.Name)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s: %w", lock.Name, output.Reason(err))
-	}
-	old, err := lock.Parse(data)
-	if err != nil {
-		return nil, err
-	}
-	if name := path.Base(in.File); old.Catalogue != "" && old.Catalogue != name {
-		return nil, fmt.Errorf("%s: it belongs to %s, and a directory can hold only one "+
-			"catalogue: move %s elsewhere or, if it was renamed, change the name in the lock",
-			lock.Name, old.Catalogue, name)
-	}
-	return old, nil
 }
 
 // generator collects the plan and the lock of one run.
@@ -197,47 +233,53 @@ type generator struct {
 	othersFiles map[string]map[string]string
 }
 
-// run runs every step, even if one of them fails: the results of the others can still be compared
-// with the disk.
-func (g *generator) run(ctx context.Context, emitted func() ([]golang.File, error)) error {
+// planFiles adds every generated file to the plan. It continues after a step fails, so that the
+// files of the other steps can still be compared with the disk.
+func (g *generator) planFiles(ctx context.Context, awaitGo func() ([]golang.File, error)) error {
 	g.checkCustomTypes()
 	if g.catalogue.TypesOnly() {
-		return g.runForTypes(emitted)
+		return g.planTypeFiles(awaitGo)
 	}
-	g.note(g.addMigrations())
+
+	g.recordError(g.addMigrations())
 	g.addContract()
-	g.note(g.addOpenAPI())
-	g.note(g.addConnector())
+	g.recordError(g.addOpenAPI())
+	g.recordError(g.addConnector())
 	g.addAttributes()
-	g.note(g.addGo(emitted()))
-	g.note(g.addORMs())
-	g.note(g.addExports())
-	g.note(g.addDeprecated())
-	g.note(g.addHandlers())
-	g.note(g.checkEvents())
-	g.note(g.addSQL(ctx)) // last, since it takes longest
-	g.note(g.checkSQLC())
-	g.note(g.checkNeighbours())
+
+	// The following steps run after the Go files are ready, because some of them read those files.
+	g.recordError(g.addGo(awaitGo()))
+	g.recordError(g.addORMs())
+	g.recordError(g.addExports())
+	g.recordError(g.addDeprecated())
+	g.recordError(g.addHandlers())
+	g.recordError(g.checkEvents())
+
+	g.recordError(g.addSQL(ctx)) // late, because running sqlc is slow
+	g.recordError(g.checkSQLC())
+	g.recordError(g.checkNeighbours())
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	g.note(g.finish())
+
+	g.recordError(g.addLock())
 	return g.failed
 }
 
-// note records the error of a step, if any: as diagnostics if possible.
-func (g *generator) note(err error) {
-	if err != nil && !g.explain(err, g.result) {
+// recordError records the error of a step, as diagnostics if it has a position. It ignores nil.
+func (g *generator) recordError(err error) {
+	if err != nil && !g.addDiagnostics(err, g.result) {
 		g.failed = errors.Join(g.failed, err)
 	}
 }
 
-// recall copies the hashes of the Go files in a directory from the last lock, since this run cannot
-// make the files.
-func (g *generator) recall(dir string) {
+// keepOldHashes copies the hashes of the Go files in a directory from the last lock, since this run
+// cannot make the files.
+func (g *generator) keepOldHashes(dir string) {
 	for name, sum := range g.old.Files {
 		if path.Dir(name) == dir && path.Ext(name) == ".go" {
-			g.plan.Sums[name], g.next.Files[name] = sum, sum
+			g.plan.Sums[name] = sum
+			g.next.Files[name] = sum
 		}
 	}
 }
@@ -251,9 +293,9 @@ func (g *generator) emitGo() ([]golang.File, error) {
 func (g *generator) addGo(files []golang.File, err error) error {
 	if err != nil {
 		for _, dir := range g.goDirs() {
-			g.recall(dir)
+			g.keepOldHashes(dir)
 		}
-		g.recall(path.Join(g.catalogue.Go.Dir, adapterDir))
+		g.keepOldHashes(path.Join(g.catalogue.Go.Dir, adapterDir))
 		return err
 	}
 	for _, f := range files {
@@ -283,6 +325,7 @@ func (g *generator) addMigrations() error {
 		g.next.Migrations = g.old.Migrations
 		return err
 	}
+
 	var packages []migrate.SQLCPackage
 	if dir := g.catalogue.Migrations.Dir; dir != "" && g.OwnSQLC != nil {
 		packages = g.OwnSQLC(dir)
@@ -296,17 +339,18 @@ func (g *generator) addMigrations() error {
 		g.next.Migrations = g.old.Migrations
 		return err
 	}
+
 	g.plan.Files = append(g.plan.Files, result.Files...)
 	g.plan.Stale = append(g.plan.Stale, result.Stale...)
 	g.next.Migrations = result.Known
 	g.result.Diagnostics.Add(result.Warnings...)
-	g.leaveOldPlaces()
+	g.removeMovedMigrations()
 	return nil
 }
 
-// leaveOldPlaces plans the removal of migrations from their old paths after a move that was
+// removeMovedMigrations plans the removal of migrations from their old paths after a move that was
 // interrupted.
-func (g *generator) leaveOldPlaces() {
+func (g *generator) removeMovedMigrations() {
 	for _, m := range g.old.Migrations {
 		moved := len(g.next.Migrations) > 0 && !slices.ContainsFunc(g.next.Migrations,
 			func(n lock.Migration) bool { return n.File == m.File })
@@ -324,59 +368,10 @@ func (g *generator) add(name string, data []byte, marker string) {
 	g.next.Files[name] = output.Hash(data)
 }
 
-// finish adds the lock to the plan, and the removal of files that only the last run generated.
-func (g *generator) finish() error {
-	slices.SortFunc(g.plan.Files, func(a, b output.File) int { return cmp.Compare(a.Path, b.Path) })
-	for _, name := range sortedKeys(g.old.Files) {
-		if _, ok := g.next.Files[name]; !ok && !g.hasOwnAttributes(name) && !g.isOthersFile(name) {
-			g.plan.Stale = append(g.plan.Stale, name)
-		}
-	}
-	data, err := g.next.Encode()
-	if err != nil {
-		return err
-	}
-	g.plan.Lock = output.File{Path: lock.Name, Data: data}
-	before, err := fs.ReadFile(g.Dir, lock.Name)
-	if err == nil && (output.Same(before, data) || g.old.Same(g.next)) {
-		// It may say so in an older format, or in the order that a merge has left.
-		g.plan.Lock.Data = before
-		return nil
-	}
-	g.plan.Begun, err = g.begun().Encode()
-	return err
-}
-
-// begun returns the lock that is on disk while the other files are being written. It is the lock of
-// the last run with the new files added: if the run is killed and the catalogue changed before the
-// next one, they are still known to be generated. So are the new places of migrations, which stand
-// before the old ones: of two places of one migration, the last is where it was.
-func (g *generator) begun() *lock.Lock {
-	l := *g.next
-	l.Model, l.Files = g.old.Model, maps.Clone(g.next.Files)
-	l.FormerEvents = slices.Concat(g.old.FormerEvents, g.next.FormerEvents)
-	slices.Sort(l.FormerEvents)
-	l.FormerEvents = slices.Compact(l.FormerEvents)
-	l.Migrations = slices.Clone(g.old.Migrations)
-	for _, m := range slices.Backward(g.next.Migrations) {
-		isOld := func(o lock.Migration) bool {
-			return o.Feature == m.Feature && o.Version == m.Version && o.File != m.File
-		}
-		if slices.ContainsFunc(g.old.Migrations, isOld) {
-			l.Migrations = slices.Insert(l.Migrations, 0, m)
-		}
-	}
-	maps.Copy(l.Files, g.old.Files)
-	if g.old.SQL != g.next.SQL {
-		l.SQL = "" // the files that sqlc made may be those of either run
-	}
-	return &l
-}
-
-// orphans returns a warning for each Go file that has the marker of generated files although
+// findOrphans returns a warning for each Go file that has the marker of generated files although
 // neither this run nor the last generated it, which happens after a bad merge of the lock. Only a
 // person can tell whether it may be deleted.
-func (g *generator) orphans() diag.List {
+func (g *generator) findOrphans() diag.List {
 	var list diag.List
 	var names []string
 	for _, dir := range append(g.goDirs(), path.Join(g.catalogue.Go.Dir, adapterDir)) {
@@ -406,8 +401,9 @@ func (g *generator) orphans() diag.List {
 // display returns the path that diagnostics show for a file of the catalogue's directory.
 func (g *generator) display(name string) string { return path.Join(path.Dir(g.File), name) }
 
-// explain adds diagnostics for an error that has a position in a file, and reports whether it did.
-func (g *generator) explain(err error, r *Result) bool {
+// addDiagnostics adds diagnostics for an error that has a position in a file, and reports whether
+// it did.
+func (g *generator) addDiagnostics(err error, r *Result) bool {
 	var violation *migrate.Violation
 	var compile *sqlc.CompileError
 	var problems *problems

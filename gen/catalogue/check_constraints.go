@@ -22,7 +22,7 @@ func (r Ref) takes(constraint string) bool {
 	}
 }
 
-// takers names the types that a constraint fits, for people.
+// takers lists the types that a constraint applies to, for use in a message.
 func takers(constraint string) string {
 	names := scalarsThat(func(s Scalar) bool { return s.Takes(constraint) })
 	if len(names) == 0 {
@@ -38,18 +38,18 @@ func takers(constraint string) string {
 // Formats lists the values of a string's format key.
 var Formats = []string{"email", "hostname", "ipv4", "ipv6", "uri"}
 
-// constraints checks that the constraints of every field and named scalar fit its type and one
-// another.
-func (k *checker) constraints() {
+// resolveConstraints checks that the constraints of every field and named scalar fit its type and
+// one another.
+func (k *checker) resolveConstraints() {
 	for _, t := range k.typeDrafts {
 		if !t.isUndefined {
 			k.constrain(Ref{Kind: KindNamed, Named: t.Type}, t.constraintDrafts, &t.Constraints)
 		}
 	}
-	k.allFields(func(f *fieldDraft) {
+	k.forEachField(func(f *fieldDraft) {
 		if f.expr != nil {
 			k.constrain(f.Type, f.constraintDrafts, &f.Constraints)
-			k.encoding(f)
+			k.resolveEncoding(f)
 		}
 		if f.Type.Base() == Never && !f.Type.MayLack() {
 			k.add(diag.New(diag.ConstraintRange, f.Pos, "%s is required, but can have no value",
@@ -68,7 +68,7 @@ func (k *checker) constrain(r Ref, drafts []constraintDraft, into *Constraints) 
 	}
 	for _, pair := range [][2]string{{"min_length", "max_length"}, {"min", "max"},
 		{"min_items", "max_items"}} {
-		k.constraintPair(said, pair[0], pair[1])
+		k.checkLimitOrder(said, pair[0], pair[1])
 	}
 }
 
@@ -77,9 +77,9 @@ var encodings = offered([]string{
 	"string", "unix_seconds", "unix_millis", "unix_micros", "unix_nanos", "zoneless",
 })
 
-// encoding applies json.allow_zero and go.strict_types, and checks that encode suits the field or
-// its elements.
-func (k *checker) encoding(f *fieldDraft) {
+// resolveEncoding applies json.allow_zero and go.strict_types, and checks that encode suits the
+// field or its elements.
+func (k *checker) resolveEncoding(f *fieldDraft) {
 	base, help := innermost(f.Type).Base(), ""
 	f.AllowZero = k.allowZero && (base == Timestamp || base == UUID)
 	custom := innermost(f.Type).Go
@@ -99,7 +99,7 @@ func (k *checker) encoding(f *fieldDraft) {
 	}
 }
 
-// constraint checks one constraint and puts it into the others of its type or field.
+// constraint checks one constraint, and stores it in the constraints of its type or field.
 func (k *checker) constraint(r Ref, c constraintDraft, into *Constraints) bool {
 	if !r.takes(c.name) {
 		k.add(diag.New(diag.ConstraintType, c.keyPos, "%s does not apply to type %s", c.name, r).
@@ -148,7 +148,7 @@ func (k *checker) count(c constraintDraft, into **int) bool {
 
 // number reads a limit on a number of the given type, as a Go literal.
 func (k *checker) number(c constraintDraft, s Scalar, into **string) bool {
-	literal, help := s.row().limit(c.text)
+	literal, help := s.limit(c.text)
 	if help != "" {
 		k.add(diag.New(diag.ConstraintRange, c.pos, "%s %s is not a number of type %s", c.name,
 			c.text, s).WithHelp("%s", help))
@@ -158,7 +158,7 @@ func (k *checker) number(c constraintDraft, s Scalar, into **string) bool {
 	return true
 }
 
-// divisor reads the number that others are multiples of.
+// divisor reads the value of multiple_of.
 func (k *checker) divisor(c constraintDraft, s Scalar, into **string) bool {
 	if !k.number(c, s, into) {
 		return false
@@ -187,33 +187,28 @@ func (k *checker) format(c constraintDraft, into *string) bool {
 	return false
 }
 
-// integerLimit returns a function that turns a whole number of so many bits into a Go literal, or
-// says how to mend it.
-func integerLimit(bits int) func(text string) (literal, help string) {
-	return func(text string) (literal, help string) {
-		n, err := strconv.ParseInt(text, 10, bits)
-		switch {
-		case err == nil:
-			return strconv.FormatInt(n, 10), ""
-		case !integerPattern.MatchString(text):
-			return "", "write it without a fraction or exponent"
-		default:
-			most := int64(1)<<(bits-1) - 1
-			return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1,
-				most)
-		}
+// integerLimit converts an integer of the given size to a Go literal. If the text is invalid, it
+// returns advice instead.
+func integerLimit(text string, bits int) (literal, help string) {
+	n, err := strconv.ParseInt(text, 10, bits)
+	switch {
+	case err == nil:
+		return strconv.FormatInt(n, 10), ""
+	case !integerPattern.MatchString(text):
+		return "", "write it without a fraction or exponent"
+	default:
+		most := int64(1)<<(bits-1) - 1
+		return "", fmt.Sprintf("the range is %d to %d; remove the key for no limit", -most-1, most)
 	}
 }
 
 // unsignedLimit is like integerLimit for unsigned integers.
-func unsignedLimit(bits int) func(text string) (literal, help string) {
-	return func(text string) (literal, help string) {
-		n, err := strconv.ParseUint(text, 10, bits)
-		if err != nil {
-			return "", fmt.Sprintf("write an integer from 0 to %d", ^uint64(0)>>(64-bits))
-		}
-		return strconv.FormatUint(n, 10), ""
+func unsignedLimit(text string, bits int) (literal, help string) {
+	n, err := strconv.ParseUint(text, 10, bits)
+	if err != nil {
+		return "", fmt.Sprintf("write an integer from 0 to %d", ^uint64(0)>>(64-bits))
 	}
+	return strconv.FormatUint(n, 10), ""
 }
 
 // floatLimit turns a number into a Go literal, or says how to mend it. It refuses a number that
@@ -254,8 +249,8 @@ func (k *checker) pattern(c constraintDraft, into *string) bool {
 	return true
 }
 
-// constraintPair checks that a lower limit is not above the upper one.
-func (k *checker) constraintPair(said map[string]constraintDraft, lower, upper string) {
+// checkLimitOrder checks that a lower limit is not above the upper one.
+func (k *checker) checkLimitOrder(said map[string]constraintDraft, lower, upper string) {
 	low, ok := said[lower]
 	high, ok2 := said[upper]
 	if !ok || !ok2 || compareNumbers(low.text, high.text) <= 0 {

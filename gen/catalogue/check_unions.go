@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// unions resolves the types of unions, and checks that a reader can tell them apart.
-func (k *checker) unions() {
+// resolveUnions resolves the types of unions, and checks that a reader can tell them apart.
+func (k *checker) resolveUnions() {
 	for _, t := range k.typeDrafts {
 		if t.Union == nil {
 			continue
@@ -77,11 +77,11 @@ func (t *Type) form() string {
 	case t.Enum != nil:
 		return "string"
 	default:
-		return t.Scalar.row().form
+		return t.Scalar.form()
 	}
 }
 
-// isApart checks that a type of a union is not taken for one of those before it.
+// isApart checks that a reader cannot mistake a variant of a union for an earlier variant.
 func (k *checker) isApart(t *typeDraft, before []UnionMember, m UnionMember) bool {
 	same := func(other UnionMember) bool {
 		areObjects := other.Type.isObject() && m.Type.isObject() // see untaggedObjects
@@ -123,8 +123,9 @@ func (k *checker) hasRoom(t *typeDraft, m UnionMember) bool {
 	return true
 }
 
-// endless reports unions whose types all contain the union again, so that it has no value.
-func (k *checker) endless() {
+// checkUnionsHaveValues reports a union whose variants all contain the union again, because no
+// finite value has that type.
+func (k *checker) checkUnionsHaveValues() {
 	ends := map[*Type]bool{}
 	for _, t := range k.importedTypes {
 		ends[t.Type] = true

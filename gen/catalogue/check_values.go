@@ -12,9 +12,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// values reads constants and defaults, which are values of their field's type.
-func (k *checker) values() {
-	k.allFields(func(f *fieldDraft) {
+// resolveValues reads constants and defaults, which are values of their field's type.
+func (k *checker) resolveValues() {
+	k.forEachField(func(f *fieldDraft) {
 		if f.expr == nil {
 			return
 		}
@@ -26,7 +26,7 @@ func (k *checker) values() {
 		}
 		if f.constant != nil {
 			f.Const, f.GoName = k.value(f, "const", f.constant), "_"
-			k.onlyConstant(f)
+			k.checkConstantKeys(f)
 		}
 	})
 }
@@ -38,7 +38,7 @@ func (k *checker) example(f *fieldDraft) *string {
 	isEnum := t.Named != nil && t.Named.Enum != nil
 	form, isText := textForms[t.Base()]
 	switch {
-	case !isEnum && !isText && !t.Base().row().hasValues:
+	case !isEnum && !isText && !t.Base().row().HasValues:
 		k.add(diag.New(diag.ConstraintType, n.Pos, "example does not apply to type %s", f.Type).
 			WithHelp("put the example in doc, or on its fields"))
 		return nil
@@ -57,7 +57,7 @@ func (k *checker) example(f *fieldDraft) *string {
 	return &n.Text
 }
 
-// isThere reports whether there is the day or the duration that a text of the right form names.
+// isThere reports whether a well-formed text names a date or a duration that exists.
 func isThere(s Scalar, text string) bool {
 	var err error
 	switch s {
@@ -82,8 +82,9 @@ var textForms = map[Scalar]*regexp.Regexp{
 	JSON:     regexp.MustCompile(`.`),
 }
 
-// onlyConstant checks that nothing is said of a constant that holds for variable fields only.
-func (k *checker) onlyConstant(f *fieldDraft) {
+// checkConstantKeys reports the keys of a constant field that apply only to fields whose value can
+// vary.
+func (k *checker) checkConstantKeys(f *fieldDraft) {
 	report := func(name string, pos diag.Pos) {
 		k.add(diag.New(diag.ConstraintType, pos, "%s does not apply to a constant", name).
 			WithHelp("remove it: a constant has one value and appears only in JSON"))
@@ -110,10 +111,10 @@ func (k *checker) value(f *fieldDraft, key string, n *source.Node) *string {
 		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
 			WithHelp("use the plain type: the field always has a value"))
 		return nil
-	case !isEnum && !base.row().hasValues:
+	case !isEnum && !base.row().HasValues:
 		k.add(diag.New(diag.ConstraintType, n.Pos, "%s does not apply to type %s", key, f.Type).
 			WithHelp("it applies to enums, %s",
-				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().hasValues }), ", ")))
+				strings.Join(scalarsThat(func(s Scalar) bool { return s.row().HasValues }), ", ")))
 		return nil
 	case isEnum && !k.enumValue(f.Type.Named, n), !isEnum && !k.scalarValue(base, key, n):
 		return nil
@@ -180,7 +181,7 @@ func (k *checker) enumValue(t *Type, n *source.Node) bool {
 	return false
 }
 
-// brokenBy returns the key of a constraint that a value of a scalar does not keep, or "".
+// brokenBy returns the key of a constraint that a scalar value violates, or "".
 func (c Constraints) brokenBy(text string) string {
 	length := utf8.RuneCountInString(text)
 	switch {

@@ -63,7 +63,7 @@ func (d *decoder) variant(n *source.Node) *typeExpr {
 func (k *checker) wrapVariants() {
 	isAlias := map[string]bool{}
 	for _, t := range k.typeDrafts {
-		isAlias[t.Name] = t.Scalar != "" && t.Scalar.row().form == ""
+		isAlias[t.Name] = t.Scalar != "" && t.Scalar.form() == ""
 	}
 	for _, t := range k.typeDrafts {
 		if t.tagWord.isSet() {
@@ -95,15 +95,15 @@ func (f *Field) form() string {
 	case r.Base() == "":
 		return ""
 	case f.Encode == "":
-		return cmp.Or(r.Base().row().form, "string")
+		return cmp.Or(r.Base().form(), "string")
 	case f.Encode == "string", f.Encode == "zoneless":
 		return "string"
 	}
 	return "number"
 }
 
-// payloads gives each event whose payload names a struct a copy of that struct's fields.
-func (k *checker) payloads() {
+// copyPayloadFields gives each event whose payload names a struct a copy of that struct's fields.
+func (k *checker) copyPayloadFields() {
 	for _, e := range k.eventDrafts {
 		if len(e.fieldDrafts) != 1 || !e.fieldDrafts[0].Whole {
 			continue

@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// lifts compares what a consumer makes of the older versions that it lifts. It can change without a
-// change of either version's JSON: by a default, or by the former name of a field.
-func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
+// compareLifts compares how a consumer converts the older versions that it lifts. A default or a
+// field's previous name can change the result, even if the JSON of both versions stays the same.
+func (c *comparer) compareLifts(name string, at []string, old, next lock.Consumer) {
 	at = below(at, "lifts")
 	for _, from := range next.Lifts {
 		base, version := splitVersion(from)
@@ -26,26 +26,28 @@ func (c *comparer) lifts(name string, at []string, old, next lock.Consumer) {
 		method := "Lift" + c.next.Events[from].GoName
 		switch {
 		case before == nil && after != nil:
-			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s copies the fields of "+
-				"%s and no longer calls %s", name, from, method),
+			c.addViolation(diag.LiftSame, NewReaders, at, name,
+				fmt.Sprintf("%s copies the fields of "+
+					"%s and no longer calls %s", name, from, method),
 				"check that the result is the same")
 		case before != nil && after == nil:
-			c.fine(at, name, fmt.Sprintf("%s needs a method %s", name, method))
+			c.addCompatible(at, name, fmt.Sprintf("%s needs a method %s", name, method))
 		}
 		for _, field := range keys(before, after) {
 			x, y := before[field], after[field]
 			if before == nil || after == nil || x == "" || y == "" || x == y {
 				continue
 			}
-			c.breaks(diag.LiftSame, NewReaders, at, name, fmt.Sprintf("%s sets %s of %s from %s "+
-				"instead of %s", name, field, from, y, x), "check that this is right for "+
-				"stored events")
+			c.addViolation(diag.LiftSame, NewReaders, at, name,
+				fmt.Sprintf("%s sets %s of %s from %s "+
+					"instead of %s", name, field, from, y, x), "check that this is right for "+
+					"stored events")
 		}
 	}
 }
 
-// lifted returns where each field of an event's next version comes from. It returns nil if code of
-// the consumer's says that. The rules are those of package catalogue.
+// lifted returns the source of each field of an event's next version, by the rules of package
+// catalogue. It returns nil if the consumer's own code does the conversion.
 func lifted(from, to lock.Event) map[string]string {
 	sources := map[string]string{}
 	hasRest := false

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 // overlap reports whether some request matches two routes. If so, it returns the values that such a
@@ -39,8 +40,9 @@ func (c *comparer) serves(route string) bool {
 	return false
 }
 
-// shadowedRoutes reports the existing endpoints that lose requests to a new, more specific route.
-func (d declaration) shadowedRoutes(route string) {
+// reportShadowedRoutes reports the existing endpoints that lose requests to a new, more specific
+// route.
+func (d declaration) reportShadowedRoutes(route string) {
 	c := d.c
 	for _, name := range keys(c.old.Endpoints, nil) {
 		old := c.old.Endpoints[name]
@@ -54,7 +56,7 @@ func (d declaration) shadowedRoutes(route string) {
 				effect, wasValid = "which it rejected as invalid", false
 			}
 		}
-		c.breaks(diag.EndpointSameRoute, Topology, d.at("route"), d.name,
+		c.addViolation(diag.EndpointSameRoute, Topology, d.at("route"), d.name,
 			fmt.Sprintf("%s shadows %s: %s no longer receives those requests, %s", route,
 				old.Route, name, effect),
 			"choose another path; or add an exception (breaking.allow) if no client sends them")
@@ -67,16 +69,18 @@ func (d declaration) shadowedRoutes(route string) {
 
 var (
 	integerSegment = regexp.MustCompile(`^-?[0-9]+$`)
-	// segmentForms match at least the valid path parameters of each type other than string.
+	// segmentForms match at least the valid path parameters of the types with a fixed text.
 	segmentForms = map[string]*regexp.Regexp{
-		"int32": integerSegment, "int64": integerSegment,
-		"uint32": integerSegment, "uint64": integerSegment,
 		"uuid": regexp.MustCompile(`[[:xdigit:]-]{32}`), "date": regexp.MustCompile(`^[0-9-]{10}$`),
 	}
 )
 
 // mayHold reports whether a path parameter might accept a value.
 func mayHold(m lock.Model, param lock.Field, value string) bool {
-	form := segmentForms[scalarOf(m, param.Type)]
+	name := scalarOf(m, param.Type)
+	form := segmentForms[name]
+	if scalar.Named(name).IsInteger() {
+		form = integerSegment
+	}
 	return form == nil || form.MatchString(value)
 }
