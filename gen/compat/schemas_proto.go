@@ -205,6 +205,10 @@ func (c *protoComparison) pairTypes(p typePair, old, next protoscan.Member) bool
 	if encodingOf(old) != encodingOf(next) || areKnown && was.IsEnum != is.IsEnum {
 		return false
 	}
+	isEnum := areKnown && is.IsEnum
+	if old.IsRequired != next.IsRequired || (old.IsDelimited != next.IsDelimited && !isEnum) {
+		return false
+	}
 
 	if areKnown {
 		c.add(typePair{was, is, was.File.Path != is.File.Path || was.Local != is.Local})
@@ -217,7 +221,8 @@ func (c *protoComparison) pairTypes(p typePair, old, next protoscan.Member) bool
 
 // sameEncoding maps types and labels to one that Protobuf encodes in the same way.
 var sameEncoding = map[string]string{
-	"optional": "", "bytes": "string", "int64": "int32", "uint32": "int32", "uint64": "int32",
+	"optional": "", "required": "", // see Member.IsRequired
+	"bytes": "string", "int64": "int32", "uint32": "int32", "uint64": "int32",
 	"sint64": "sint32", "sfixed32": "fixed32", "sfixed64": "fixed64",
 }
 
@@ -256,7 +261,7 @@ func (c *protoComparison) comparePresence(p typePair) {
 	excludes := func(a, b protoscan.Member) bool { return a.Oneof != "" && a.Oneof == b.Oneof }
 	for i, m := range p.next.Members {
 		was := p.old.Numbered(m.Number)
-		if was == nil && m.Label == "required" {
+		if was == nil && m.IsRequired {
 			c.report(p, "adds the required field %s", m.Name)
 		}
 		// A reader keeps only one member of a oneof.
@@ -269,7 +274,7 @@ func (c *protoComparison) comparePresence(p typePair) {
 		}
 	}
 	for _, m := range p.old.Members {
-		if m.Label == "required" && p.next.Numbered(m.Number) == nil {
+		if m.IsRequired && p.next.Numbered(m.Number) == nil {
 			c.report(p, "removes the required field %s", m.Name)
 		}
 	}

@@ -31,6 +31,7 @@ type parser struct {
 	// hasPresence reports whether fields without a label have presence. In an edition they do,
 	// unless the file's option says otherwise.
 	hasPresence bool
+	isDelimited bool // the file's option gives its fields the encoding of groups
 }
 
 func (p *parser) noteMistake(words []string) {
@@ -109,7 +110,7 @@ func (p *parser) readNested(owner *Type, oneof string, words []string, depth int
 	case group >= 0 && len(words) == group+4 && words[group+2] == "=" && owner != nil:
 		name := words[group+1]
 		words[group], words[group+1] = name, strings.ToLower(name)
-		p.addMember(owner, oneof, words, nil)
+		p.addMember(owner, oneof, words, []string{"message_encoding", "=", "DELIMITED"})
 		return declare(name, false)
 	}
 	return p.skipBlock() && len(words) > 1 && (words[0] == "service" || words[0] == "extend")
@@ -148,6 +149,7 @@ func (p *parser) addToFile(words, options []string) {
 		p.file.Package = strings.Join(words[1:], "")
 	case keyword == "option":
 		p.hasPresence = findPresence(slices.Concat(words, options), p.hasPresence)
+		p.isDelimited = findDelimited(slices.Concat(words, options), p.isDelimited)
 	case keyword != "import" || len(words) < 2:
 		p.noteMistake(words)
 	case words[1] == "public", words[1] == "weak":
@@ -157,15 +159,32 @@ func (p *parser) addToFile(words, options []string) {
 	}
 }
 
-// findPresence returns what the option features.field_presence says, or else usual.
-func findPresence(tokens []string, usual bool) bool {
+// findFeature returns the value that some options give to a feature, if it is one of values.
+func findFeature(tokens []string, name string, values ...string) string {
 	for i := 2; i < len(tokens); i++ {
-		if strings.HasSuffix(tokens[i-2], "field_presence") &&
-			slices.Contains([]string{"IMPLICIT", "EXPLICIT", "LEGACY_REQUIRED"}, tokens[i]) {
-			return tokens[i] != "IMPLICIT"
+		if strings.HasSuffix(tokens[i-2], name) && slices.Contains(values, tokens[i]) {
+			return tokens[i]
 		}
 	}
-	return usual
+	return ""
+}
+
+// findPresence returns what the option features.field_presence says, or else usual.
+func findPresence(tokens []string, usual bool) bool {
+	value := findFeature(tokens, "field_presence", "IMPLICIT", "EXPLICIT", "LEGACY_REQUIRED")
+	if value == "" {
+		return usual
+	}
+	return value != "IMPLICIT"
+}
+
+// findDelimited returns what the option features.message_encoding says, or else usual.
+func findDelimited(tokens []string, usual bool) bool {
+	value := findFeature(tokens, "message_encoding", "DELIMITED", "LENGTH_PREFIXED")
+	if value == "" {
+		return usual
+	}
+	return value == "DELIMITED"
 }
 
 // These match the words of a statement, joined by spaces. Their groups are the label, a map's key,
@@ -200,6 +219,9 @@ func (p *parser) addMember(owner *Type, oneof string, words, options []string) {
 	isSingular := m.Label == "" && !owner.IsEnum
 	m.HasPresence = m.Label == "optional" || m.Label == "required" || oneof != "" ||
 		isSingular && findPresence(options, p.hasPresence)
+	m.IsRequired = m.Label == "required" ||
+		findFeature(options, "field_presence", "LEGACY_REQUIRED") != ""
+	m.IsDelimited = !m.IsScalar() && parts[2] == "" && findDelimited(options, p.isDelimited)
 	owner.Members = append(owner.Members, m)
 }
 

@@ -41,6 +41,8 @@ type Member struct {
 	TypeName    string // as the file spells it; of a map, that of its values
 	Oneof       string // "" outside a oneof
 	HasPresence bool   // a writer encodes a zero too
+	IsRequired  bool   // by its label, or by an edition's feature
+	IsDelimited bool   // if its type is a message, it is encoded as a group
 }
 
 // FullName returns the type's name with its package.

@@ -17,9 +17,9 @@ func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 	t.Parallel()
 	server := mysqlenv.Private(t, mysqlenv.Config{Binlog: true})
 	s := shopOnMySQL(migratedOn(t, server).Open(t))
-	setting := "SET GLOBAL rpl_semi_sync_master_"
+	setting, waitsWithoutReplica := "SET GLOBAL rpl_semi_sync_master_", "wait_no_slave"
 	if server.Flavour == mysqlenv.MySQL {
-		setting = "SET GLOBAL rpl_semi_sync_source_"
+		setting, waitsWithoutReplica = "SET GLOBAL rpl_semi_sync_source_", "wait_no_replica"
 		_, err := server.Admin.Exec(
 			"INSTALL PLUGIN rpl_semi_sync_source SONAME 'semisync_source.so'")
 		must(t, err)
@@ -53,6 +53,12 @@ func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 
 	set("enabled = OFF")
 	set("timeout = 3600000")
+	set(waitsWithoutReplica + " = OFF")
+	set("enabled = ON")
+	wantOutput("status", waiting, false)
+
+	set("enabled = OFF")
+	set(waitsWithoutReplica + " = ON")
 	set("enabled = ON")
 	commit := servicetest.Launch(t, func(ctx context.Context) error {
 		_, err := s.place(ctx)

@@ -52,8 +52,10 @@ func barrierWaits(ctx context.Context, barrier *replication.Barrier) bool {
 func semiSyncWaits(ctx context.Context, store features.SemiSync) bool {
 	read := func() (confirmed string, isWaiting bool) {
 		values, _ := store.ReadSemiSync(ctx) // other reads report an outage
-		hasWaiters := values["wait_sessions"] != "0" || values["clients"] == "0"
-		return values["yes_tx"], values["status"] == "ON" && hasWaiters
+		hasWaiters := values["wait_sessions"] != "0"
+		waitsForNobody := values["clients"] == "0" && values["wait_no_slave"] != "OFF" &&
+			values["wait_no_replica"] != "OFF"
+		return values["yes_tx"], values["status"] == "ON" && (hasWaiters || waitsForNobody)
 	}
 
 	before, isWaiting := read()

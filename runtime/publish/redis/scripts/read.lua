@@ -51,6 +51,11 @@ while #entries < maxEntries and bytes < maxBytes and not atEnd do
   end
 end
 
+-- XINFO STREAM copies the first and last entries, which an idle consumer must not do every second.
+if #entries == 0 and group.lag == 0 and group['entries-read'] and redis.call('XLEN', stream) > 0 then
+  return {cursor, entries, 0, 1}
+end
+
 -- The group has passed every entry that was added, except for at most those that remain after this
 -- read. Any of them that it has not counted were removed before it could read them.
 local info, counted = streamInfo(), group['entries-read']

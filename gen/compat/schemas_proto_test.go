@@ -1,0 +1,40 @@
+package compat
+
+import (
+	"testing"
+
+	"github.com/outboxgen/outboxgen/gen/lock"
+)
+
+func TestEditionsAreComparedByTheirEncoding(t *testing.T) {
+	t.Parallel()
+	const (
+		proto2    = `syntax = "proto2"; `
+		edition   = `edition = "2023"; `
+		delimited = `features.message_encoding = DELIMITED`
+		required  = `[features.field_presence = LEGACY_REQUIRED]`
+
+		group  = proto2 + `message A { optional group B = 1 {} }`
+		nested = `message A { message B {} B b = 1`
+		scalar = `message A { enum E { X = 0; } E e = 1; int32 n = 2`
+	)
+	for _, c := range []struct {
+		old, next string
+		conflicts bool
+	}{
+		{group, edition + nested + `; }`, true},
+		{group, edition + nested + ` [` + delimited + `]; }`, false},
+		{edition + nested + `; }`, edition + `option ` + delimited + `; ` + nested + `; }`, true},
+		{edition + scalar + `; }`, edition + `option ` + delimited + `; ` + scalar + `; }`, false},
+		{edition + `message A {}`, edition + `message A { int32 n = 1 ` + required + `; }`, true},
+		{edition + `message A { int32 n = 1 ` + required + `; }`,
+			edition + `message A { reserved 1; }`, true},
+		{proto2 + `message A { required int32 n = 1; }`,
+			edition + `message A { int32 n = 1 ` + required + `; }`, false},
+	} {
+		got := compareProto(lock.Event{Definition: c.old}, lock.Event{Definition: c.next}).conflicts
+		if len(got) > 0 != c.conflicts {
+			t.Errorf("from %s\nto %s\ngot %q, want conflicts: %t", c.old, c.next, got, c.conflicts)
+		}
+	}
+}
