@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270103045210-fea17995f0f5
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270103123538-e82bcc4d2370
 )
 
 require (
