@@ -11,7 +11,7 @@ import (
 
 // pathAgainstRelease compares the whole path and the drain on PostgreSQL with the last release's.
 func pathAgainstRelease(ctx context.Context, l *lab.Lab) (report.Result, error) {
-	return comparePaths(ctx, l, lastRelease, 0.95)
+	return compareWithRelease(ctx, l, lastRelease, 0.95)
 }
 
 // pathWithStandby is pathAgainstRelease on a server whose commits wait for a standby on loopback.
@@ -28,10 +28,10 @@ func pathWithStandby(ctx context.Context, l *lab.Lab) (r report.Result, err erro
 	}
 	defer func() { err = errors.Join(err, standby.Stop()) }()
 
-	return comparePaths(ctx, primary, lastRelease+" with a synchronous standby", 0.85)
+	return compareWithRelease(ctx, primary, lastRelease+" with a synchronous standby", 0.85)
 }
 
-func comparePaths(
+func compareWithRelease(
 	ctx context.Context, l *lab.Lab, baseline string, goal float64,
 ) (r report.Result, err error) {
 	pathEvents := fmt.Sprint("-events=", lab.Pick(l, 3_000, 1_000))
