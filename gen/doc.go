@@ -20,7 +20,8 @@
 //     the next lock and lists the obsolete files. completeResult returns the plan only if no step
 //     has failed.
 //  8. Back in session.write, output.Compare finds the files that differ from the plan, and
-//     Changes.Apply writes them into the temporary directory .outboxgen.tmp.
+//     Changes.Apply creates any missing directories. It writes each file into a temporary
+//     directory, .outboxgen.tmp, beside the file's destination.
 //  9. Changes.Apply then moves them into place, which is the first change to the project's files.
 //     If the lock changes, the first file to move is the lock from interimLock, which lists the
 //     files of both runs. The generated files follow, then the removals, and last the final lock.
