@@ -17,9 +17,12 @@ import (
 const StandbyReason = "commits wait for a synchronous standby that does not answer; running " +
 	"processes continue when replication is restored"
 
-// standbyTimeout is how long a standby may take to confirm a commit. It must miss that time twice,
-// because a pause of this process or of the server can cause a single delay.
+// standbyTimeout is how long a standby may take to confirm a commit.
 const standbyTimeout = 2 * time.Second
+
+// standbyTries is how often a standby must miss that time. A pause of this process or of the server
+// can cause a single delay.
+const standbyTries = 2
 
 // CommitsWait reports whether the database answers, but its commits wait for a standby.
 func CommitsWait(ctx context.Context, store storage.Operator) bool {
@@ -31,7 +34,12 @@ func CommitsWait(ctx context.Context, store storage.Operator) bool {
 		return false
 	}
 	barrier := (*wake.Bell)(withBell.Doorbell()).Barrier()
-	return barrierWaits(ctx, barrier) && barrierWaits(ctx, barrier)
+	for range standbyTries {
+		if !barrierWaits(ctx, barrier) {
+			return false
+		}
+	}
+	return true
 }
 
 // barrierWaits makes a commit on PostgreSQL. The server's own list of waiting sessions would need
