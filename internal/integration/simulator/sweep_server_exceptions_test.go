@@ -32,7 +32,7 @@ var silentOnServers = []silentCall{
 	{`Server\.LastSeq .*advanceWatermark`, "the first reads pass over more deleted rows"},
 	{`Service\.warnOfSequences`, "a warning is left out, and the roles report an outage"},
 	{`survey\.WritesAreLocked`, "status only asks whether this write waits for a lock"},
-	{`survey\.semiSyncWaits`, "status leaves out whether commits wait for a replica"},
+	{`survey\.(barrier|semiSync)Waits`, "status leaves out whether commits wait for a standby"},
 	{`jobs\.wakeRunners`, "the runners poll"},
 	{`innodb\.Server\.kill`, "the abandoned statement runs to its end"},
 	{`^SET_TRANSACTION@.*Server\.CheckTx`, "an open transaction must refuse this statement"},

@@ -306,6 +306,10 @@ func oldRecord(w *trial) {
 	oneEvent(w)
 	w.awaitRows(0, "outbox")
 	eventually.Equal(w, "unacknowledged messages", w.queue.length, 0) // a duplicate would apply
+
+	// A running process could delete the record without advancing the horizon, because it does not
+	// expect years to pass between those two statements.
+	w.replica.stop()
 	w.setTime("inbox", "handled_at", longAgo)
 	w.mark("old-record", `inbox\.Inbox\.forget`, 1)
 	w.restartUntil(0, "inbox")
