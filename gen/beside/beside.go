@@ -45,7 +45,7 @@ type checker struct {
 	Package
 	fset     *token.FileSet
 	declared map[string]string // the names that generated code declares, and the file of each
-	imported map[string]string // the names under which it imports packages
+	imported map[string]string // the names of generated code's imports, and a file of each
 	strange  bool              // a file of another package was reported
 	list     diag.List
 	sources  map[string][]byte
@@ -58,7 +58,8 @@ type user struct {
 	syntax  *ast.File
 }
 
-// read returns the files that are compiled with the package, on one system or another.
+// read parses the files in the package's directory that are not generated, will not be removed, and
+// are compiled on at least one of the systems.
 func (c *checker) read(dir fs.FS) []user {
 	entries, err := fs.ReadDir(dir, c.Dir)
 	if err != nil {
@@ -80,7 +81,8 @@ func (c *checker) read(dir fs.FS) []user {
 			continue
 		}
 		if p := syntax.Name.Name; p != "" && p != "_" && p != "documentation" {
-			// The go command ignores packages of the names that are left out.
+			// Files whose package name is missing, _ or documentation are skipped, because the go
+			// command does not compile them.
 			users = append(users, user{display: c.Display(name), data: data, syntax: syntax})
 		}
 	}
@@ -112,7 +114,7 @@ func (c *checker) file(u user) {
 	test := strings.HasSuffix(u.display, "_test.go")
 	switch name := u.syntax.Name.Name; {
 	case test && name == c.Name+"_test":
-		return // a package of its own
+		return // An external test package cannot collide with the generated names.
 	case name != c.Name:
 		c.otherPackage(u)
 		return
@@ -147,7 +149,7 @@ func (c *checker) otherPackage(u user) {
 	}
 }
 
-// reported is the diagnostic that was added last.
+// reported points to the diagnostic that report has just added, so that the caller can add help.
 type reported struct{ *diag.Diagnostic }
 
 func (r reported) help(text string) { r.Help = text }
@@ -158,7 +160,7 @@ func (c *checker) report(u user, at ast.Node, format string, args ...any) report
 	return reported{&c.list[len(c.list)-1]}
 }
 
-// pos counts columns in characters, as all diagnostics do.
+// pos returns the position of a node. It counts columns in characters, as all diagnostics do.
 func (c *checker) pos(u user, at ast.Node) diag.Pos {
 	from, to := c.fset.PositionFor(at.Pos(), false), c.fset.PositionFor(at.End(), false)
 	start := from.Offset - (from.Column - 1)

@@ -12,8 +12,8 @@ import (
 	"strconv"
 )
 
-// systems are those for which a file counts as compiled. What does not compile on one of them is
-// reported on all.
+// systems lists pairs of GOOS and GOARCH. A file is checked if any of them compiles it, so that a
+// collision on one system is reported on the others too.
 var systems = [][2]string{
 	{build.Default.GOOS, build.Default.GOARCH},
 	{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}, {"windows", "amd64"},
@@ -39,14 +39,15 @@ func isCompiled(dir fs.FS, in, name string) bool {
 	return false
 }
 
-// declaration is a name that a file declares, in a package or in a type, as in Order.Validate.
+// declaration is a name that a file declares. A method or field has its type's name as a prefix, as
+// in Order.Validate.
 type declaration struct {
 	name  string
 	ident ast.Node
 }
 
-// declarations returns what a file declares, with the fields of its structs if they are asked for:
-// a method cannot share a field's name.
+// declarations returns the package-level names and the methods that a file declares. If fields is
+// true, it adds the fields of structs, because a method cannot share a field's name.
 func declarations(f *ast.File, fields bool) []declaration {
 	var all []declaration
 	add := func(prefix string, idents ...*ast.Ident) {
@@ -100,8 +101,8 @@ func receiver(list *ast.FieldList) string {
 
 var versionSuffix = regexp.MustCompile(`^(.*?)(/v[0-9]+|\.v[0-9]+)$`)
 
-// imports returns the names under which a file imports packages. An import without a name is taken
-// to have that of the package's directory, as nearly all do.
+// imports returns the names under which a file imports packages. For an import without an explicit
+// name, it assumes the last element of the path, ignoring a version suffix such as /v2.
 func imports(f *ast.File) []declaration {
 	var all []declaration
 	for _, spec := range f.Imports {

@@ -24,7 +24,8 @@ func Accept(changes []Change, exceptions []catalogue.Exception, today time.Time)
 	var list diag.List
 	for i := range exceptions {
 		x := &exceptions[i]
-		// The last day counts, wherever on earth it ends.
+		// Until is the start of the last day in UTC, and the exception is valid for all of that
+		// day.
 		if !x.Until.IsZero() && today.After(x.Until.AddDate(0, 0, 1)) {
 			list.Add(diag.New(diag.ExceptionExpired, x.Pos,
 				"the exception for %s expired on %s", x.Subject,

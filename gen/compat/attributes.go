@@ -10,9 +10,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// compareRemainingAttributes compares the attributes of a field or type that have no comparison of
-// their own. Any change counts as breaking readers, so a new key of the catalogue is covered before
-// it has a rule.
+// compareRemainingAttributes compares the attributes of a field or type, except those listed in
+// own, which the caller compares itself. Any change counts as breaking, so a key that is added to
+// the catalogue's language is checked even before it has its own rule.
 func (c *comparer) compareRemainingAttributes(
 	o owner, at []string, subject string, old, next any, own ...string,
 ) {
@@ -39,7 +39,7 @@ func attributes(part any) map[string]string {
 		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
 		switch f := reflect.Indirect(v.Field(i)); f.Kind() {
 		case reflect.Struct, reflect.Map, reflect.Slice:
-			text, _ := json.Marshal(f.Interface()) // The lock consists of it.
+			text, _ := json.Marshal(f.Interface()) // The lock stores this value, so it encodes.
 			set[name] = string(text)
 		default:
 			set[name] = fmt.Sprint(f.Interface())

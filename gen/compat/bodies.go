@@ -36,7 +36,7 @@ func bodies(m lock.Model) map[string]body {
 	return all
 }
 
-// bodyTerms adapt the messages about event fields to each role.
+// bodyTerms reword the messages of compareFields, which speak of events, for each role of a body.
 var bodyTerms = map[string]*strings.Replacer{
 	"args":     terms("stored jobs", "workers"),
 	"result":   terms("stored results", "readers"),
@@ -56,7 +56,8 @@ func (b body) help() string {
 	return "add a new endpoint beside " + b.owner
 }
 
-// compareBodies compares bodies with those of the old model, including the ones of removed jobs.
+// compareBodies compares the fields of each body with those in the old model. If a removed job
+// returns, its arguments are compared with those that the lock remembers.
 func (c *comparer) compareBodies() {
 	for _, name := range keys(c.nextBodies, nil) {
 		b, start := c.nextBodies[name], len(c.changes)
@@ -105,7 +106,7 @@ type declaration struct {
 	section, name string
 }
 
-// at returns the place of a key, which may be dotted.
+// at returns the path in the catalogue to one of the declaration's keys, such as on_dead.emits.
 func (d declaration) at(key string) []string {
 	return below([]string{d.section, d.name}, strings.Split(key, ".")...)
 }
@@ -145,10 +146,12 @@ func (d declaration) reportRemoval(deprecated string, h harm) {
 	}
 }
 
-// compareEmits compares lists of events and jobs, each of which is a method of the transaction.
+// compareEmits compares the events and jobs that a declaration may enqueue. Removing one breaks
+// code, because each has an Enqueue method on the generated transaction type.
 func (d declaration) compareEmits(key string, old, next []string) {
 	c := d.c
-	isLive := func(name string) bool { // Otherwise its removal is reported, or was announced.
+	// A removed event or job is reported elsewhere, and a deprecated one may leave the list.
+	isLive := func(name string) bool {
 		_, isEvent := c.next.Events[name]
 		_, isJob := c.next.Jobs[name]
 		return (isEvent || isJob) &&

@@ -25,7 +25,7 @@ const (
 	Storage                       // the tables
 )
 
-// wire is what readers can see of an event.
+// wire is the set for a change after which neither release can read all of the other's events.
 const wire = OldReaders | NewReaders
 
 var breaksNames = []string{"old readers", "new readers", "source", "topology", "storage"}
@@ -57,15 +57,17 @@ type Change struct {
 	// Consumers handle the changed events. Only NameConsumers sets the field.
 	Consumers []Consumer
 
-	// The keys that lead to it in the new and in the old catalogue. A nil was is the same as at.
+	// at and was are the paths of keys to the changed item in the new and in the old catalogue. If
+	// was is nil, the old path is the same as at.
 	at, was []string
 	// spent are the exceptions that the old catalogue already had.
 	spent []string
-	// reserved marks a removal that is only a warning if it breaks no reader.
+	// reserved marks the removal of an enum value or union variant that is now listed as reserved.
+	// Compare makes such a removal a warning, unless it breaks a reader.
 	reserved bool
 }
 
-// nowhere is the place in the old catalogue of what is new.
+// nowhere is the value of Change.was for an item that the old catalogue does not have.
 var nowhere = []string{}
 
 // Breaking reports whether the change is breaking and no exception allows it.
@@ -143,8 +145,8 @@ type comparer struct {
 
 	before, after map[string][]int    // the versions of each event in the old and in the new model
 	reached       map[string][]string // the events and bodies that use a type in the old model
-	renamed       map[string]string   // types that have another name, and nothing else: new by old
-	consumerNames map[string]string   // consumers that have another name: new by old
+	renamed       map[string]string   // the new names of renamed types, by their old names
+	consumerNames map[string]string   // the new names of renamed consumers, by their old names
 	eventNames    map[string]string   // events of the new model, by their previous names
 	hasConsumer   map[string]bool     // events that a consumer of the new model handles
 	pairs         *typePairs
@@ -195,7 +197,7 @@ func setOf(names iter.Seq[string]) map[string]bool {
 // below returns the path to a key below a place in the catalogue.
 func below(at []string, keys ...string) []string { return slices.Concat(at, keys) }
 
-// was says what a value was before: "b, but was a".
+// was describes a changed value for a message, in the form "next, but was old".
 func was(old, next string) string {
 	none := func(s string) string { return cmp.Or(s, "not set") }
 	return none(next) + ", but was " + none(old)

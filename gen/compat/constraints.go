@@ -78,8 +78,9 @@ func combined(name, a, b string) string {
 	return x.FloatString(digits)
 }
 
-// isFelt reports whether a changed limit of a named scalar changes the values that any field of
-// that type accepts. It does not if every such field has, or had, the same limit itself.
+// isFelt reports whether changing a limit of the named scalar changes the values that some field of
+// that type accepts. The change has no effect if the fields' own constraints keep their combined
+// limits the same. If no field uses the type in both releases, isFelt reports true.
 func (c *comparer) isFelt(name, limit string) bool {
 	isUsed := false
 	feltBy := func(old, next map[string]lock.Field, reserved []string) bool {

@@ -58,8 +58,8 @@ func (c *comparer) compareEvents() {
 	c.checkUnhandledVersions()
 }
 
-// frozen returns the name of an event if the version after it has taken its place, or else "". An
-// experimental event does neither.
+// frozen returns name if the old model already had the event's next version, and otherwise "". A
+// frozen version must not gain fields. If either version is experimental, the event is not frozen.
 func (c *comparer) frozen(name string) string {
 	base, version := splitVersion(name)
 	later, ok := c.old.Events[joinVersion(base, version+1)]
@@ -217,7 +217,9 @@ func (c *comparer) checkUnhandledVersions() {
 		for _, name := range keys(is, nil) {
 			former := c.formerEvent(name)
 			if was[former] != "" || slices.Contains(handled(old), former) {
-				continue // It was so before, or it is reported that the consumer takes it no more.
+				// Either the consumer already lacked this version, or it has stopped handling the
+				// version, which compareConsumer reports.
+				continue
 			}
 			c.addViolation(diag.ReadersFirst, Topology, []string{"consumers", consumer, "handles"},
 				consumer, fmt.Sprintf("%s handles %s but not %s, whose messages would wait",
@@ -228,8 +230,8 @@ func (c *comparer) checkUnhandledVersions() {
 	}
 }
 
-// awaited returns the versions of events that wait until a release of a consumer handles them, each
-// with an earlier version that it handles.
+// awaited returns the event versions whose messages wait, because the consumer handles only an
+// earlier version. The result maps each such version to an earlier one that the consumer handles.
 func awaited(consumer lock.Consumer, versions map[string][]int) map[string]string {
 	waiting := map[string]string{}
 	if cmp.Or(consumer.Unknown, waits) != waits {
@@ -304,7 +306,8 @@ func (c *comparer) compareEvent(o owner, old, next lock.Event) {
 
 const experimental = "the event is experimental"
 
-// isSamePath reports whether two paths lead to one field, which may have another name.
+// isSamePath reports whether the dotted path a in the old event and the path b in the next event
+// lead to the same field, allowing for renamed fields.
 func (c *comparer) isSamePath(old, next lock.Event, a, b string) bool {
 	before, after := strings.Split(a, "."), strings.Split(b, ".")
 	if a == "" || b == "" || len(before) != len(after) {
@@ -329,7 +332,7 @@ func (c *comparer) isSameID(old, next lock.Event) bool {
 	})
 }
 
-// compareIdentity compares what tells an event from others, and what it promises.
+// compareIdentity compares an event's id, previous names, headers and stability.
 func (c *comparer) compareIdentity(name string, at []string, old, next lock.Event) {
 	switch text := fmt.Sprintf("the id of %s is %s, but was %s", name, derived(next.ID),
 		derived(old.ID)); {

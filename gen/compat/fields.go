@@ -12,17 +12,18 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// owner is what has fields: an event's payload, or a struct.
+// owner describes the event, type or body whose fields are being compared.
 type owner struct {
 	name   string
-	at     []string // the keys that lead to its fields
-	help   string   // how to change it without breaking anybody
-	frozen string   // the event, if a later version has taken its place; or ""
-	// reserved are the names of what is gone for good.
+	at     []string // the path of keys to its fields in the catalogue
+	help   string   // advice on how to make a breaking change safely
+	frozen string   // the event's name if it has a later version, or ""; see comparer.frozen
+	// reserved lists the names that the new catalogue reserves, so that they are not used again.
 	reserved []string
 }
 
-// pair is a field in the old and in the new model, under either's name.
+// pair holds the names of one field or type in the old and in the new model. A name is "" if that
+// model lacks the field.
 type pair struct{ old, next string }
 
 // compareFields compares the fields of a struct or payload.
@@ -173,7 +174,7 @@ func hasZeroDefault(m lock.Model, f lock.Field) bool {
 	}
 }
 
-// mayLack reports whether readers take an object without the field.
+// mayLack reports whether readers accept an object that lacks the field.
 func mayLack(f lock.Field) bool {
 	if f.Rest {
 		return limits(f.Constraints)["min_items"] == ""
@@ -181,8 +182,10 @@ func mayLack(f lock.Field) bool {
 	return parseShape(f.Type).optional || f.Default != nil
 }
 
-// asRest compares a field that only one release declares with the other release's rest field, if
-// any, which reads and can write a member of that name. It reports whether that is breaking.
+// asRest checks a field that only one release declares. If the other release has a rest field,
+// which holds all undeclared members, that release reads and can write a member of the same name.
+// asRest adds a change if the two disagree on the member's values, and reports whether the change
+// is breaking. others are the other release's fields.
 func (c *comparer) asRest(
 	o owner, name string, f lock.Field, others map[string]lock.Field, isAdded bool,
 ) (refused bool) {
@@ -200,7 +203,8 @@ func (c *comparer) asRest(
 		for _, v := range c.compareShapes(old, next) {
 			broken |= v.breaks & wire
 		}
-		// The member counts as an item of the rest in one release only.
+		// The member counts towards the rest field's min_items and max_items only in the release
+		// that does not declare it.
 		items := limits(rest.Constraints)
 		if items["max_items"] != "" {
 			broken |= keeping
@@ -213,7 +217,8 @@ func (c *comparer) asRest(
 			c.addViolation(diag.FieldSameType, broken, below(o.at, name), subject,
 				fmt.Sprintf("%s is %s, but the other release reads and writes it as part of %s, "+
 					"a %s", subject, f.Type, restName, rest.Type), o.help)
-			// Every imported JSON Schema has such a rest field, and its producers seldom fill it.
+			// Only warn if the rest field accepts anything. Every imported JSON Schema has such a
+			// rest field, and producers seldom put members in it.
 			if broken == declaring && mayLack(f) && acceptsAnyMember(rest) {
 				c.last().Severity = diag.Warning
 				c.last().Help = fmt.Sprintf("check that no producer puts %s in %s", f.JSONName,
@@ -260,7 +265,8 @@ func (c *comparer) compareReserved(o owner, at []string, old, next []string) {
 	}
 }
 
-// compareField compares a field's attributes. Its type and its constraints have rules of their own.
+// compareField compares a field that both releases have: its names, type, constraints and other
+// attributes. isReused says that its old Go name now belongs to another field.
 func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused bool) {
 	if !c.structural && reflect.DeepEqual(old, next) && p.old == p.next {
 		return
@@ -268,7 +274,7 @@ func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused 
 	subject, at := o.name+"."+p.next, below(o.at, p.next)
 	start := len(c.changes)
 	switch {
-	case old.Whole != next.Whole: // c.others reports it.
+	case old.Whole != next.Whole: // compareRemainingAttributes reports this change.
 	case old.JSONName != next.JSONName:
 		whom := wire
 		if old.GoName != next.GoName {
@@ -283,7 +289,7 @@ func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused 
 	}
 	before, after := shapeOf(old), shapeOf(next)
 	for _, v := range c.compareShapes(before, after) {
-		switch { // A default takes the place of what is absent.
+		switch { // A reader that has a default accepts an absent field.
 		case v.rule == diag.FieldOptionalToRequired && next.Default != nil:
 			v.breaks &^= NewReaders
 		case v.rule == diag.FieldRequiredToOptional && old.Default != nil:
@@ -332,7 +338,8 @@ func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused 
 	}
 }
 
-// constantGoName is the name in Go of a constant. It has no field there.
+// constantGoName is the Go name of a field with a const value. The generated struct has no named
+// field for it.
 const constantGoName = "_"
 
 // compareGoName reports a changed Go name. If the old name now belongs to something else, existing

@@ -9,8 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// compareMethods reports Go names that are only generated for some events and types, and have gone.
-// It runs last and skips declarations that already have an error, so one edit needs one exception.
+// compareMethods reports the loss of Go names that only some events and types have, such as the
+// Validate method. It runs after the other comparisons and skips declarations that already have an
+// error, so that one edit needs only one exception.
 func (c *comparer) compareMethods() {
 	reported := map[[2]string]bool{}
 	for _, change := range c.changes {
@@ -21,7 +22,9 @@ func (c *comparer) compareMethods() {
 	check := func(section, name, goName string, had, has bool) {
 		if had && !has && !reported[[2]string{section, name}] {
 			c.reportLostName([]string{section, name}, name, goName)
-			if c.isExternal(name) || c.onlyExternalUse(name) { // It follows from accepting more.
+			if c.isExternal(name) || c.onlyExternalUse(name) {
+				// The name is lost because the reader accepts more, which only merits a warning for
+				// a payload that another system writes.
 				c.last().Severity, c.last().Help = diag.Warning, updateHandlers
 			}
 		}
@@ -55,12 +58,12 @@ func hasConstraints(fields map[string]lock.Field) bool {
 	return false
 }
 
-// compareEmits compares the events that a consumer may enqueue. Each is a method of its
-// transaction.
+// compareEmits compares the events that a consumer may enqueue. Removing one breaks code, because
+// each has an Enqueue method on the consumer's transaction type.
 func (c *comparer) compareEmits(name string, old, next lock.Consumer) {
 	at, start := []string{"consumers", name, "emits"}, len(c.changes)
 	for i, event := range c.byNewName(old.Emits) {
-		_, exists := c.next.Events[event] // Otherwise its removal is reported.
+		_, exists := c.next.Events[event] // compareEvents reports removed events.
 		e := c.old.Events[old.Emits[i]]
 		if exists && e.Deprecated == "" && !slices.Contains(next.Emits, event) {
 			c.addViolation(diag.GoNameNoDelete, Source, at, name,
@@ -77,7 +80,9 @@ func (c *comparer) compareEmits(name string, old, next lock.Consumer) {
 		c.addViolation(diag.GoNameNoDelete, Source, at, name,
 			fmt.Sprintf("%s emits one version of each event, so %sTx loses EnqueueVersions", name,
 				next.GoName), "call the Enqueue method of the remaining version")
-		c.last().Severity = diag.Warning // Its calls pass the deprecated version.
+		// Only warn, because calls of EnqueueVersions pass the version that is deprecated or
+		// removed.
+		c.last().Severity = diag.Warning
 	default:
 		c.addCompatible(at, name,
 			fmt.Sprintf("emits of %s is %s", name, was(list(old.Emits), list(next.Emits))))

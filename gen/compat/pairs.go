@@ -2,9 +2,10 @@ package compat
 
 // typePairs compares each pair of an old and a new type once.
 //
-// A pair breaks every reader that a pair within it breaks. Pairs that contain each other therefore
-// share one result, which is complete when the outermost is. Tarjan's algorithm for strongly
-// connected components finds these groups.
+// If the types of a field are incompatible, so are the types that contain the field. Recursive
+// types that contain each other therefore share one result, which is known only when the comparison
+// of the outermost pair ends. Tarjan's algorithm for strongly connected components finds these
+// groups.
 type typePairs struct {
 	done  map[pair]Breaks
 	stack []pair       // pairs whose result is incomplete

@@ -33,7 +33,8 @@ func (c *comparer) renames() map[string]string {
 			users[used] = append(users[used], name)
 		}
 	}
-	// A rename changes the content of the types that use the renamed one, and of no others.
+	// Finding a rename changes the content of the types that use the renamed type, so the next
+	// round tries those types again.
 	for len(pending) > 0 {
 		gone := map[string][]string{}
 		for name := range setOf(slices.Values(pending)) {
@@ -51,7 +52,8 @@ func (c *comparer) renames() map[string]string {
 	return renamed
 }
 
-// content identifies a type by what it is in JSON, with the new names of the types that it has.
+// content returns a text that is equal for types with the same definition, ignoring Go names,
+// previous names, pii and deprecation. References to other types use their new names in renamed.
 func content(name string, t lock.Type, renamed map[string]string) string {
 	var b strings.Builder
 	now := func(types string) string {

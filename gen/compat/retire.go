@@ -63,7 +63,7 @@ type Stored struct {
 	Events int    `json:"events"`
 }
 
-// waysOut say what becomes of events in a state.
+// waysOut holds, for each state, advice on how to clear the stored events in that state.
 var waysOut = map[string]string{
 	"pending": "wait until they are published", "delayed": "wait until they are due",
 	"dead":      "replay or discard them",

@@ -69,7 +69,8 @@ func (d declaration) reportShadowedRoutes(route string) {
 
 var (
 	integerSegment = regexp.MustCompile(`^-?[0-9]+$`)
-	// segmentForms match at least the valid path parameters of the types with a fixed text.
+	// segmentForms holds a pattern for each scalar whose text has a fixed form. A pattern matches
+	// every valid path parameter of its type, and may match some invalid ones.
 	segmentForms = map[string]*regexp.Regexp{
 		"uuid": regexp.MustCompile(`[[:xdigit:]-]{32}`), "date": regexp.MustCompile(`^[0-9-]{10}$`),
 	}

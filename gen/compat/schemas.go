@@ -73,7 +73,7 @@ func (c *comparer) compareDefinition(name string, at []string, old, next lock.Ev
 	for _, conflict := range conflicts {
 		c.addViolation(diag.WireSame, wire, at, name, "in the schema of "+name+", "+conflict,
 			"keep the old encoding; or add an exception once every reader accepts both")
-		if next.External != nil || old.Stability != "" { // the service promises no such schema
+		if next.External != nil || old.Stability != "" { // external or experimental: only warn
 			c.last().Severity = diag.Warning
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // avroSchema is a name, a union or an object in an Avro schema, or a field of a record.
 type avroSchema struct {
-	kind     string // or the name of a type
+	kind     string // such as record or long, or the name of a type that is defined elsewhere
 	fullName string // of a named type, once it is linked
 	branches []*avroSchema
 
@@ -51,7 +51,9 @@ func qualified(name, namespace string) string {
 	return namespace + "." + name
 }
 
-// link replaces the names of types with their definitions, which come first in a valid schema.
+// link replaces each reference to a named type with the type's definition, and adds the definitions
+// that it meets to named. One pass is enough, because a valid schema defines a type before using
+// it.
 func (s *avroSchema) link(named map[string]*avroSchema, namespace string) *avroSchema {
 	if s == nil {
 		return new(avroSchema)
@@ -128,13 +130,15 @@ var promotions = map[string][]string{
 	"string": {"bytes"}, "bytes": {"string"},
 }
 
-// answersTo reports whether a reader's type or field has the name of a writer's.
+// answersTo reports whether s, a reader's type or field, has the writer's name as its own name or
+// as an alias. Namespaces are ignored.
 func (s *avroSchema) answersTo(writer *avroSchema) bool {
 	isName := func(name string) bool { return unqualified(name) == unqualified(writer.Name) }
 	return isName(s.Name) || slices.ContainsFunc(s.Aliases, isName)
 }
 
-// readBy reports whether a reader's type matches s, apart from the types inside them.
+// readBy reports whether the reader's type r can read values written as s. It does not compare the
+// types of their fields or elements.
 func (s *avroSchema) readBy(r *avroSchema) bool {
 	lacks := func(symbol string) bool { return !slices.Contains(r.Symbols, symbol) }
 	return (s.kind == r.kind || slices.Contains(promotions[s.kind], r.kind)) && r.answersTo(s) &&

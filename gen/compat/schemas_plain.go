@@ -13,8 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// Without a registry, a relay and a reader have only their own release's definition. These are the
-// further rules that such plain Protobuf events need.
+// This file has the extra rules for plain Protobuf events, which use no schema registry. They need
+// more rules because a relay or a reader knows only its own release's definition.
 
 // NoteRemovals sets the RemovedMembers of the service's own plain events in next. The relay drops
 // those fields from the events that an earlier release has enqueued.
@@ -41,8 +41,9 @@ func NoteRemovals(old, next lock.Model) {
 	}
 }
 
-// membersOf returns the numbers of the fields and enum values in an event's files, by names such as
-// Order.note. It also has each message and enum, with a final dot.
+// membersOf returns the numbers of the fields and enum values in an event's .proto files, by names
+// such as Order.note. Each message and enum also has an entry, such as "Order.", to show that it
+// exists.
 func membersOf(e lock.Event) map[string]int32 {
 	types := map[string]*protoscan.Type{}
 	for _, r := range append(slices.Clone(e.SchemaReferences),
@@ -80,8 +81,8 @@ func (c *comparer) lostZeros(name string, pairs []typePair) (all []string) {
 	return all
 }
 
-// needsZero reports whether an event has a scalar with a JSON name, at any depth, whose absence
-// does not mean zero.
+// needsZero reports whether an event has a field with the given JSON name, at any depth, for which
+// absent and zero differ. That is so unless the field is a struct or a union, or defaults to zero.
 func needsZero(m lock.Model, event, name string) bool {
 	types := m.TypesOf(event)
 	types[""] = lock.Type{Fields: m.Events[event].Fields}
@@ -112,8 +113,9 @@ func restoredFields(old lock.Event, pairs []typePair) (all []string) {
 	return all
 }
 
-// warnOfUnrecordedImports warns once of each import that plain events begin to do without. The
-// catalogue is valid, so the import declares no field's type.
+// warnOfUnrecordedImports warns if the definition of a plain event starts to import a .proto file
+// that is not recorded. It warns once for each file. No field needs such a file, or the catalogue
+// would be invalid.
 func (c *comparer) warnOfUnrecordedImports() {
 	var known []string
 	for _, name := range keys(c.next.Events, nil) {
@@ -136,8 +138,8 @@ func (c *comparer) warnOfUnrecordedImports() {
 	}
 }
 
-// compareFieldNumbers compares the definitions of an old plain event and another that reads its
-// messages.
+// compareFieldNumbers compares the Protobuf definition of the old event former with that of the
+// event name, which now reads former's messages. It does nothing unless both events are plain.
 func (c *comparer) compareFieldNumbers(former, name, remedy string) {
 	old, next := c.old.Events[former], c.next.Events[name]
 	if old.Framing == "" || next.Framing == "" {

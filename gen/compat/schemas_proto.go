@@ -13,7 +13,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// warning is a change that alters no value by itself, or that the files cannot show to be safe.
+// warning is a schema change that is not breaking by itself, or whose safety cannot be checked from
+// the recorded files.
 type warning struct{ rule, text, help string }
 
 // protoComparison compares the Protobuf types that an event reaches in two releases. It pairs the
@@ -23,7 +24,7 @@ type protoComparison struct {
 	pairs     []typePair
 	isQueued  map[typePair]bool
 
-	conflicts []string // the changes that give a number another meaning, or would let others do so
+	conflicts []string // the breaking changes, such as reusing a number or not reserving one
 	warnings  []warning
 }
 
@@ -35,12 +36,13 @@ type typePair struct {
 	isMoved bool
 }
 
-// reportRemovedField matches the number, name and type with which a derived file records a removed
-// field.
+// removedField matches the lines with which a derived .proto file records a removed field. It
+// captures the field's number, name and type.
 var removedField = regexp.MustCompile(`reserved (\d+);\s+reserved "(\w+)"; // was (.+)`)
 
 func newProtoComparison(old, next lock.Event) *protoComparison {
-	// A field that returns to a derived file is compared with its former declaration.
+	// Declare the removed fields of a derived file again, so that a field that returns is compared
+	// with its former declaration.
 	if strings.Contains(old.Definition, catalogue.NumbersComment) {
 		old.Definition = removedField.ReplaceAllString(old.Definition, "$0\n$3 $2 = $1;")
 	}
@@ -73,8 +75,8 @@ func compareProto(old, next lock.Event) *protoComparison {
 	return c
 }
 
-// recordsOf returns an event's message. The lock does not name that of an external event with a
-// registry, so the result may be all the messages of its definition.
+// recordsOf returns the Protobuf message of an event. If the message is unknown, it returns all the
+// definition's types. The lock does not name the message of an external event that uses a registry.
 func recordsOf(s *protoscan.Schema, e lock.Event) []*protoscan.Type {
 	record := namedRecord(e)
 	switch {
@@ -105,12 +107,13 @@ func findMessage(s *protoscan.Schema, name string) (found *protoscan.Type) {
 	return found
 }
 
-// firstMessage returns the full name of the message that an event without a record has.
+// firstMessage returns the full name of the definition's first message, which an event uses unless
+// it sets schema.record.
 func firstMessage(s *protoscan.Schema) string { return cmp.Or(s.Definition.Messages()...) }
 
 // namedRecord returns the value of an event's schema.record, or "".
 func namedRecord(e lock.Event) string {
-	if e.Framing != "" { // there is no subject
+	if e.Framing != "" { // A plain event has no subject, so Schema holds only the record.
 		return e.Schema
 	}
 	_, record, _ := strings.Cut(e.Schema, " ")
@@ -128,7 +131,8 @@ func (c *protoComparison) add(p typePair) {
 
 // compareAll compares the queued pairs, and those that their fields lead to.
 func (c *protoComparison) compareAll() {
-	// A derived schema keeps the numbers of removed fields in its list, even if it reserves none.
+	// A derived schema ends with the list of schema.numbers, which keeps the numbers of removed
+	// fields even if they are not reserved. Names may only be appended to that list.
 	_, oldList, wasDerived := strings.Cut(c.old.Definition.Text, catalogue.NumbersComment)
 	_, nextList, isDerived := strings.Cut(c.next.Definition.Text, catalogue.NumbersComment)
 	hasLists := wasDerived && isDerived
@@ -199,7 +203,7 @@ func (c *protoComparison) compareOldMembers(p typePair, hasLists bool) {
 func (c *protoComparison) pairTypes(p typePair, old, next protoscan.Member) bool {
 	was, is := c.old.Resolve(p.old, old), c.next.Resolve(p.next, next)
 	areKnown := was != nil && is != nil
-	if areKnown && p.isMoved { // only their members count
+	if areKnown && p.isMoved { // A moved type may be renamed, so compare only its members.
 		next.TypeName = old.TypeName
 	}
 	if encodingOf(old) != encodingOf(next) || areKnown && was.IsEnum != is.IsEnum {
@@ -219,15 +223,15 @@ func (c *protoComparison) pairTypes(p typePair, old, next protoscan.Member) bool
 	return true
 }
 
-// sameEncoding maps types and labels to one that Protobuf encodes in the same way.
+// sameEncoding maps Protobuf types and labels that share a wire encoding to one representative.
 var sameEncoding = map[string]string{
 	"optional": "", "required": "", // see Member.IsRequired
 	"bytes": "string", "int64": "int32", "uint32": "int32", "uint64": "int32",
 	"sint64": "sint32", "sfixed32": "fixed32", "sfixed64": "fixed64",
 }
 
-// encodingOf returns a text that differs for members that do not have the same encoding. It has
-// only the last part of a type's name.
+// encodingOf returns a text that is equal for members with the same wire encoding. It omits the
+// package and enclosing messages from a type's name.
 func encodingOf(m protoscan.Member) (text string) {
 	for _, part := range append(strings.Split(m.Label, "<"), m.TypeName) {
 		if same, ok := sameEncoding[part]; ok {
@@ -256,7 +260,8 @@ func (c *protoComparison) compareNextMembers(p typePair, hasLists bool) {
 	}
 }
 
-// comparePresence reports the changes to which fields a message must or can have together.
+// comparePresence reports added and removed required fields, and changes to which fields share a
+// oneof.
 func (c *protoComparison) comparePresence(p typePair) {
 	excludes := func(a, b protoscan.Member) bool { return a.Oneof != "" && a.Oneof == b.Oneof }
 	for i, m := range p.next.Members {

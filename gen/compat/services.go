@@ -81,8 +81,8 @@ func (c *comparer) eventsChangedBy(change Change) []string {
 	return events
 }
 
-// raise gives a rule to a compatible change that removes an event or adds a version, given that
-// another service handles the event.
+// raise makes the removal of an event breaking, and the addition of a version a warning. It is
+// called for compatible changes to an event that another service handles.
 func (c *comparer) raise(change *Change) {
 	_, wasThere := c.old.Events[c.formerEvent(change.Subject)]
 	_, isThere := c.next.Events[change.Subject]

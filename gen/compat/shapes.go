@@ -13,16 +13,16 @@ type shape struct {
 	kind     kind
 	name     string // of a scalar or a named type
 	elem     *shape // of a list or a map
-	optional bool   // it may be absent; readers take null for that
+	optional bool   // it may be absent; readers treat null as absent
 	nullable bool   // it may be null, which is not the same as absent
 
-	limits *lock.Constraints // of a field, beside those of its type
+	limits *lock.Constraints // the field's own constraints, without those of its type
 	encode string            // the field's encode key
-	// constant is the one value of a field, or nil.
+	// constant is the field's const value, or nil.
 	constant *string
 }
 
-// shapeOf returns the type of a field with what the field says of its values.
+// shapeOf returns a field's type together with the field's constraints, encoding and const value.
 func shapeOf(f lock.Field) shape {
 	s := parseShape(f.Type)
 	s.limits, s.encode, s.constant = f.Constraints, f.Encode, f.Const
@@ -72,12 +72,13 @@ func parseShape(s string) shape {
 	return shape{kind: kind, elem: &elem, optional: optional, nullable: nullable}
 }
 
-// isNilable reports whether the type is the same in Go if it is optional.
+// isNilable reports whether the Go type can already be nil, so that making it optional does not
+// change the Go type.
 func (s shape) isNilable() bool { return s.kind != kindName || s.name == "bytes" || s.isAny() }
 
 func (s shape) isAny() bool { return s.kind == kindName && s.name == "json" }
 
-// verdict is a rule that a change of a type breaks.
+// verdict holds the rule that a change of type violates, and the dependants that it breaks.
 type verdict struct {
 	rule   string
 	breaks Breaks
@@ -109,7 +110,7 @@ func compareAbsence(old, next shape) verdict {
 	if old.isNilable() && next.isNilable() && old.nullable == next.nullable {
 		source = 0
 	}
-	// A reader of T? takes null, too.
+	// A reader of T? also accepts null, so it can read what a writer of T|null sends.
 	refusesOld := old.optional && !next.optional || old.nullable && !next.nullable && !next.optional
 	refusesNew := next.optional && !old.optional || next.nullable && !old.nullable && !old.optional
 	switch {
@@ -171,17 +172,20 @@ func (c *comparer) compareNames(old, next shape) verdict {
 	}
 }
 
-// encoded are the scalars that JSON has no form for: what a reader finds there is an agreement.
+// encoded lists the scalars that JSON has no type for. They are strings or numbers in a format on
+// which writers and readers must agree.
 var encoded = []string{"decimal", "uuid", "timestamp", "date", "duration", "bytes"}
 
-// isSameInGo reports whether two scalars that read each other are one type in Go: a name for a type
-// with methods is an alias of it.
+// isSameInGo reports whether two scalars with compatible JSON are also the same type in Go. That is
+// so if both are based on one type with methods, such as timestamp, because a named scalar of such
+// a type is generated as an alias.
 func (c *comparer) isSameInGo(old, next shape) bool {
 	a, b := scalarOf(c.old, old.name), scalarOf(c.next, next.name)
 	return a == b && a != "bytes" && (slices.Contains(encoded, a) || a == "json")
 }
 
-// scalarOf returns the built-in type that a scalar is.
+// scalarOf returns the built-in type on which a named scalar is based. It returns any other name
+// unchanged.
 func scalarOf(m lock.Model, name string) string {
 	if t, ok := m.Types[name]; ok && form(t) == "a scalar" {
 		return t.Type
@@ -199,7 +203,7 @@ func (c *comparer) compareMembers(nextName string, old, next lock.Type) Breaks {
 	var broken Breaks
 	for name, f := range next.Fields {
 		if slices.Contains(old.Reserved, name) || slices.Contains(old.Reserved, f.JSONName) {
-			broken = wire // Stored events may have it with another meaning.
+			broken = wire // Stored events may use the reserved name with another meaning.
 		}
 	}
 	for _, change := range inner.changes {
@@ -212,7 +216,8 @@ func (c *comparer) compareMembers(nextName string, old, next lock.Type) Breaks {
 	return broken
 }
 
-// refusals returns whose readers refuse some of what the other release writes.
+// refusals returns the readers, old or new, that reject some value which the other release can
+// write. a is the type in the old model, and b is the type in the next.
 func refusals(old lock.Model, a shape, next lock.Model, b shape) Breaks {
 	var whom Breaks
 	if !reads(old, a, next, b) {
@@ -224,8 +229,8 @@ func refusals(old lock.Model, a shape, next lock.Model, b shape) Breaks {
 	return whom
 }
 
-// reads reports whether a reader of one type takes every value that a writer of another one sends.
-// Neither is a list or a map.
+// reads reports whether a reader of one type accepts every value that a writer of another type can
+// send. It reports false for lists and maps, unless the reader's type is json.
 func reads(readers lock.Model, reader shape, writers lock.Model, writer shape) bool {
 	if reader.isAny() {
 		return true

@@ -10,9 +10,10 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// reportAddedSubscriptions reports the events that an existing consumer starts to handle. It warns
-// about those that an older runtime acknowledges: imported events, and those its catalogue already
-// had.
+// reportAddedSubscriptions reports the events that an existing consumer starts to handle. Unless
+// the old release announces its events, its replicas may acknowledge such an event without handling
+// it. That is a warning if the event is imported or was already in the old catalogue, and the
+// consumer handled no version of it.
 func (c *comparer) reportAddedSubscriptions(name string, before, after []string) {
 	at, known := []string{"consumers", name, "handles"}, setOf(slices.Values(names(before)))
 	for _, event := range without(after, before) {
@@ -49,8 +50,8 @@ func (c *comparer) compareSince(name, old, next string) {
 const checkDrained = "check that the producer has stopped sending those messages, and none remain"
 
 // reportDroppedSubscription reports an event that still exists, but that a consumer no longer
-// takes. The producer of a deprecated event waits for its importers, so they must be able to go
-// first.
+// handles. For a deprecated imported event this is only a warning, because the producer cannot
+// remove the event until its importers have dropped it.
 func (c *comparer) reportDroppedSubscription(name, event string, old, next lock.Consumer) {
 	help := "handle it until none remain"
 	if strings.Contains(event, ":") {
@@ -68,7 +69,8 @@ func (c *comparer) reportDroppedSubscription(name, event string, old, next lock.
 	}
 }
 
-// compareExtraTopics compares the topics that a consumer reads while its events move.
+// compareExtraTopics compares a consumer's extra_topics, which it reads while its events move from
+// one topic to another.
 func (c *comparer) compareExtraTopics(name string, old, next []string) {
 	at := []string{"consumers", name, "extra_topics"}
 	text := fmt.Sprintf("extra_topics of %s is %s", name, was(list(old), list(next)))
@@ -82,7 +84,7 @@ func (c *comparer) compareExtraTopics(name string, old, next []string) {
 	}
 }
 
-// compareSources reports a consumer that accepts fewer services.
+// compareSources reports a consumer that now accepts events from fewer services.
 func (c *comparer) compareSources(name string, old, next lock.Consumer) {
 	isImplied := hasImpliedSources(c.next, next)
 	switch {
@@ -103,8 +105,8 @@ func (c *comparer) compareSources(name string, old, next lock.Consumer) {
 	}
 }
 
-// acceptsFormerService reports whether every consumer of an import's events still lists the service
-// that the import referred to.
+// acceptsFormerService reports whether every consumer of an import's events still has, among its
+// sources, the service that the import referred to in the old model.
 func (c *comparer) acceptsFormerService(name string) bool {
 	isImported := func(event string) bool { return strings.HasPrefix(event, name+":") }
 	for _, consumer := range c.next.Consumers {

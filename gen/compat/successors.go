@@ -46,7 +46,8 @@ func (c *comparer) compareWithNewReader(
 		}, c.next.Events[by].Fields, whom, []string{"events", name})
 }
 
-// readRemoved compares a removed payload with the fields that now read it. was is its old place.
+// readRemoved compares the payload of a removed event or job with the fields that now read it. It
+// keeps the changes that break whom or expose personal data. was is the path in the old catalogue.
 func (c *comparer) readRemoved(
 	p lock.Payload, name string, o owner, fields map[string]lock.Field, whom Breaks, was []string,
 ) {
@@ -133,8 +134,9 @@ func (c *comparer) compareRouting(before, name string, old, next lock.Event) {
 	}
 }
 
-// isSameKey reports whether paths in two versions lead to the same field, and its values can have
-// the same text. Unlike isSamePath it does not guess renames, which nothing else would report.
+// isSameKey reports whether the dotted paths a and b lead to the same field in two versions of an
+// event, and the field's types do not have different formats, such as uuid and integer. Unlike
+// isSamePath, it does not guess renames from types, because a wrong guess would go unreported here.
 func (c *comparer) isSameKey(old, next lock.Event, a, b string) bool {
 	before, after := strings.Split(a, "."), strings.Split(b, ".")
 	if a == "" || b == "" || len(before) != len(after) {

@@ -98,8 +98,8 @@ func (c *comparer) compareSettings() {
 	c.reportNewTables()
 }
 
-// comparePayloadsPackage compares go.payloads. Adding the key breaks nothing, because aliases
-// remain.
+// comparePayloadsPackage compares go.payloads. Adding the key breaks nothing, because the main
+// package keeps aliases of the types that move.
 func (c *comparer) comparePayloadsPackage() {
 	old, next := c.old.Go.Payloads, c.next.Go.Payloads
 	at, text := []string{"go", "payloads"}, "go.payloads is "+was(old, next)
@@ -136,8 +136,8 @@ func (c *comparer) usedTypes() map[string]bool {
 	return used
 }
 
-// compareImports compares the services whose events consumers handle. Each has a package of its
-// own.
+// compareImports compares the imported services. Each import has its own Go package, so renaming an
+// import breaks code.
 func (c *comparer) compareImports() {
 	old, next := c.old.Imports, c.next.Imports
 	for _, name := range keys(old, next) {
@@ -171,7 +171,8 @@ func (c *comparer) compareImports() {
 	}
 }
 
-// importOf returns what a service is called among some imports that are not among others, or "".
+// importOf returns the name under which among imports a service, or "". It skips the names that are
+// also in others.
 func importOf(service string, among, others map[string]lock.Import) string {
 	for _, name := range keys(among, nil) {
 		if _, ok := others[name]; !ok && among[name].Service == service {
@@ -181,7 +182,8 @@ func importOf(service string, among, others map[string]lock.Import) string {
 	return ""
 }
 
-// byNewName returns events of the old catalogue as the new one calls them.
+// byNewName returns the names that the new catalogue has for events of the old one. It follows
+// renamed events and renamed imports.
 func (c *comparer) byNewName(events []string) []string {
 	events = slices.Clone(events)
 	for i, event := range events {
@@ -276,8 +278,8 @@ func (c *comparer) isThere(event string) bool {
 	return ok || strings.Contains(event, ":") || c.renamedEvent(event) != ""
 }
 
-// formerNames returns the previous names of a consumer if it gets another one. The inbox knows it
-// by the first one, and code may use all of them.
+// formerNames returns the previous_names that a consumer needs after a rename: the existing ones
+// and then name. The inbox uses the first of them, and code may use any.
 func formerNames(name string, c lock.Consumer) []string {
 	return append(slices.Clone(c.PreviousNames), name)
 }
@@ -341,11 +343,11 @@ func isTarget(renamed map[string]string, name string) bool {
 	return false
 }
 
-// What a consumer does with a message that it gives up, and with a version that it does not know,
-// if the catalogue does not say it.
+// The defaults of a consumer's on_failure and unknown keys.
 const parks, waits = "park", "wait"
 
-// handled returns the events that a consumer takes, as they are or lifted.
+// handled returns the events that a consumer receives: those that it handles, and those that it
+// lifts to a later version.
 func handled(c lock.Consumer) []string { return slices.Concat(c.Handles, c.Lifts) }
 
 // compareConsumer compares a consumer with its old declaration, which may have had another name.
@@ -370,7 +372,7 @@ func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer)
 	for _, event := range without(before, handled(next)) {
 		if _, ok := c.next.Events[event]; !ok && !strings.Contains(event, ":") {
 			c.checkRemovedVersion(name, at, event, next)
-			continue // Its removal is reported.
+			continue // compareEvents reports the removal of the event itself.
 		}
 		c.reportDroppedSubscription(name, event, old, next)
 	}
@@ -440,7 +442,7 @@ func forgetsSooner(old, next string) bool {
 	return next != "" && (old == "" || duration(next) < duration(old))
 }
 
-// duration reads a duration of a model, which is always valid.
+// duration parses a duration from a model. It returns 0 for "".
 func duration(s string) time.Duration {
 	d, _ := time.ParseDuration(s)
 	return d
@@ -453,7 +455,7 @@ func orEver(retention string) string {
 	return plain(retention)
 }
 
-// number writes a number of which 0 is the default, which is not set.
+// number formats n for a message. It returns "" for 0, which means that the key is not set.
 func number(n int) string {
 	if n == 0 {
 		return ""
@@ -461,7 +463,8 @@ func number(n int) string {
 	return strconv.Itoa(n)
 }
 
-// plain writes a duration of a model as the catalogue does: 72h0m0s is 72h, and 0s is not set.
+// plain formats a model's duration as a catalogue would have it: 72h0m0s becomes 72h. It returns ""
+// for 0s, which means that the key is not set.
 func plain(duration string) string {
 	if duration == "0s" {
 		return ""

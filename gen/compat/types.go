@@ -14,7 +14,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// compareTypes compares the named types. A change of one reaches every event that has it.
+// compareTypes compares the named types. It reports each change once, with the events that use the
+// type.
 func (c *comparer) compareTypes() {
 	c.renamed = c.renames()
 	c.reached = reach(c.old)
@@ -52,7 +53,9 @@ func (c *comparer) compareTypes() {
 		case before && len(c.reached[name]) > 0 && len(kept()[name]) == 0:
 			c.addCompatible(at, name,
 				"removes type "+name+", which only deprecated or reserved declarations used")
-		case before && strings.Contains(name, "."): // The fields that had the type are compared.
+		case before && strings.Contains(name, "."):
+			// The type belongs to another catalogue. The fields that used it are compared
+			// separately.
 			c.addCompatible(at, name, "no longer uses type "+name)
 		case before:
 			c.addViolation(diag.TypeNoDelete, Source, at, name, "removes type "+name,
@@ -123,7 +126,8 @@ func (c *comparer) addAffectedEvents(changes []Change, events []string) {
 			}
 		}
 	case c.old.Database.Engine == "" && len(c.old.Events) == 0:
-		// A catalogue of types alone cannot tell which events of its importers have them.
+		// A catalogue that has only types cannot know which events of its importers use them, so
+		// the changes stay as they are.
 	case len(events) > 0:
 		spareReaders(changes, "only experimental events use it")
 	default:
@@ -146,7 +150,7 @@ func spareReaders(changes []Change, why string) {
 	}
 }
 
-// maxReached is how many events a change of a type lists.
+// maxReached is the most events that are listed as affected by a change to a type.
 const maxReached = 10
 
 // readersOf lists events with their topics and consumers.
@@ -197,8 +201,9 @@ func reach(m lock.Model) map[string][]string {
 	return events
 }
 
-// withConstantsOf returns an enum with the constants that it has under its new name: those of
-// before are still there, if they begin with the name alone differently.
+// withConstantsOf returns the old enum with its constants renamed as in next, wherever they differ
+// only in the type's name at their start. A renamed enum is then not also reported for each
+// constant.
 func withConstantsOf(old, next lock.Type) lock.Type {
 	values := maps.Clone(old.Values)
 	for value, before := range values {
@@ -211,7 +216,7 @@ func withConstantsOf(old, next lock.Type) lock.Type {
 	return old
 }
 
-// typeName matches the names in a type of a field.
+// typeName matches the names in a field's type, such as Money in [Money]?.
 var typeName = regexp.MustCompile(`[A-Za-z][A-Za-z0-9_.]*`)
 
 // compareNamedType compares a type that both models have.
@@ -253,7 +258,7 @@ func (c *comparer) compareNamedType(name string, old, next lock.Type) {
 		c.addCompatible(at, name, deprecation(name, next.Deprecated))
 	}
 	added := slices.DeleteFunc(without(next.PreviousNames, old.PreviousNames),
-		func(former string) bool { return c.renamed[former] == name }) // which is reported
+		func(former string) bool { return c.renamed[former] == name }) // compareTypes reports it.
 	if len(added) > 0 {
 		c.addCompatible(below(at, "previous_names"), name,
 			fmt.Sprintf("code can also refer to %s as %s", name, list(added)))
@@ -302,8 +307,8 @@ func (c *comparer) compareTypeContents(o owner, old, next lock.Type) {
 	}
 }
 
-// declaredIn returns the event whose payload declares a type in place, or "". Such a type is called
-// after the event.
+// declaredIn returns the event whose payload declares the type inline, or "". It recognises such a
+// type by its name, which starts with the event's Go name.
 func (c *comparer) declaredIn(name string) string {
 	for _, event := range c.reached[name] {
 		e, isEvent := c.old.Events[event]
@@ -314,7 +319,7 @@ func (c *comparer) declaredIn(name string) string {
 	return ""
 }
 
-// form says what a type is.
+// form returns the kind of a type as messages name it, such as "an enum".
 func form(t lock.Type) string {
 	switch {
 	case len(t.Values) > 0 && t.Type != "":

@@ -23,7 +23,8 @@ func (c *comparer) compareUnion(o owner, at []string, old, next lock.Type) {
 		subject := o.name + "." + value
 		before, wasThere := old.Union.Of[value]
 		now, isThere := next.Union.Of[value]
-		// Even an open union may read an unknown struct as one of its other structs.
+		// Without a tag, readers select a struct variant by its members. Even an open union may
+		// then read an unknown struct as one of its other structs.
 		byMembers := old.Union.Tag == "" && strings.HasPrefix(value, "object ")
 		switch {
 		case wasThere && isThere && before != now && hasValue(next.Union.Of, before):
@@ -67,7 +68,7 @@ func (c *comparer) reportRemovedVariant(at []string, subject string, open bool) 
 		fmt.Sprintf("removes the variant %s, %s", subject, why), "keep it, and stop writing it")
 }
 
-// retagged returns the new value of the tag for each type that has another one.
+// retagged returns the new tag value of each variant whose tag value has changed, by type name.
 func retagged(old, next map[string]string) map[string]string {
 	values := map[string]string{}
 	for value, name := range next {

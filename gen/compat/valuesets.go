@@ -11,11 +11,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
-// valueSet is what a scalar or an enum can be in JSON. Readers take nothing else, and writers send
-// nothing else.
+// valueSet describes the JSON values of a scalar or an enum. Readers accept exactly these values,
+// and writers send no others.
 type valueSet struct {
 	kind   string            // string, number or boolean
-	format string            // what a string is, such as uuid; integer for whole numbers; or ""
+	format string            // a string's format, such as uuid; integer for whole numbers; or ""
 	limits map[string]string // by their keys in the catalogue
 	values []string          // those of a closed enum, or nil
 }
@@ -57,8 +57,8 @@ func lengths(least, most string) map[string]string {
 	return map[string]string{"min_length": least, "max_length": most}
 }
 
-// valuesOf returns what a type can be in JSON, with limits of a field beside those of the type. It
-// reports false for a type that is neither a scalar nor an enum.
+// valuesOf returns the JSON values of a type, narrowed by the field's own limits. It reports false
+// for a type that is neither a scalar nor an enum.
 func valuesOf(m lock.Model, s shape) (valueSet, bool) {
 	t, isNamed := m.Types[s.name]
 	name := s.name
@@ -94,13 +94,13 @@ func valuesOf(m lock.Model, s shape) (valueSet, bool) {
 		set.kind = "string"
 	case "zoneless":
 		set = valueSet{kind: "string", format: s.encode, limits: lengths("19", "29")}
-	default: // A Unix time in another unit would be read as another time.
+	default: // A Unix time. Each unit is a format, since readers would misread another unit.
 		set = valueSet{kind: "number", format: s.encode}
 	}
 	return set, true
 }
 
-// limitsAt returns the limits that let one value through.
+// limitsAt returns the tightest limits that a constant value satisfies.
 func limitsAt(value, kind string) map[string]string {
 	switch kind {
 	case "number":
@@ -156,7 +156,7 @@ func enumValues(t lock.Type) valueSet {
 	return valueSet{kind: "string", limits: lengths(least, most), values: values}
 }
 
-// takes reports whether a reader of one set of values takes every value of another one.
+// takes reports whether the reader's set contains every value in the writer's set.
 func (reader valueSet) takes(writer valueSet) bool {
 	isPart := reader.format == "" || reader.format == writer.format ||
 		reader.format == "decimal" && writer.format == "integer"

@@ -55,7 +55,8 @@ func (c *comparer) compareWireFormat(name string, at []string, old, next lock.Ev
 	}
 }
 
-// namesDefaultRecord reports whether an event only starts to name the record that it had anyway.
+// namesDefaultRecord reports whether the only change to an event's schema is that schema.record now
+// names the record that the event already used by default.
 func namesDefaultRecord(old, next lock.Event) bool {
 	if old.Schema == next.Schema {
 		return false
@@ -68,7 +69,8 @@ func namesDefaultRecord(old, next lock.Event) bool {
 	return next.Schema == strings.TrimSpace(old.Schema+" "+record)
 }
 
-// hasNoType reports whether every message of an event's topic is that event.
+// hasNoType reports whether an event is external and its messages carry no type, so that every
+// message on its topic counts as that event.
 func hasNoType(e lock.Event) bool { return e.External["type"] == "none" }
 
 // compareReusedWireTypes compares each added event with the old events whose messages look the
@@ -85,7 +87,8 @@ func (c *comparer) compareReusedWireTypes() {
 		for _, former := range byTopic[next.Topic] {
 			old := c.old.Events[former]
 			if (old.WireType == next.WireType || hasNoType(old) && hasNoType(next)) &&
-				!slices.Contains(next.PreviousNames, former) { // events has compared those.
+				!slices.Contains(next.PreviousNames, former) {
+				// compareEvents has already compared an event with its previous names.
 				start := len(c.changes)
 				c.compareSameWireType(former, name)
 				for i := range c.changes[start:] {

@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// noChange is what a comparison says that has found nothing.
+// noChange is the text that is printed if there are no changes.
 const noChange = "no contract change"
 
 // Line returns a one-line description of the change.
@@ -99,8 +99,8 @@ func (c Change) markdown() string {
 	return text
 }
 
-// markdownEscaper keeps names and texts of the catalogue from being read as Markdown or HTML, and
-// order.placed@1 from mentioning somebody.
+// markdownEscaper keeps names and texts of the catalogue from being read as Markdown or HTML. It
+// also escapes @, so that a name such as order.placed@1 does not mention a user.
 var markdownEscaper = func() *strings.Replacer {
 	pairs := []string{"&", "&amp;", "<", "&lt;", ">", "&gt;", "@", "&#64;"}
 	for _, r := range "\\`*_{}[]()#|~$!" {

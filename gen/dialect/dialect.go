@@ -57,7 +57,7 @@ type GoType struct {
 	Pointer bool   // generated code takes it as a pointer
 }
 
-// all are the engines that can be chosen.
+// all lists the dialects of the supported engines.
 var all = []*Dialect{&postgresql, &sqlite, &mysql}
 
 // Engines returns the catalogue names of the supported engines.

@@ -22,7 +22,8 @@ var databaseSQL = Driver{
 	Tx:   GoType{Path: "database/sql", Package: "sql", Name: "Tx", Pointer: true},
 }
 
-// bridged is database/sql for queries that are compiled for pgx.
+// bridged is the database/sql driver on PostgreSQL. It exposes the types of database/sql, but needs
+// pgx's imports too, because the queries are still compiled for pgx.
 var bridged = Driver{
 	Name: databaseSQL.Name, Pool: databaseSQL.Pool, Tx: databaseSQL.Tx, Imports: pgx.Imports,
 }

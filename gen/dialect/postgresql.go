@@ -8,8 +8,8 @@ import (
 
 const pgxPath = "github.com/jackc/pgx/v5"
 
-// postgresql is the dialect of PostgreSQL. The server cuts longer names without an
-// error; of the 63 bytes, a prefix leaves 32 to the names of tables, indexes and partitions.
+// postgresql is the dialect of PostgreSQL. The server silently truncates names to 63 bytes. A
+// prefix of at most 31 bytes leaves 32 for the names of tables, indexes and partitions.
 var postgresql = Dialect{
 	Engine:        "postgresql",
 	Name:          "PostgreSQL",
@@ -34,14 +34,15 @@ func doubling(quote string) func(string) string {
 	}
 }
 
-// advisoryLock makes the number of an advisory lock, which all applications of a database share.
+// advisoryLock returns the key of the named advisory lock. All applications in a database share one
+// space of keys, so the key is a hash of the name with the prefix "outboxgen/".
 func advisoryLock(name string) string {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte("outboxgen/" + name))
 	return strconv.FormatUint(h.Sum64()>>1, 10)
 }
 
-// postgresqlReserved are the reserved words of its manual, appendix C.
+// postgresqlReserved holds the reserved words from appendix C of the PostgreSQL manual.
 var postgresqlReserved = wordSet(`
 	all analyse analyze and any array as asc asymmetric authorization binary both case cast check
 	collate collation column concurrently constraint create cross current_catalog current_date

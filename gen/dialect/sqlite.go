@@ -1,7 +1,7 @@
 package dialect
 
-// sqlite is that of SQLite with any driver of database/sql. SQLite does not limit the length of
-// names; the limit keeps them readable.
+// sqlite is the dialect of SQLite, with any driver for database/sql. SQLite does not limit the
+// length of names, so the limits here only keep names readable.
 var sqlite = Dialect{
 	Engine:        "sqlite",
 	Name:          "SQLite",

@@ -98,7 +98,7 @@ type encoder struct {
 	bytes.Buffer
 	json *json.Encoder
 	err  error
-	held map[string]any // the members of blocks; nil until their value is known
+	held map[string]any // values that blocks writes later, by key; nil until member sets them
 }
 
 func newEncoder(layout []string) *encoder {
@@ -227,7 +227,8 @@ func (l *Lock) hashes() map[string]string {
 	return files
 }
 
-// member is a member of a JSON object whose order and repetitions count.
+// member is one member of a JSON object. Members are read into a slice because a map would lose
+// their order, and the duplicates that a git merge leaves.
 type member struct {
 	key   string
 	value json.RawMessage
@@ -253,7 +254,8 @@ func readMembers(data []byte) ([]member, error) {
 	return all, nil
 }
 
-// join sets a lock of format 3 together from its members.
+// join fills l from the members of a lock of format 3 or later. It merges members with the same
+// key.
 func (l *Lock) join(members []member) (err error) {
 	places := map[string]int{}
 	var unique []member
@@ -265,7 +267,8 @@ func (l *Lock) join(members []member) (err error) {
 		places[m.key] = len(unique)
 		unique = append(unique, m)
 	}
-	// The members that are no entries have the same names in the formats before.
+	// Members that are not map entries, such as "sql" and "model.go", are collected here and
+	// decoded by the JSON tags of Lock and Model, as in the earlier formats.
 	lock, model := map[string]json.RawMessage{}, map[string]json.RawMessage{}
 	var events map[string]storedEvent
 	var schemas map[string]string
@@ -318,7 +321,7 @@ func (l *Lock) join(members []member) (err error) {
 	return errors.Join(convert(lock, l), convert(model, &l.Model))
 }
 
-// entry adds an entry to a map.
+// entry decodes a JSON value and adds it to a map, which it creates if necessary.
 func entry[V any](all *map[string]V, name string, data []byte) error {
 	var v V
 	if err := json.Unmarshal(data, &v); err != nil {
@@ -328,7 +331,7 @@ func entry[V any](all *map[string]V, name string, data []byte) error {
 	return nil
 }
 
-// convert sets the members of a struct that have a value.
+// convert decodes members into the fields of a struct, and leaves its other fields unchanged.
 func convert(members map[string]json.RawMessage, into any) error {
 	data, err := json.Marshal(members)
 	if err != nil {
@@ -337,8 +340,9 @@ func convert(members map[string]json.RawMessage, into any) error {
 	return json.Unmarshal(data, into)
 }
 
-// merge returns the value of a member that two branches have changed. Of a file there is no hash
-// then, and of two migrations at one place the second counts.
+// merge combines the two values of a member that a git merge has left twice. A file with two
+// different hashes gets an empty hash, and entries of the model are combined by union. For any
+// other member, such as a migration, the second value wins.
 func merge(key string, a, b json.RawMessage) json.RawMessage {
 	section, _, isEntry := strings.Cut(key, " ")
 	switch {
@@ -351,8 +355,8 @@ func merge(key string, a, b json.RawMessage) json.RawMessage {
 	}
 }
 
-// union returns a value with all that two branches say of it. Of two values that are no objects it
-// returns the second: either may be right.
+// union merges two JSON objects recursively, keeping the members of both. If either value is not an
+// object, it returns b, since there is no way to tell which branch is right.
 func union(a, b json.RawMessage) json.RawMessage {
 	var into, from map[string]json.RawMessage
 	if json.Unmarshal(a, &into) != nil || json.Unmarshal(b, &from) != nil {
@@ -361,6 +365,6 @@ func union(a, b json.RawMessage) json.RawMessage {
 	for key, value := range from {
 		into[key] = union(into[key], value)
 	}
-	merged, _ := json.Marshal(into) // It was decoded just now.
+	merged, _ := json.Marshal(into) // The values were just decoded, so they encode.
 	return merged
 }

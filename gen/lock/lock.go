@@ -55,7 +55,7 @@ type Migration struct {
 	Feature catalogue.Feature `json:"feature"`
 	Version int               `json:"version"` // the feature's schema version after the migration
 	File    string            `json:"file"`
-	Format  string            `json:"format"` // goose, plain
+	Format  string            `json:"format"` // the migration tool, as in migrations.format
 	Hash    string            `json:"sha256"` // of the file
 	// Statements is the hash of the SQL that it runs, without comments, white space and the tool's
 	// annotations.
@@ -146,13 +146,14 @@ func Parse(data []byte) (*Lock, error) {
 		l.Migrations = splitByFeature(l.Migrations)
 	}
 	l.Format = format
-	// Every runtime that can compile the store adapter announces its events.
+	// A release that generates store.gen.go needs a runtime in which consumers announce the events
+	// that they handle, so the file's presence stands for that ability.
 	_, l.Model.Announces = l.Files[path.Join(l.Model.Go.Dir, "internal/outboxstore/store.gen.go")]
 	return &l, nil
 }
 
-// splitByFeature converts the migrations of a lock of format 1, in which a single migration made
-// the tables of the three features of that time.
+// splitByFeature converts the migrations of a lock of format 1. There, one migration creates the
+// tables of the outbox, the inbox and retention, so it becomes version 1 of each of these features.
 func splitByFeature(whole []Migration) []Migration {
 	var split []Migration
 	for _, m := range whole {

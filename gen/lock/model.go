@@ -68,7 +68,7 @@ type Type struct {
 	Fields      map[string]Field  `json:"fields,omitempty"`
 	Values      map[string]string `json:"values,omitempty"` // the constant's name by value
 	Open        bool              `json:"open,omitempty"`
-	Type        string            `json:"type,omitempty"` // see above
+	Type        string            `json:"type,omitempty"` // a scalar's base type, or int64
 	Constraints *Constraints      `json:"constraints,omitempty"`
 	Union       *Union            `json:"union,omitempty"`
 	Reserved    []string          `json:"reserved,omitempty"` // sorted
@@ -110,8 +110,8 @@ type Event struct {
 	Envelope string            `json:"envelope,omitempty"`
 	Codec    string            `json:"codec,omitempty"`
 	Framing  string            `json:"framing,omitempty"`
-	Schema   string            `json:"schema,omitempty"`   // any subject, and any record
-	External map[string]string `json:"external,omitempty"` // places, by part
+	Schema   string            `json:"schema,omitempty"`   // "subject record"; either is optional
+	External map[string]string `json:"external,omitempty"` // where type, id, key and payload are
 
 	Definition string `json:"definition,omitempty"` // the recorded schema
 

@@ -23,7 +23,8 @@ type storedEvent struct {
 	Shared map[string]string `json:"shared_schemas,omitempty"`
 }
 
-// schemaTexts returns the event's definition and references.
+// schemaTexts returns pointers to the texts of the event's definition and references, under the
+// keys "definition" and "reference NAME".
 func (e *Event) schemaTexts() map[string]*string {
 	all := map[string]*string{"definition": &e.Definition}
 	for i, r := range e.SchemaReferences {

@@ -12,7 +12,8 @@ import (
 func (out *Event) setWire(e *catalogue.Event) {
 	out.WireType, out.Codec, out.Framing = e.WireType, e.Schema.Codec, e.Schema.Framing
 	out.Definition, out.SchemaReferences = e.Schema.Definition, e.SchemaReferences
-	if !e.External || e.Schema.IsPlain() { // otherwise each message names its schema
+	// The schema of an external event with a registry is omitted, since each message names its own.
+	if !e.External || e.Schema.IsPlain() {
 		out.Schema = strings.TrimSpace(e.Schema.Subject + " " + e.Schema.Record)
 	}
 	if !e.External {

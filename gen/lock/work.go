@@ -41,7 +41,7 @@ type Job struct {
 	OnDead      *DeathHandler    `json:"on_dead,omitempty"`
 }
 
-// DeathHandler is the handler for a job's death.
+// DeathHandler is a job's on_dead handler, which runs when the job has failed for good.
 type DeathHandler struct {
 	Emits []string `json:"emits,omitempty"` // events and jobs, sorted
 }

@@ -23,8 +23,9 @@ const sumName = "atlas.sum"
 // sumIgnored matches a file whose first line keeps it out of atlas.sum.
 var sumIgnored = regexp.MustCompile(`^[ -~]*atlas:sum +ignore\r?(?:\n|$)`)
 
-// planSum plans atlas.sum for the directory as it will be. If nothing there changes, it leaves the
-// file as it is; and it refuses to approve what atlas would refuse now.
+// planSum adds atlas.sum to the plan, computed for the directory as it will be after this run. If
+// no migration changes, it leaves an existing file alone. It returns an error if the existing file
+// is already out of date, because rewriting it would hide edits that Atlas would reject.
 func (p *planner) planSum() error {
 	dir := p.Catalogue.Migrations.Dir
 	before, after := map[string][]byte{}, map[string][]byte{}
@@ -63,8 +64,8 @@ func (p *planner) planSum() error {
 	return nil
 }
 
-// approves reports whether an atlas.sum is that of the files. Ours may be missing in it: a run that
-// was killed has written them.
+// approves reports whether sum is the correct atlas.sum for files. The sum may omit outboxgen's own
+// migrations, because a killed run may have written them without updating it.
 func (p *planner) approves(sum []byte, files map[string][]byte) bool {
 	listed := map[string][]byte{}
 	for name, data := range files {
@@ -77,8 +78,9 @@ func (p *planner) approves(sum []byte, files map[string][]byte) bool {
 	return atlasSum(listed) == string(sum)
 }
 
-// atlasSum returns the atlas.sum of migrations. Its lines after the first have the name of a file,
-// and the SHA-256 of all names and contents up to there; the first has that of the others. See
+// atlasSum returns the contents of atlas.sum for the given migrations. Each line after the first
+// has a file's name, and the SHA-256 of all names and contents up to and including that file. The
+// first line is a hash of those names and hashes. See
 // https://atlasgo.io/concepts/migration-directory-integrity.
 func atlasSum(files map[string][]byte) string {
 	all, lines, total := sha256.New(), "", sha256.New()

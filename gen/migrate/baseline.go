@@ -148,8 +148,8 @@ func (p *planner) ownStatements() string {
 	return all.String()
 }
 
-// statement returns an expression for a folded statement on a table. For COPY, it includes the
-// rows that follow.
+// statement returns a regular expression that matches a statement with the given verb on a table,
+// in text from folded. For COPY, the match includes the rows that follow.
 func (p *planner) statement(verb, table string) *regexp.Regexp {
 	schema := ""
 	if name := p.Catalogue.Database.Schema; name != "" && name != "public" {

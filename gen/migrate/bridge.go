@@ -11,10 +11,10 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
-// These have migration templates like features, but no catalogue uses them.
+// These pseudo-features have migration templates like real features, but no catalogue lists them.
 const (
 	legacy catalogue.Feature = "legacy" // the unversioned migration of commit 8041fb7b
-	bridge catalogue.Feature = "bridge" // from there to version 1 of legacyFeatures
+	bridge catalogue.Feature = "bridge" // upgrades legacy's tables to version 1 of legacyFeatures
 )
 
 // legacyFeatures are the features whose version 1 the lock attributes to the legacy migration.
@@ -22,8 +22,8 @@ var legacyFeatures = []catalogue.Feature{
 	catalogue.FeatureOutbox, catalogue.FeatureInbox, catalogue.FeatureRetention,
 }
 
-// findLegacy reports whether the project starts with the legacy migration, and if so puts that and
-// the bridge in the place of the steps that they stand for.
+// findLegacy reports whether the project starts with the legacy migration. If so, it replaces
+// version 1 of each of the legacyFeatures with the legacy migration, followed by the bridge.
 func (p *planner) findLegacy() (bool, error) {
 	db := p.Catalogue.Database
 	if db.Engine != "postgresql" {
@@ -38,7 +38,8 @@ func (p *planner) findLegacy() (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	// An install migration always includes version 2 of the outbox.
+	// Both an install migration and the legacy migration are recorded for several steps. Only an
+	// install migration includes the second step, which is version 2 of the outbox.
 	shared := p.recordedWith(p.steps[0])
 	recorded := len(shared) > 1 && shared[1] != p.steps[1] || p.record(both[1]) != nil
 	if !recorded && !slices.ContainsFunc(p.files, old.isIn) {
@@ -74,9 +75,10 @@ func (p *planner) addBridge(m sql.Migration) error {
 	return nil
 }
 
-// makeRoom numbers the bridge before any steps that release 0.1 wrote without it. No database
-// can have applied those, since each needs outbox_schema. Each takes its successor's number, which
-// leaves no gap and keeps the numbers of the team's own migrations.
+// makeRoom numbers the bridge before any steps that release 0.1 wrote without it. No database can
+// have applied those steps, since each needs outbox_schema. The bridge takes the first step's
+// number, each step takes the next step's, and the last gets a new one. That leaves no gap, and
+// keeps the numbers of the team's own migrations.
 func (p *planner) makeRoom(first *step) {
 	type place struct {
 		step   *step

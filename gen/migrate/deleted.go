@@ -64,7 +64,8 @@ func (l Listing) keeps(name string, base Listing) bool {
 		slices.ContainsFunc(l.Names, isSame)
 }
 
-// stepsIn returns the lock's records of a generated file, in either direction.
+// stepsIn returns the lock's records of the steps in a generated file. name may be that of the up
+// or the down file.
 func (l Listing) stepsIn(name string) []lock.Migration {
 	return slices.DeleteFunc(slices.Clone(l.Known), func(m lock.Migration) bool {
 		return m.Baseline || stem(path.Base(m.File)) != stem(name)

@@ -17,14 +17,14 @@ const header = "-- " + output.Marker + "\n\n"
 // step is a migration that a catalogue needs, as it would be written now.
 type step struct {
 	sql.Migration
-	known      *lock.Migration // as it was written; nil if it was not
-	text       []byte          // the file
-	undo       []byte          // the file of the way down, if that has one of its own
+	known      *lock.Migration // its record in the lock, or nil if it has none
+	text       []byte          // the contents of its file
+	undo       []byte          // the contents of its down file, if the tool has such files
 	statements string          // the hash of the SQL that it runs, without the service's name
-	written    [][]byte        // its accepted tokens, with the present or former service's name
-	down       [][]byte        // the accepted forms of the tokens that undo it
+	written    [][]byte        // the canonical up statements that a file may have; see newStep
+	down       [][]byte        // the canonical down statements that a file may have
 	tokens     []byte          // its statements in canonical form
-	up         []byte          // its statements, bare
+	up         []byte          // its statements without comments or extra white space
 	name       string          // in its file's name, such as outbox_2
 	parts      []*step         // the steps that it stands for, if it combines several
 }
@@ -37,7 +37,7 @@ func (s *step) uncombined() []*step {
 	return s.parts
 }
 
-// tool says what a migration tool wants in its files.
+// tool describes the file format of a migration tool.
 type tool struct {
 	up, down string        // the lines before the statements of each direction, if there are any
 	marks    sql.Statement // around statements that contain semicolons
@@ -47,7 +47,7 @@ type tool struct {
 	refusesGaps bool
 }
 
-// tools are those that a catalogue can name. A new one is added here and in
+// tools holds the formats that migrations.format can name. Add a new one here and in
 // gen/catalogue/language.go.
 var tools = map[string]tool{
 	"atlas":          {},
@@ -135,8 +135,8 @@ func (s *step) isUndoneBy(down []byte) bool {
 
 var newline = []byte("\n")
 
-// bare returns SQL without comments and with single spaces, so that a better comment in a template
-// does not count as a change of the tables.
+// bare returns SQL without line comments and with single spaces, so that rewording a comment in a
+// template does not count as a change to the migration.
 func bare(text []byte) []byte {
 	out := make([]byte, 0, len(text))
 	for len(text) > 0 {

@@ -61,8 +61,8 @@ func (p *planner) findInstall() (*step, error) {
 	return nil, nil
 }
 
-// stepsIn returns the first step, whose text depends on the service's name, and then the steps
-// whose statements occur later in a file, in the file's order.
+// stepsIn returns the steps that a file may combine, in the file's order. The first step is always
+// included without a search, because its text depends on the service's name.
 func (p *planner) stepsIn(f file) []*step {
 	at := func(s *step) int { return bytes.Index(f.tokens, s.tokens) }
 	later := slices.DeleteFunc(slices.Concat(p.steps[1:], p.others),
@@ -87,7 +87,8 @@ func (p *planner) newInstall(parts []*step) (*step, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The lock has each part's own hash, and check compares the first.
+	// The lock records a hash of statements for each part. planner.check compares the first part's
+	// record with the combined step, so the step takes that part's hash.
 	s.name, s.parts, s.statements = "install", parts, parts[0].statements
 	return s, nil
 }

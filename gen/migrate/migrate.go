@@ -74,11 +74,11 @@ func Plan(in Input) (Result, error) {
 // planner plans a catalogue's migrations, one after the other.
 type planner struct {
 	Input
-	steps  []*step  // in the order in which they are applied
-	others []*step  // of features that the catalogue does not have
-	names  []string // of the files in the directory of migrations, and of those to be written
-	files  []file   // those of them that contain SQL, and those in the lock that are elsewhere
-	hidden bool     // from the service's own sqlc
+	steps  []*step  // the steps that the catalogue needs, in the order in which they run
+	others []*step  // the steps of features that the catalogue does not use
+	names  []string // the file names in the directory of migrations, including planned ones
+	files  []file   // the SQL files in that directory, and the lock's migrations elsewhere
+	hidden bool     // the migrations are hidden from the service's own sqlc; see sqlcStop
 	result Result
 
 	numbers map[*step]string // new numbers, which make room for the bridge
@@ -130,8 +130,8 @@ func (p *planner) record(m sql.Migration) *lock.Migration {
 	return nil
 }
 
-// planNone plans a catalogue that no longer has migrations. The names of the tables must not change
-// as long as a migration that it had exists.
+// planNone handles a catalogue without a directory of migrations. It returns an error if the
+// database section has changed while a migration from an earlier run still exists.
 func (p *planner) planNone() (Result, error) {
 	if len(p.Known) == 0 || p.Database == lock.Normalise(p.Catalogue).Database {
 		return Result{Known: p.Known}, nil
@@ -141,7 +141,7 @@ func (p *planner) planNone() (Result, error) {
 			return Result{}, p.renamed(known.File)
 		}
 	}
-	return Result{}, nil // somebody has deleted them, as the message asks for
+	return Result{}, nil // The files are deleted, as the error advises, so forget their records.
 }
 
 func (p *planner) plan() error {
@@ -227,7 +227,8 @@ func (p *planner) newPath(s *step) string {
 	return path.Join(p.Catalogue.Migrations.Dir, p.fitting(s, name))
 }
 
-// fitting returns the name of a migration's file as the catalogue's tool wants it.
+// fitting adapts a migration's file name to the catalogue's tool, by adding or removing ".up". It
+// also applies any new number from makeRoom.
 func (p *planner) fitting(s *step, name string) string {
 	if number, ok := p.numbers[s]; ok {
 		name = number + strings.TrimLeft(name, "0123456789")
@@ -242,8 +243,8 @@ func (p *planner) fitting(s *step, name string) string {
 	return name
 }
 
-// move plans a migration that is on disk, perhaps in the directory that the catalogue named before,
-// or under a name that another tool wanted.
+// move plans a migration that is already on disk as f, with data as its contents. The file moves if
+// the catalogue now names another directory, or a tool that needs another file name.
 func (p *planner) move(s *step, f file, data []byte) error {
 	to := path.Join(p.Catalogue.Migrations.Dir, p.fitting(s, path.Base(f.path)))
 	p.write(s, to, data)
@@ -253,15 +254,16 @@ func (p *planner) move(s *step, f file, data []byte) error {
 	return p.planUndo(s, undoPath(f.path))
 }
 
-// leave plans the removal of a file from where it was.
+// leave plans the removal of a moved file's old path.
 func (p *planner) leave(old string) {
 	if !slices.Contains(p.result.Stale, old) {
 		p.result.Stale = append(p.result.Stale, old)
 	}
 }
 
-// planUndo plans the way down of a migration that was just planned, if it has a file of its own.
-// old is where that may be.
+// planUndo plans the down file of the migration that was just planned, if the tool has such files.
+// old is the path of any existing down file, or "". It returns an error if the statements in an
+// existing down file were edited.
 func (p *planner) planUndo(s *step, old string) error {
 	to := undoPath(p.result.Known[len(p.result.Known)-1].File)
 	if s.undo == nil {
@@ -291,8 +293,9 @@ func (p *planner) planUndo(s *step, old string) error {
 	return nil
 }
 
-// isReformatted reports whether a file with the given hash is already on disk in the place that
-// the lock records, and differs from the generated text.
+// isReformatted reports whether a migration was only reformatted since the lock recorded it. That
+// is so if the file on disk has the recorded path and format, but its hash is neither the recorded
+// one nor that of the generated text.
 func (p *planner) isReformatted(s *step, at, hash string) bool {
 	return s.known != nil && s.known.File == at && s.known.Hash != hash &&
 		s.known.Format == p.Catalogue.Migrations.Format &&

@@ -67,7 +67,7 @@ func (p *planner) checkClashes(s *step) error {
 	return nil
 }
 
-// renaming says how to avoid a clash with the tables of a step.
+// renaming returns advice on how to avoid a name clash with the tables of a step.
 func renaming(s *step) string {
 	if mainTables[s.Feature] == "" {
 		return "set database.prefix, or rename your table in a migration"

@@ -15,16 +15,17 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-// The ends of the names of files that hold one direction of a migration.
+// The suffixes of the up and down files, for tools that keep them apart.
 const (
 	upSuffix   = ".up.sql"
 	downSuffix = ".down.sql"
 )
 
-// suffix returns the name of a migration without its number and its end.
+// suffix returns the part of a generated migration's name between its number and its extension.
 func suffix(id string) string { return "_outboxgen_" + id }
 
-// undoPath returns the path of the way down that belongs to a *.up.sql, or "" for other files.
+// undoPath returns the path of the down file that belongs to a *.up.sql file, or "" for other
+// files.
 func undoPath(up string) string {
 	name, ok := strings.CutSuffix(up, upSuffix)
 	if !ok {
@@ -33,8 +34,9 @@ func undoPath(up string) string {
 	return name + downSuffix
 }
 
-// numbered matches the name of a migration: up to 18 digits (timestamps have 14), then anything.
-// goose has migrations in Go, too, and Atlas needs nothing but the number.
+// numbered matches the file name of a migration, which starts with up to 18 digits (timestamps have
+// 14). It accepts .go files because goose has migrations in Go, and a bare number because Atlas
+// needs no description.
 var numbered = regexp.MustCompile(`^([0-9]{1,18})(?:[_.-].*\.(?:sql|go)|\.sql)$`)
 
 // isNameOf reports whether a file's name is one that outboxgen gives to a migration.
@@ -62,8 +64,8 @@ func list(dir fs.FS, name string) ([]string, error) {
 	return names, nil
 }
 
-// numberOf returns the number of a migration by its file's name, and how many digits it has there:
-// none if the file is no migration.
+// numberOf returns the number in a migration's file name, and how many digits it has, including
+// leading zeros. digits is 0 if the file is not a migration.
 func numberOf(name string) (number int64, digits int) {
 	m := numbered.FindStringSubmatch(name)
 	if m == nil || strings.HasSuffix(name, "_test.go") {
@@ -96,9 +98,9 @@ func next(names []string) string {
 	return fmt.Sprintf("%0*d", width, successor(highest))
 }
 
-// checkNumbers returns an error if a migration of outboxgen's has the number of another one, as
-// happens when two branches are merged that have both added one. Tools refuse that, or run one of
-// the two only.
+// checkNumbers returns an error if a generated migration has the same number as another migration.
+// That happens after merging two branches that each added one. Migration tools then fail, or run
+// only one of the two.
 func (p *planner) checkNumbers() error {
 	if p.Catalogue.Migrations.Format == "plain" {
 		return nil // no tool reads the numbers
@@ -117,8 +119,8 @@ func (p *planner) checkNumbers() error {
 	return nil
 }
 
-// checkOrder adds a warning if a version of some tables would be made before a former one, as
-// happens when only one of two migrations has got a new number.
+// checkOrder adds a warning if a feature's migration is numbered before that of its previous
+// version. That happens when only one of the two has been renumbered.
 func (p *planner) checkOrder() {
 	former := map[catalogue.Feature]lock.Migration{}
 	for _, known := range p.result.Known {

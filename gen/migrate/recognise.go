@@ -22,9 +22,9 @@ type file struct {
 	path   string
 	data   []byte
 	hash   string   // of the file
-	up     []string // what the hash of its statements may be
-	bare   []byte   // its statements
-	tokens []byte   // its statements in canonical form
+	up     []string // the possible hashes of its up statements; see hashes
+	bare   []byte   // its up statements, without comments or extra white space
+	tokens []byte   // its up statements in canonical form
 	down   []byte   // the same for the statements that undo it, if it has any
 }
 
@@ -38,8 +38,8 @@ func newFile(path string, data []byte) file {
 	return f
 }
 
-// read returns the SQL files of the catalogue's directory of migrations, by name, and the
-// migrations of the last run that are elsewhere.
+// read returns the SQL files in the directory of migrations, sorted by name, followed by the lock's
+// migrations that are elsewhere. It omits down files and the migrations of other catalogues.
 func (p *planner) read() ([]file, error) {
 	var paths []string
 	for _, name := range p.names {
@@ -73,14 +73,15 @@ func (p *planner) read() ([]file, error) {
 	return files, nil
 }
 
-// isUndo reports whether a file is the way down of a migration that has a file of its own.
+// isUndo reports whether a file is a migration's separate down file.
 func (p *planner) isUndo(name string) bool {
 	bare, ok := strings.CutSuffix(name, downSuffix)
 	return ok && (tools[p.Catalogue.Migrations.Format].apart ||
 		slices.Contains(p.names, bare+upSuffix))
 }
 
-// readFile reads a regular file only: reading a named pipe would never end.
+// readFile reads a regular file. It treats any other file as missing, because reading a named pipe
+// might never end.
 func (p *planner) readFile(at string) ([]byte, error) {
 	info, err := fs.Stat(p.Dir, at)
 	if err == nil && !info.Mode().IsRegular() {
@@ -92,8 +93,8 @@ func (p *planner) readFile(at string) ([]byte, error) {
 	return fs.ReadFile(p.Dir, at)
 }
 
-// owner returns the other catalogue that a file belongs to, if any, and whether it makes this one's
-// tables.
+// owner returns the other catalogue whose lock lists a file, or "". same reports whether the file
+// also creates this catalogue's tables, which is a conflict.
 func (p *planner) owner(f file) (catalogue string, same bool) {
 	for _, other := range p.Others {
 		for _, m := range other.Migrations {
@@ -108,8 +109,9 @@ func (p *planner) owner(f file) (catalogue string, same bool) {
 	return "", false
 }
 
-// locate finds a migration on disk by what it contains, or else a file that was the migration
-// before it was edited. It returns nil if there is neither.
+// locate returns the file that holds a step's statements. Failing that, it returns a file that
+// looks like an edited copy of the step, or nil. It returns an error if there is a duplicate in the
+// directory of migrations.
 func (p *planner) locate(s *step) (*file, error) {
 	var ours, edited []file
 	for _, f := range p.files {
@@ -133,7 +135,8 @@ func (p *planner) locate(s *step) (*file, error) {
 	return &all[0], nil
 }
 
-// inPlaceFirst puts the file where the migration belongs before the others.
+// inPlaceFirst moves the file that has the step's recorded name, in the current directory of
+// migrations, to the front of files.
 func (p *planner) inPlaceFirst(s *step, files []file) []file {
 	if s.known == nil {
 		return files
@@ -152,8 +155,8 @@ func (p *planner) isKnown(f file) bool {
 	return slices.ContainsFunc(p.steps, is) || slices.ContainsFunc(p.others, is)
 }
 
-// isIn reports whether a file is the migration, whatever it is called, however it is laid out, and
-// for whichever tool it is written: the file itself, or one with the same statements.
+// isIn reports whether a file is the step's migration: it has the same contents, or the same
+// statements. The file's name, layout and tool format do not matter.
 func (s *step) isIn(f file) bool {
 	if output.Same(f.data, s.text) || s.known != nil && f.hash == s.known.Hash {
 		return true
@@ -169,8 +172,9 @@ func (s *step) isIn(f file) bool {
 // firstService matches the tokens with which the first migration names the service.
 var firstService = regexp.MustCompile(`(\( service \) values \( )('[^']*')+`)
 
-// followRename puts the service's name into the tokens of the first migration, if a later
-// migration has renamed the service. The lock no longer knows the name that the file contains.
+// followRename handles a service that a later migration has renamed. The first migration still has
+// the original name, which the lock no longer knows. followRename replaces that name in the file's
+// tokens with the one in the lock, so that the file is still recognised.
 func (p *planner) followRename() {
 	if !p.renamesService(p.Service) {
 		return
@@ -190,9 +194,9 @@ func (p *planner) renamesService(name string) bool {
 		func(f file) bool { return bytes.Contains(f.tokens, update) })
 }
 
-// looksLike reports whether a file must have been the migration before somebody edited it: it has
-// the name that the lock records; or the lock does not list the migration, and the file has a name
-// that outboxgen gives to it and the marker of generated files; or it has most of its lines.
+// looksLike reports whether a file seems to be an edited copy of the step's migration. It is one if
+// it has most of the step's lines, or the file name that the lock records. If the lock does not
+// list the step, a generated file name together with the marker of generated files counts instead.
 func (p *planner) looksLike(s *step, f file) bool {
 	name := path.Base(f.path)
 	if s.known != nil {
@@ -201,20 +205,22 @@ func (p *planner) looksLike(s *step, f file) bool {
 	return isNameOf(name, s.name) && output.HasMarker(f.data, output.Marker) || p.madeBy(s, f)
 }
 
-// madeBy reports whether a file has more than half of the migration's lines.
+// madeBy reports whether a file has more than half of the step's lines that contain a quoted name
+// with the catalogue's prefix.
 func (p *planner) madeBy(s *step, f file) bool {
 	lines := map[string]bool{}
 	for line := range bytes.Lines(f.data) {
 		lines[string(bytes.TrimSpace(line))] = true
 	}
 	db := p.Catalogue.Database
-	// The start of a quoted name.
+	// ours is the opening quote and the prefix with which the names of this catalogue's tables
+	// start.
 	ours := []byte(dialect.Of(db.Engine).Quote("")[:1] + db.PrefixOf(mainTables[s.Feature]))
 	all, shared := 0, 0
 	for line := range bytes.Lines(s.text) {
 		line = bytes.TrimSpace(line)
 		if bytes.HasPrefix(line, []byte("--")) || !bytes.Contains(line, ours) {
-			continue // a line without a name of ours is the same for other tables
+			continue // Such a line would also match a migration with another prefix.
 		}
 		all++
 		if lines[string(line)] {
@@ -224,8 +230,8 @@ func (p *planner) madeBy(s *step, f file) bool {
 	return 2*shared > all
 }
 
-// format returns the tool that a file is written for: the one in the lock or, if the lock does not
-// list the file as it is, the one that its content shows.
+// format returns the tool that a file is written for. If the file still has the hash in the lock,
+// that is the recorded tool. Otherwise format infers the tool from the file's annotations.
 func (p *planner) format(s *step, f file) string {
 	switch {
 	case s.known != nil && s.known.Hash == f.hash:
@@ -237,13 +243,13 @@ func (p *planner) format(s *step, f file) string {
 		}
 	}
 	if now := p.Catalogue.Migrations.Format; tools[now].up+tools[now].down == "" {
-		return now // these differ in the names of files at most
+		return now // Formats without annotations differ only in their file names.
 	}
 	return "plain"
 }
 
-// wayDown matches the line after which the statements that undo a migration follow, in the formats
-// of goose, sql-migrate, dbmate and tern.
+// wayDown matches the line that starts a migration's down statements, in the formats of goose,
+// sql-migrate, dbmate and tern.
 var wayDown = regexp.MustCompile(
 	`(?mi)^[ \t]*--[ \t]*(\+goose[ \t]+down|\+migrate[ \t]+down|migrate:down|--[ \t]*create above / drop below).*$`)
 
@@ -258,8 +264,9 @@ func directions(data []byte) (up, down []byte) {
 
 func trimmed(text []byte) []byte { return bytes.TrimSpace(bare(text)) }
 
-// hashes returns what Migration.Statements may be for trimmed statements: bare leaves a space at
-// the end, and one before them if a comment was there.
+// hashes returns the two values that lock.Migration.Statements can have for trimmed statements. The
+// lock's hash is of the output of bare, which ends with a space, and also starts with one if the
+// SQL started with a comment.
 func hashes(statements []byte) []string {
 	text := string(statements) + " "
 	return []string{output.Hash([]byte(text)), output.Hash([]byte(" " + text))}

@@ -19,9 +19,9 @@ type Violation struct {
 
 func (v *Violation) Error() string { return v.Diagnostic.Message }
 
-// checkForgotten returns an error if the lock lists no migration, and a file that has the marker of
-// generated files is none of outboxgen's migrations: it may be another version of one, which a
-// database has run.
+// checkForgotten returns an error if the lock lists no migrations, but a file with the marker of
+// generated files matches none of the steps. That file may be another version of a step, which a
+// database has already run.
 func (p *planner) checkForgotten() error {
 	if len(p.Known) > 0 {
 		return nil
@@ -34,8 +34,8 @@ func (p *planner) checkForgotten() error {
 	return nil
 }
 
-// check returns what is wrong, if anything, with a migration on disk that differs from what would
-// be written now.
+// check examines a migration on disk that differs from the text that would be written now. It
+// returns an error if the statements were edited, or are no longer those that the catalogue needs.
 func (p *planner) check(s *step, f file) error {
 	switch {
 	case s.known == nil && !s.isIn(f):
@@ -72,7 +72,7 @@ func (p *planner) sameNumber(at, other string) error {
 	return &Violation{Diagnostic: d}
 }
 
-// disorder returns a warning that points at a migration that would run before a former one.
+// disorder returns a warning that the migration at would run before former, on which it depends.
 func (p *planner) disorder(at, former string) diag.Diagnostic {
 	return diag.New(diag.MigrationOrder, diag.Pos{File: p.Display(at)},
 		"this migration depends on %s but runs before it", path.Base(former)).
@@ -80,8 +80,8 @@ func (p *planner) disorder(at, former string) diag.Diagnostic {
 			next(p.names))
 }
 
-// shared returns an error that points at the key naming the directory of migrations, in which
-// another catalogue makes tables of the same names.
+// shared returns an error for a file with which another catalogue, in the same directory of
+// migrations, creates tables of the same names. The error points at the key for that directory.
 func (p *planner) shared(f file, owner string) error {
 	d := diag.New(diag.TableSameName, p.Catalogue.Migrations.Pos, "%s creates these tables for %s",
 		p.Display(f.path), owner).
@@ -98,8 +98,8 @@ func (p *planner) unknown(at string) error {
 	return &Violation{Diagnostic: d}
 }
 
-// edited returns an error that points at the first line that was edited, if what was written can
-// still be rendered.
+// edited returns an error for a migration that was edited. The error points at the first changed
+// line, if this version of outboxgen can still render the original text.
 func (p *planner) edited(s *step, f file) error {
 	line := 0
 	text := withSQLCStop(s.text, sqlcStopLine.Match(f.data))
@@ -109,7 +109,7 @@ func (p *planner) edited(s *step, f file) error {
 	return p.editedAt(line, f.path, f.data)
 }
 
-// editedUndo is edited for the file of a migration's way down.
+// editedUndo is like edited, but for a migration's down file.
 func (p *planner) editedUndo(s *step, at string, data []byte) error {
 	return p.editedAt(output.Write{Data: s.undo, Old: data}.Line(), at, data)
 }
@@ -153,8 +153,8 @@ func (p *planner) renamed(at string) error {
 	return &Violation{Diagnostic: d}
 }
 
-// checkService returns an error if the catalogue names another service than before, and no
-// migration gives the tables to it.
+// checkService returns an error if the catalogue's service was renamed, but no migration transfers
+// the tables to the new name.
 func (p *planner) checkService(at string) error {
 	if p.Service == "" || p.Service == p.Catalogue.Service ||
 		p.renamesService(p.Catalogue.Service) {

@@ -76,7 +76,8 @@ func (c *Changes) steps() []Write {
 	return steps
 }
 
-// stage writes the data of a step into the stage.
+// stage writes a step's new contents to a file in the staging directory, with the permissions of
+// the file that it will replace.
 func (d Dir) stage(w Write, step int) error {
 	if w.removal {
 		return nil
@@ -93,7 +94,7 @@ func (d Dir) stage(w Write, step int) error {
 	return nil
 }
 
-// commit carries a step out.
+// commit moves a step's staged file into place or, for a removal, deletes the file.
 func (d Dir) commit(w Write, step int) error {
 	var err error
 	if w.removal {
@@ -107,7 +108,7 @@ func (d Dir) commit(w Write, step int) error {
 	return nil
 }
 
-// takeBack puts back what steps have changed.
+// takeBack undoes the steps that were committed, in reverse order.
 func (d Dir) takeBack(done []Write) error {
 	var errs []error
 	for i, w := range slices.Backward(done) {
@@ -131,8 +132,8 @@ func (d Dir) takeBack(done []Write) error {
 	return errors.Join(errs...)
 }
 
-// prune removes the directories above a removed file that are empty now. It stops at a symbolic
-// link, which Remove would delete whatever it leads to.
+// prune removes the directories above a removed file that are now empty. It stops at a symbolic
+// link, because Remove would delete the link even if its target is not empty.
 func prune(dir Dir, name string) {
 	for parent := path.Dir(name); parent != "."; parent = path.Dir(parent) {
 		info, err := dir.Lstat(parent)

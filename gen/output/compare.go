@@ -20,7 +20,7 @@ import (
 type Changes struct {
 	Write       []Write
 	remove      []Write
-	stale       []string // all of the plan's
+	stale       []string // Plan.Stale, including the files that are already gone
 	begun, lock *Write
 	sums        []Write
 }
@@ -30,10 +30,10 @@ type Write struct {
 	Path    string
 	Data    []byte
 	Old     []byte      // current contents; nil if the file is missing
-	mode    fs.FileMode // of what is there
+	mode    fs.FileMode // the permissions of the existing file
 	removal bool        // the file is to be removed
-	// sum says that the file differs from what an earlier run has made, and that it is not known
-	// what this run would make.
+	// sum reports that this run could not generate the file, and that the file is missing or
+	// differs from its hash in Plan.Sums. Data is then nil.
 	sum bool
 }
 
@@ -135,8 +135,9 @@ func compareFile(dir Dir, f File) (*Write, error) {
 			dir.Display(f.Path), f.Marker)
 	}
 	w.Data = f.Data
-	// Files without a required marker, such as migrations, already have the layout that they had on
-	// disk. sqlc's Go files are the exception.
+	// Ignore a formatter's changes, and keep a header such as a licence. Files without a required
+	// marker, such as migrations, do not need this, because the plan already has their layout from
+	// the disk. sqlc's Go files are the exception.
 	if ours, _ := canonical.CutHeader(f.Data); !w.Missing() && len(ours) == 0 &&
 		(f.Marker != "" || path.Ext(f.Path) == ".go") {
 		header, old := canonical.CutHeader(unix(w.Old))
@@ -148,8 +149,8 @@ func compareFile(dir Dir, f File) (*Write, error) {
 	return w, nil
 }
 
-// compareSum returns nil if the file is still as an earlier run has made it, or if that is not
-// known: the sum is "".
+// compareSum compares a file with its hash from an earlier run. It returns nil if they match, or if
+// the file exists and sum is "", which means that the hash is unknown.
 func compareSum(dir Dir, name, sum string) (*Write, error) {
 	if !dir.Reaches(name) {
 		return nil, nil
@@ -165,8 +166,8 @@ func compareSum(dir Dir, name, sum string) (*Write, error) {
 	return w, nil
 }
 
-// current returns the file at the path of a generated one, or an error that says what is in the
-// way.
+// current returns a Write with the present contents and permissions of a file, which may be
+// missing. It returns an error if something else, such as a directory, is in the way.
 func current(dir Dir, name string) (*Write, error) {
 	w := &Write{Path: name}
 	info, err := dir.Lstat(name)
@@ -192,8 +193,8 @@ func current(dir Dir, name string) (*Write, error) {
 	return w, nil
 }
 
-// compareStale returns an earlier run's file that is still there, and still says that it is
-// generated.
+// compareStale returns the removal of a file that is no longer generated. It returns nil if the
+// file is already gone, or no longer has the marker of generated files.
 func compareStale(dir Dir, name string) (*Write, error) {
 	info, err := dir.Lstat(name)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || !dir.Reaches(name) {

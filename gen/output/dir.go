@@ -28,7 +28,8 @@ type Dir struct {
 // Display returns the name to use in messages for a file in d.
 func (d Dir) Display(name string) string { return path.Join(d.Name, name) }
 
-// describe returns an error that names its file once, as the user knows it.
+// describe returns err with the file's display name in place of the operation and path that the
+// file system reported.
 func (d Dir) describe(name string, err error) error {
 	return fmt.Errorf("%s: %w", d.Display(name), Reason(err))
 }
@@ -86,7 +87,7 @@ func (r regularFS) Stat(name string) (fs.FileInfo, error) {
 	return fs.Stat(files, name)
 }
 
-// readable says what keeps a file from being read.
+// readable returns an error if a file is not a regular file, or is larger than MaxBytes.
 func readable(info fs.FileInfo) error {
 	switch {
 	case !info.Mode().IsRegular():

@@ -2,5 +2,5 @@
 
 package output
 
-// tryHold lets everybody in, since this system has no such locks.
+// tryHold always succeeds without locking, because this system has no suitable file locks.
 func (d Dir) tryHold(bool) (release func(), err error) { return func() {}, nil }

@@ -7,7 +7,8 @@ import (
 	"syscall"
 )
 
-// tryHold locks the directory itself, so that there is no file to be left or committed.
+// tryHold locks the directory itself, so there is no lock file that could be left behind or
+// committed. It returns errHeld if another run has a conflicting lock.
 func (d Dir) tryHold(exclusive bool) (release func(), err error) {
 	f, err := d.Open(".")
 	if err != nil {

@@ -17,8 +17,9 @@ const (
 	deletePending    = syscall.Errno(303)
 )
 
-// tryHold opens a file for itself alone. A directory cannot be locked here, so the file stands
-// among the temporary ones, named after the directory; Windows removes it when the process ends.
+// tryHold opens a lock file without sharing, so the lock is always exclusive. Windows cannot lock a
+// directory, so the file is in the temporary directory, and is named after a hash of d's path.
+// Windows removes the file when it is closed or the process ends.
 func (d Dir) tryHold(bool) (release func(), err error) {
 	sum := sha256.Sum256([]byte(strings.ToLower(d.Root.Name())))
 	name := filepath.Join(os.TempDir(), "outboxgen-"+hex.EncodeToString(sum[:8])+".hold")

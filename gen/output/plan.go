@@ -49,7 +49,7 @@ type File struct {
 	Marker string // required in an existing file to overwrite it; "" skips the check
 }
 
-// validate finds paths that leave the directory, or that stand in the plan twice.
+// validate returns an error if a path leaves the directory, or occurs twice in the plan.
 func (p Plan) validate(dir Dir) error {
 	seen := map[string]bool{}
 	files := p.Files
@@ -94,7 +94,7 @@ func Same(a, b []byte) bool { return bytes.Equal(a, b) || bytes.Equal(unix(a), u
 
 func unix(data []byte) []byte {
 	if bytes.IndexByte(data, '\r') < 0 {
-		return data // as nearly every file is, without a copy
+		return data // This is the common case, and needs no copy.
 	}
 	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n"))
 }

@@ -25,11 +25,11 @@ const (
 
 var ignoreText = []byte("# " + Marker + "\n*\n")
 
-// journal stands in the stage beside the lock before anything else is made, and says what to remove
-// after a run that was killed.
+// journal lists what Clean must remove after a killed run. It is written to the staging directory
+// beside the lock before any other directory is created.
 type journal struct {
-	Stages []string // the directories with a stage of their own
-	Made   []string // the directories that were missing, the outer before the inner
+	Stages []string // the directories that get their own staging directory
+	Made   []string // the directories that the run creates, parents first
 }
 
 // Scratch creates a temporary directory for child processes and returns its operating system path.
@@ -70,13 +70,14 @@ func (d Dir) Clean() error {
 		_ = d.Remove(dir) // A directory that is in use stays.
 	}
 	if err := errors.Join(errs...); err != nil {
-		return err // The journal stays.
+		return err // Keep the journal, so that the next run can try again.
 	}
 	return d.removeStage(".")
 }
 
-// isStage reports whether a directory has a stage of outboxgen's. It is an error if something else
-// stands there. A stage that was just being made, or removed, holds no more than its .gitignore.
+// isStage reports whether dir contains a staging directory that outboxgen made, which it recognises
+// by the .gitignore. It returns an error if something else has that name. A killed run can leave a
+// staging directory that is empty or has only part of its .gitignore, so those count too.
 func (d Dir) isStage(dir string) (bool, error) {
 	at := path.Join(dir, StageName)
 	info, err := d.Lstat(at)
@@ -106,7 +107,7 @@ func (d Dir) isStage(dir string) (bool, error) {
 			"rename it", d.Display(at))
 }
 
-// makeStage makes a directory's stage, if it is not there yet.
+// makeStage creates the staging directory in dir, unless a complete one exists.
 func (d Dir) makeStage(dir string) error {
 	if ours, err := d.isStage(dir); err != nil {
 		return err
@@ -126,8 +127,8 @@ func (d Dir) makeStage(dir string) error {
 	return d.create(path.Join(at, ignoreName), ignoreText, 0o644)
 }
 
-// removeStage removes a directory's stage. It removes the .gitignore last, since that marks the
-// stage as one of outboxgen's.
+// removeStage removes the staging directory in dir. It removes the .gitignore last, because isStage
+// recognises the directory by that file.
 func (d Dir) removeStage(dir string) error {
 	if ours, err := d.isStage(dir); err != nil || !ours {
 		return err
@@ -162,8 +163,8 @@ func (d Dir) create(name string, data []byte, mode fs.FileMode) error {
 	return errors.Join(err, f.Close())
 }
 
-// prepare makes the stages and the directories that steps need, after it has written them into the
-// journal.
+// prepare creates the missing directories and the staging directories that steps need. It lists
+// them in the journal first, so that they can be removed if the run is killed.
 func (d Dir) prepare(steps []Write) error {
 	var j journal
 	for _, w := range steps {
@@ -202,7 +203,7 @@ func (d Dir) prepare(steps []Write) error {
 	return nil
 }
 
-// begin makes the stage beside the lock, with the journal.
+// begin creates the staging directory beside the lock, and writes the journal into it.
 func (d Dir) begin(j journal) error {
 	data, err := json.Marshal(j)
 	if err == nil {
@@ -217,7 +218,7 @@ func (d Dir) begin(j journal) error {
 	return nil
 }
 
-// missing returns those of a directory and of the ones above it that do not exist, the outer first.
+// missing returns the directories that must be created for dir to exist, parents first.
 func (d Dir) missing(dir string) ([]string, error) {
 	var names []string
 	for ; dir != "."; dir = path.Dir(dir) {
@@ -234,7 +235,7 @@ func (d Dir) missing(dir string) ([]string, error) {
 	return names, nil
 }
 
-// staged returns the path at which the data of a step waits.
+// staged returns the path of a step's file in the staging directory.
 func staged(w Write, step int) string {
 	return path.Join(path.Dir(w.Path), StageName, strconv.Itoa(step))
 }

@@ -75,7 +75,8 @@ func moduleDir(ctx context.Context, module string) (string, error) {
 	return found.Dir, nil
 }
 
-// fromRepository reads a catalogue of another repository, of which it fetches one commit.
+// fromRepository reads a catalogue from another git repository. It fetches only the one commit,
+// into a temporary repository.
 func fromRepository(
 	ctx context.Context, home string, l catalogue.Location,
 ) (text *catalogue.Text, err error) {

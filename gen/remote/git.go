@@ -16,8 +16,8 @@ import (
 // Repository is the path of a directory in a git repository.
 type Repository string
 
-// waitDelay is how long a command that is interrupted may go on. What it has started, such as git's
-// transports, may outlive it.
+// waitDelay limits the wait for a command's output after the command has exited or was cancelled.
+// Its child processes, such as git's transports, may outlive it and keep the pipes open.
 const waitDelay = time.Second
 
 // Git runs git in the directory and returns its output.
@@ -41,13 +41,14 @@ func (r Repository) Git(ctx context.Context, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// ofRepository are the variables by which git tells its hooks where their repository is.
+// ofRepository lists the environment variables with which git tells a hook where its repository is.
 var ofRepository = []string{
 	"GIT_DIR", "GIT_WORK_TREE", "GIT_COMMON_DIR", "GIT_PREFIX", "GIT_INDEX_FILE", "GIT_NAMESPACE",
 	"GIT_OBJECT_DIRECTORY", "GIT_ALTERNATE_OBJECT_DIRECTORIES",
 }
 
-// environment returns that of the process without what names a repository: the directory does.
+// environment returns the process's environment without the variables in ofRepository. Git then
+// finds the repository from its working directory, even if outboxgen runs in a hook.
 func environment() []string {
 	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		name, _, _ := strings.Cut(variable, "=")
@@ -55,7 +56,7 @@ func environment() []string {
 	})
 }
 
-// subcommand returns the first argument that is no option.
+// subcommand returns the first argument that is not an option.
 func subcommand(args []string) string {
 	return args[slices.IndexFunc(args, func(a string) bool { return !strings.HasPrefix(a, "-") })]
 }

@@ -21,7 +21,7 @@ func (r Repository) Files(ctx context.Context, commit, dir string) fs.FS {
 	return &tree{ctx: ctx, root: root, dir: dir}
 }
 
-// tree reads a commit as far as it is asked for.
+// tree is a file system for a commit. It asks git for each file and directory on first use.
 type tree struct {
 	ctx  context.Context
 	root *object

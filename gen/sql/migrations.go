@@ -19,7 +19,7 @@ import (
 type Migration struct {
 	Feature catalogue.Feature
 	Version int    // counted from 1 in each feature
-	what    string // the rest of its template's name
+	what    string // the description in its template's name, such as tables
 }
 
 // ID returns the name of a migration, such as outbox_2.
@@ -40,7 +40,8 @@ func Migrations(db catalogue.Database) ([]Migration, error) {
 		if err != nil {
 			return nil, fmt.Errorf("sql: %w", err)
 		}
-		for version := 1; 2*version <= len(entries); version++ { // down, up, down, up
+		// Each version has two templates, and the down template sorts before the up template.
+		for version := 1; 2*version <= len(entries); version++ {
 			name := entries[2*version-1].Name()
 			m := migrationFile.FindStringSubmatch(name)
 			if m == nil || m[1] != fmt.Sprintf("%04d", version) {

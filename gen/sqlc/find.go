@@ -44,8 +44,8 @@ func findTool(dir string) (Command, bool) {
 		if tool.Dir = dir; listsTool(filepath.Join(dir, "go.mod")) {
 			return tool, true
 		}
-		// Run inside tools/, it needs no module above; and a workspace that leaves tools/ out does
-		// not matter.
+		// Running inside tools/ needs no enclosing module. GOWORK=off lets it work even in a
+		// workspace that omits tools/.
 		if tools := filepath.Join(dir, "tools"); listsTool(filepath.Join(tools, "go.mod")) {
 			tool.Dir, tool.Env = tools, []string{"GOWORK=off"}
 			return tool, true
@@ -63,7 +63,8 @@ Install it in one of these ways:
   go get -tool %s@%s   (in the service's module, or in tools/go.mod)
 or pass --sqlc PATH`, installCommand, pkg, TestedVersion)
 
-// program checks that there is something to run. An absolute path is the same from every directory.
+// program returns the command for the executable at path, or an error that mentions from, the
+// path's origin. It makes the path absolute, so that the command works from any directory.
 func program(path, from string) (Command, error) {
 	found, err := exec.LookPath(path)
 	if err == nil {

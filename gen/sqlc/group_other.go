@@ -4,8 +4,7 @@ package sqlc
 
 import "os/exec"
 
-// This system has no process groups that signals can be sent to: a command ends without those that
-// it started.
+// This system cannot signal a process group, so stopping a command does not stop its children.
 
 func inGroup(*exec.Cmd) {}
 

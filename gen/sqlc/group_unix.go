@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// inGroup makes a command the head of a process group of its own: go, the sqlc that go starts, and
-// compilers.
+// inGroup makes a command start in a new process group, so that a signal also reaches its children,
+// such as the compilers and the sqlc that go tool starts.
 func inGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 }
@@ -16,7 +16,7 @@ func inGroup(cmd *exec.Cmd) {
 // interruptGroup asks all processes of a command to end, so that go removes its temporary files.
 func interruptGroup(cmd *exec.Cmd) error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 
-// killGroup ends those that did not.
+// killGroup kills any processes of a command that remain after interruptGroup.
 func killGroup(cmd *exec.Cmd) {
 	if cmd.Process != nil {
 		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)

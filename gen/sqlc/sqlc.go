@@ -33,12 +33,12 @@ type Command struct {
 	Notice func()
 }
 
-// How long sqlc may take: it needs a second, or minutes if the go command has to build it first.
+// Time limits for sqlc. A run takes about a second, or minutes if go has to build sqlc first.
 const (
 	runTimeout   = 5 * time.Minute
 	buildTimeout = 15 * time.Minute
 	noticeDelay  = time.Second     // before Notice is called
-	grace        = 3 * time.Second // between an interrupt and the end by force
+	grace        = 3 * time.Second // between interrupting sqlc and killing it
 )
 
 // String returns the command line.
@@ -54,7 +54,7 @@ func (c Command) Compile(
 	if err := c.checkVersion(ctx); err != nil {
 		return nil, err
 	}
-	c.Builds = false // it has told its version, so that it is built
+	c.Builds = false // checkVersion has run sqlc, so it is already built.
 	dir, err := os.MkdirTemp(temp, "outboxgen-sqlc-")
 	if err != nil {
 		return nil, fmt.Errorf("sqlc: %w", err)
@@ -118,7 +118,7 @@ func (c Command) run(ctx context.Context, args ...string) (string, error) {
 	return stdout.String(), nil
 }
 
-// wait runs a command, and gives notice if that takes long and go may be building sqlc.
+// wait runs a command. If go may be building sqlc, it calls c.Notice after noticeDelay.
 func (c Command) wait(cmd *exec.Cmd) error {
 	if !c.Builds || c.Notice == nil {
 		return cmd.Run()
