@@ -66,8 +66,8 @@ func (g *generator) checkBeside(dir, name string, mend func(string) string) erro
 	return &problems{list: list, sources: sources}
 }
 
-// isRemoved reports whether this run will remove a file: an earlier run wrote it, and its marker is
-// still there.
+// isRemoved reports whether this run will remove a file: the last run generated it, this run does
+// not, and it still has the marker of a generated file.
 func (g *generator) isRemoved(name string, data []byte) bool {
 	_, before := g.old.Files[name]
 	_, now := g.next.Files[name]

@@ -17,11 +17,13 @@ import (
 // contractName is the file that says what other services rely on.
 const contractName = "CONTRACT.md"
 
-// adapterDir is where golang.Emit puts the adapter, below the generated package.
+// adapterDir is the directory, below the generated package, into which package golang writes the
+// adapter between the runtime and sqlc's queries.
 const adapterDir = "internal/outboxstore"
 
-// addContract adds the contract, which reviewers read in place of the generated code. The lock has
-// no hash of it, because nearly every change would alter that.
+// addContract adds CONTRACT.md, which reviewers read in place of the generated code. The lock lists
+// the file without a hash, because nearly every change would alter the hash and make branches
+// conflict.
 func (g *generator) addContract() {
 	name := path.Join(g.catalogue.Go.Dir, contractName)
 	text := fmt.Sprintf("<!-- %s -->\n# Contract of %s\n\nOther services rely on these "+
@@ -29,14 +31,15 @@ func (g *generator) addContract() {
 		output.Marker, g.catalogue.Service, contractBlocks(g.catalogue, g.next.Model))
 	before, _ := fs.ReadFile(g.Dir, name) // It may not exist yet.
 	if _, before = canonical.CutHeader(before); sameLines(string(before), text) {
-		text = string(before) // A merge may have left them in another order, or a line twice.
+		text = string(before) // Keep the file: a merge may have reordered or repeated lines.
 	}
 	g.add(name, []byte(text), output.Marker)
 	g.next.Files[name] = ""
 }
 
-// contractBlocks returns a block of lines for each declaration. As in the lock, blocks are in the
-// catalogue's order and between constant lines, so that changes to different ones merge cleanly.
+// contractBlocks returns a block of lines for each declaration. As in the lock, the blocks follow
+// the catalogue's order and are separated by lines that never change, so that git merges changes to
+// different declarations cleanly.
 func contractBlocks(c *catalogue.Catalogue, m lock.Model) string {
 	var b strings.Builder
 	block := func(heading string, part lock.Model) {

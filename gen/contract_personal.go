@@ -9,7 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/exporter"
 )
 
-// personalBlock returns the contract's list of pii fields and their retention, or "" without any.
+// personalBlock returns the section of the contract that lists the pii fields and how long each is
+// kept. It returns "" if the catalogue has no such fields.
 func personalBlock(c *catalogue.Catalogue) string {
 	var b strings.Builder
 	list := func(owner string, fields []*catalogue.Field, note string) {

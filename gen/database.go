@@ -15,7 +15,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
 
-// sqlDir returns the directory of the SQL and of the package that sqlc makes of it.
+// sqlDir returns the directory that holds the SQL files and the Go package that sqlc compiles from
+// them.
 func (g *generator) sqlDir() string { return path.Join(g.catalogue.Go.Dir, sql.Package) }
 
 // addSQL adds the SQL files and the Go code that sqlc compiles from them.
@@ -39,7 +40,9 @@ func (g *generator) addSQL(ctx context.Context) error {
 	return err
 }
 
-// compiled returns sqlc's output, or nil if an error prevents running the caller's sqlc.
+// compiled returns sqlc's Go files by name. They come from the embedded output unless Input.SQLC is
+// set. In that case, sqlc is not run after an earlier error, and the result is then nil unless the
+// last run's files are still valid.
 func (g *generator) compiled(ctx context.Context) (map[string][]byte, error) {
 	if g.SQLC == nil {
 		return precompiled.Files(g.catalogue.Database)
@@ -82,8 +85,9 @@ func (g *generator) compiledBefore() (map[string][]byte, bool, error) {
 	return compiled, len(compiled) > 0, nil
 }
 
-// markerOfCompiled returns the marker that one of sqlc's files must have to be overwritten: none if
-// the lock says that it is generated.
+// markerOfCompiled returns the marker that an existing file must have for sqlc's output to
+// overwrite it. It returns "" if the lock lists the file, which already shows that it was
+// generated.
 func (g *generator) markerOfCompiled(name string) string {
 	if _, known := g.old.Files[path.Join(g.sqlDir(), name)]; known {
 		return ""
@@ -91,7 +95,7 @@ func (g *generator) markerOfCompiled(name string) string {
 	return output.MarkerSQLC
 }
 
-// hashAll identifies files together with their names.
+// hashAll returns one hash of the names and contents of all the files.
 func hashAll(files map[string][]byte) string {
 	var all bytes.Buffer
 	for _, name := range sortedKeys(files) {

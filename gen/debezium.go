@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// addConnector adds debezium.json if Debezium publishes the outbox. The lock has no hash of it, so
-// that branches merge.
+// addConnector adds debezium.json if Debezium publishes the outbox. The lock lists the file without
+// a hash, which would conflict when branches merge.
 func (g *generator) addConnector() error {
 	if !g.catalogue.Relay.Debezium {
 		return nil

@@ -22,7 +22,9 @@ import (
 // Deprecated: Use [Scaffold.Catalogue].
 func (s Scaffold) Render() ([]byte, error) { return s.Catalogue() }
 
-// addDeprecated adds the names that commit 8041fb7b generated, if the project started there.
+// addDeprecated adds deprecated.gen.go, which keeps the Go names that outboxgen generated at commit
+// 8041fb7b. Only a project that started with that commit gets the file. Such a project has the file
+// already, or has a migration of the feature "bridge".
 func (g *generator) addDeprecated() error {
 	name := path.Join(g.catalogue.Go.Dir, "deprecated.gen.go")
 	_, wanted := g.old.Files[name]
@@ -34,7 +36,7 @@ func (g *generator) addDeprecated() error {
 	taken := g.declared()
 	t, err := template.New("deprecated.go.tmpl").Funcs(template.FuncMap{
 		"free": func(name string) bool { return !taken[name] },
-		// That commit had neither lifts nor imports.
+		// A consumer with lifts or imported events has no old form: commit 8041fb7b had neither.
 		"adaptable": func(c *catalogue.Consumer) bool {
 			return len(c.Lifts) == 0 && !slices.ContainsFunc(c.Handles,
 				func(e *catalogue.Event) bool { return e.Import != nil })
@@ -73,7 +75,8 @@ func (g *generator) declared() map[string]bool {
 	return names
 }
 
-// addDeclared adds the functions and types of a Go file, and its methods with a leading dot.
+// addDeclared adds to names the functions, types and methods that a Go file declares. A method is
+// added as ".Name", without its receiver.
 func addDeclared(names map[string]bool, source []byte) {
 	f, err := parser.ParseFile(token.NewFileSet(), "", source, parser.SkipObjectResolution)
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/exporter"
 )
 
-// addExports adds the files under the catalogue's export key. As with the contract, the lock has no
-// hashes of them, so that branches merge.
+// addExports adds the files that the catalogue's export key asks for. The lock lists them without
+// hashes, which would conflict when branches merge.
 func (g *generator) addExports() error {
 	for _, x := range g.catalogue.Exports {
 		if !slices.Contains(catalogue.ExportFormats(), x.Format) {
@@ -29,8 +29,9 @@ func (g *generator) addExports() error {
 	return nil
 }
 
-// addSchemas adds an Avro or Protobuf file for each event. With a package, the directory must
-// compile as a whole, so it has each recorded text once, and the texts that those refer to.
+// addSchemas adds an Avro or Protobuf file for each event. If the catalogue names a package for its
+// exports, the files must compile together. A schema that several events share is then written only
+// once, and the schemas that they refer to are written too.
 func (g *generator) addSchemas(x catalogue.Export) {
 	isWhole := g.catalogue.ExportPackage != ""
 	written := map[string]bool{} // by text
@@ -55,8 +56,8 @@ func (g *generator) addSchemas(x catalogue.Export) {
 	}
 }
 
-// addSchema adds one file. A recorded Avro union gets none, because a JSON array has no place for
-// the marker.
+// addSchema adds one schema file. It skips a recorded Avro schema that is a union, because that is
+// a JSON array, which has no place for the marker of generated files.
 func (g *generator) addSchema(x catalogue.Export, name, text string) {
 	name = x.Path + "/" + name
 	switch members, isObject := strings.CutPrefix(text, "{"); {

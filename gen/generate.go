@@ -53,7 +53,7 @@ type Input struct {
 	// Go files changed, or if Seen has no record of them. It reports invalid SQL as a
 	// *sqlc.CompileError. If it is nil, the embedded output of sqlc.TestedVersion is used.
 	SQLC func(ctx context.Context, files map[string][]byte) (map[string][]byte, error)
-	Seen sqlc.Seen // records earlier output of SQLC
+	Seen sqlc.Seen // remembers what SQLC has produced on this machine
 }
 
 // Result holds the files to write and the catalogue's diagnostics.
@@ -142,7 +142,7 @@ func newGenerator(
 }
 
 // restoreHistory adds to the catalogue what only the last run's lock knows: the features that have
-// tables, and the removed events and fields. It starts the next lock from the result.
+// tables, and the removed events and fields. It then creates the next lock from that catalogue.
 func (g *generator) restoreHistory() {
 	c := g.catalogue
 	for _, m := range g.old.Migrations {
@@ -228,8 +228,8 @@ type generator struct {
 	sqlFiles  map[string][]byte // what sqlc compiles, by name
 	plan      output.Plan
 	result    *Result // receives the diagnostics
-	failed    error   // the errors of the steps so far that are no diagnostics
-	// othersFiles has the other catalogue that generates a file, by directory and then by name.
+	failed    error   // the errors so far that could not become diagnostics
+	// othersFiles names the other catalogue that generates each file, by directory and file name.
 	othersFiles map[string]map[string]string
 }
 
@@ -273,8 +273,9 @@ func (g *generator) recordError(err error) {
 	}
 }
 
-// keepOldHashes copies the hashes of the Go files in a directory from the last lock, since this run
-// cannot make the files.
+// keepOldHashes copies the hashes of a directory's Go files from the last lock, when an error
+// prevents this run from generating them. The files can then still be checked for edits, and are
+// not listed as obsolete.
 func (g *generator) keepOldHashes(dir string) {
 	for name, sum := range g.old.Files {
 		if path.Dir(name) == dir && path.Ext(name) == ".go" {
@@ -284,7 +285,7 @@ func (g *generator) keepOldHashes(dir string) {
 	}
 }
 
-// emitGo makes the Go files. It changes nothing, since the other steps run meanwhile.
+// emitGo generates the Go files. It must not change g, because other steps run concurrently.
 func (g *generator) emitGo() ([]golang.File, error) {
 	return golang.EmitWith(g.catalogue,
 		golang.Options{ImportPath: g.ImportPath, Declared: g.declaredByTeam})
@@ -304,8 +305,8 @@ func (g *generator) addGo(files []golang.File, err error) error {
 	return nil
 }
 
-// goDirs returns the directories of the generated packages but sqlc's: that of the catalogue first,
-// then those of its payloads and imports.
+// goDirs returns the directories of the generated packages: go.dir first, then those of go.payloads
+// and the imports. It leaves out sqlc's package and the adapter.
 func (g *generator) goDirs() []string {
 	dirs := []string{g.catalogue.Go.Dir}
 	if dir := g.catalogue.Go.Payloads; dir != "" {

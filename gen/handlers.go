@@ -36,7 +36,8 @@ type handlerField struct{ Name, GoName, Field string }
 // takenNames is a set of Go names in one scope.
 type takenNames map[string]bool
 
-// free returns the first of the names that is not taken, or else the last with a number.
+// free returns the first of the names that is not taken. If all are taken, it returns the last name
+// with a number appended, such as ServiceHandlers2.
 func (taken takenNames) free(names ...string) string {
 	for _, name := range names {
 		if !taken[name] {
@@ -50,7 +51,8 @@ func (taken takenNames) free(names ...string) string {
 	}
 }
 
-// newHandlersView chooses names that yield to those in the package's other files.
+// newHandlersView describes the Handlers type of a catalogue. others holds the sources of the
+// package's other files, and the view avoids the names that they declare.
 func newHandlersView(c *catalogue.Catalogue, others [][]byte) handlersView {
 	v := handlersView{Package: c.Go.Package, Imported: importedTypes(c), taken: takenNames{}}
 	for _, source := range others {
@@ -101,7 +103,8 @@ func importedTypes(c *catalogue.Catalogue) []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// importSpec gives an import another name if the package declares its usual one.
+// importSpec returns the import spec for a path. The spec has an alias if the generated package
+// declares the name that the import would otherwise have.
 func (v handlersView) importSpec(importPath string) string {
 	if name := path.Base(importPath); v.taken[name] {
 		return v.taken.free(name) + " " + strconv.Quote(importPath)
@@ -109,7 +112,8 @@ func (v handlersView) importSpec(importPath string) string {
 	return strconv.Quote(importPath)
 }
 
-// addHandlers adds the Handlers type. It must follow the package's other files.
+// addHandlers adds the file with the Handlers type. It must run after the package's other files
+// have been planned, because it avoids the names that they declare.
 func (g *generator) addHandlers() error {
 	dir := g.catalogue.Go.Dir
 	others := slices.DeleteFunc(goSources(g.Dir, dir),
@@ -121,7 +125,8 @@ func (g *generator) addHandlers() error {
 		}
 	}
 	v, name := newHandlersView(g.catalogue, others), path.Join(dir, handlersFile)
-	// Fields follow the catalogue's order, so that branches merge. Mere reordering is ignored.
+	// Fields follow the catalogue's order, so that branches merge. If the existing file differs
+	// only in the order of its fields, that order is kept.
 	before, _ := fs.ReadFile(g.Dir, name)
 	_, before = canonical.CutHeader(before)
 	data, err := v.orderedAs(before).render()
@@ -178,7 +183,9 @@ func goSources(files fs.FS, dir string) (sources [][]byte) {
 	return sources
 }
 
-// startingPoints says where each new consumer starts, if its topics can have a history.
+// startingPoints returns a note for each new consumer that says which event it starts with. It
+// skips a consumer if no earlier events can exist: this is the first run, and the consumer handles
+// only the service's own events.
 func (g *generator) startingPoints() (notes []string) {
 	known := map[string]bool{}
 	for name, c := range g.old.Model.Consumers {

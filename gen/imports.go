@@ -115,7 +115,8 @@ func ImportChanges(old, next *catalogue.Text) []compat.Change {
 	return all
 }
 
-// receivedPersonalData names the pii fields of an import's events, apart from the known events.
+// receivedPersonalData returns a change for each newly imported event that has pii fields. known
+// lists the events that were imported before.
 func receivedPersonalData(i *catalogue.Import, known []string) (all []compat.Change) {
 	if i.Contract == nil {
 		return nil
@@ -158,8 +159,8 @@ func leftTopics(c *catalogue.Catalogue, i *catalogue.Import, was *catalogue.Text
 	return notes
 }
 
-// formerOf returns what an import was before: that of its name or, if there was none, one of the
-// same service that is gone. It returns nil if the import is new.
+// formerOf returns the import in old that corresponds to i: the one with the same name or, if i was
+// renamed, an import of the same service whose name is not in next. It returns nil if i is new.
 func formerOf(i *catalogue.Import, old, next []*catalogue.Import) *catalogue.Import {
 	named := func(imports []*catalogue.Import, name string) int {
 		return slices.IndexFunc(imports, func(i *catalogue.Import) bool { return i.Name == name })
@@ -175,7 +176,7 @@ func formerOf(i *catalogue.Import, old, next []*catalogue.Import) *catalogue.Imp
 	return nil
 }
 
-// serviceOf returns the name of the service that a copy is of, or "" if it cannot be read.
+// serviceOf returns the name of the service in an import's copy, or "" if the copy is unreadable.
 func serviceOf(from *catalogue.Text) string {
 	if c := contractOf(from, from.EventNames()); c != nil {
 		return c.Service
@@ -191,7 +192,8 @@ func changesOfCopy(i *catalogue.Import, was *catalogue.Text) []compat.Change {
 		func(c compat.Change) bool { return c.Rule == diag.ServiceSame })
 }
 
-// contractOf returns what a copy says of some events, or nil if it cannot be read.
+// contractOf parses the part of a copy that declares the named events and types. It returns nil if
+// the copy is nil or has errors.
 func contractOf(from *catalogue.Text, events []string) *catalogue.Catalogue {
 	if from == nil {
 		return nil
@@ -204,8 +206,9 @@ func contractOf(from *catalogue.Text, events []string) *catalogue.Catalogue {
 	return c
 }
 
-// How long a run waits for another service's catalogue: to copy it, for which git may have to
-// download a large repository, and to say whether it has moved on.
+// These limit the wait for another service's catalogue. fetchTimeout applies when making a copy,
+// for which git may have to download a large repository. behindTimeout applies when only checking
+// whether a copy is out of date.
 const (
 	fetchTimeout  = 5 * time.Minute
 	behindTimeout = 15 * time.Second
@@ -272,7 +275,7 @@ func isEdited(i *catalogue.Import, old *lock.Lock) bool {
 	return output.Hash(data) != written && output.Hash(canonical.YAML(data)) != written
 }
 
-// isFrom reports whether the copy of an import was made from where its catalogue is now.
+// isFrom reports whether the copy of an import was made from the location that the import names.
 func isFrom(i *catalogue.Import) bool {
 	return bytes.Contains(i.Copy.Files[i.Copy.Name], []byte("\n"+origin(i)))
 }
@@ -329,7 +332,7 @@ func (in Input) today(ctx context.Context, i *catalogue.Import) ([]byte, error) 
 	return cut(from, i)
 }
 
-// maxNamed is how many changes of an import are named.
+// maxNamed is the most changes that the warning about an out-of-date copy describes.
 const maxNamed = 3
 
 func inWords(changes []compat.Change) string {

@@ -85,7 +85,7 @@ func (g *generator) interimLock() *lock.Lock {
 	}
 
 	if g.old.SQL != g.next.SQL {
-		l.SQL = "" // the files that sqlc made may be those of either run
+		l.SQL = "" // sqlc's files on disk may come from either run, so they cannot be reused
 	}
 	return &l
 }

@@ -21,8 +21,8 @@ import (
 type Neighbour struct {
 	Catalogue string // its file name, for messages
 	Lock      *lock.Lock
-	// Has reports whether the neighbour's directory theirs is the catalogue's directory ours. Each
-	// is relative to its own catalogue.
+	// Has reports whether theirs and ours are the same directory. theirs is relative to the
+	// neighbour, and ours to the catalogue that is being generated.
 	Has func(theirs, ours string) bool
 }
 
@@ -38,7 +38,7 @@ func (p *problems) Error() string { return fmt.Sprintf("%d problems", len(p.list
 // each other's output at every run. It reports each of the catalogue's output paths at most once.
 func (g *generator) checkNeighbours() error {
 	var list diag.List
-	reported := map[string]bool{} // by key
+	reported := map[string]bool{} // by the key of the output path, such as go.dir
 	for _, f := range g.packagesFirst() {
 		owner, shared, err := g.otherOwner(f.Path)
 		if err != nil {
@@ -73,8 +73,8 @@ func (g *generator) checkNeighbours() error {
 
 func isGo(file string) bool { return path.Ext(file) == ".go" }
 
-// packagesFirst returns the planned Go files and then the others, apart from migrations, whose
-// directory catalogues can share.
+// packagesFirst returns the planned Go files, followed by the other planned files. It leaves out
+// migrations, because several catalogues may share a directory of migrations.
 func (g *generator) packagesFirst() []output.File {
 	var packages, others []output.File
 	for _, f := range g.plan.Files {
@@ -89,11 +89,12 @@ func (g *generator) packagesFirst() []output.File {
 	return append(packages, others...)
 }
 
-// otherOwner returns another catalogue that generates a file, or "". A Go package has one owner, so
-// for a Go file the shared path is its directory.
+// otherOwner returns the name of another catalogue that generates a file, or "" if there is none.
+// shared is the path that the two catalogues both claim. For a Go file that is its directory,
+// because only one catalogue may generate into a Go package.
 func (g *generator) otherOwner(file string) (owner, shared string, _ error) {
 	dir, name := path.Dir(file), path.Base(file)
-	if name == ".gitattributes" { // which may have the lines of several catalogues
+	if name == ".gitattributes" { // Several catalogues may share this file.
 		return "", "", nil
 	}
 	if _, isKnown := g.othersFiles[dir]; !isKnown {
@@ -115,7 +116,7 @@ func (g *generator) listOthersFiles(dir string) error {
 	neighbours, err := g.neighbours(dir)
 	owners := map[string]string{}
 	for _, n := range neighbours {
-		isSame := map[string]bool{} // by their directory
+		isSame := map[string]bool{} // whether each of the neighbour's directories is dir
 		for file := range n.Lock.Files {
 			theirs := path.Dir(file)
 			if _, isCompared := isSame[theirs]; !isCompared {

@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// addOpenAPI adds openapi.json if the catalogue has routes. As with the contract, the lock has no
-// hash of it, so that branches merge.
+// addOpenAPI adds openapi.json if the catalogue has routes. The lock lists the file without a hash,
+// which would conflict when branches merge.
 func (g *generator) addOpenAPI() error {
 	document, err := openapi.Render(g.catalogue, output.Marker)
 	if err == nil && document != nil {

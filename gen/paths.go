@@ -10,7 +10,7 @@ import (
 // leadsUp reports whether a clean path leaves the catalogue's directory.
 func leadsUp(name string) bool { return strings.HasPrefix(name+"/", "../") }
 
-// outputPath is a path to which a catalogue writes, and the keys that set it.
+// outputPath is a path to which a catalogue writes, and the YAML keys that set it, such as go.dir.
 type outputPath struct {
 	name string // "" if the catalogue lacks the key
 	keys []string

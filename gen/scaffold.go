@@ -21,11 +21,11 @@ import (
 // Scaffold holds the settings for starter files.
 type Scaffold struct {
 	Service string // the CloudEvents source, such as shop/orders
-	Package string // of the generated code
-	Dir     string // of the package, relative to the catalogue
-	Import  string // path of the package
-	Engine  string // of the database
-	Format  string // of the migrations
+	Package string // the name of the generated package
+	Dir     string // the generated package's directory, relative to the catalogue
+	Import  string // the generated package's import path
+	Engine  string // the database engine
+	Format  string // the format of the migrations, such as goose
 	Driver  string // "" for the engine's default
 	// Migrations is the directory of the migrations: "" for db/migrations, or "none".
 	Migrations   string
@@ -73,7 +73,7 @@ func (s Scaffold) ImportSpec() string {
 // Name returns the name of the example program.
 func (s Scaffold) Name() string { return path.Base(s.Service) }
 
-// drivers are modules by which a go.mod tells the database engine.
+// drivers maps the module of a database driver or ORM dialect to its engine.
 var drivers = map[string]string{
 	"github.com/jackc/pgx/v5": "postgresql", "github.com/lib/pq": "postgresql",
 	"modernc.org/sqlite": "sqlite", "github.com/mattn/go-sqlite3": "sqlite",
@@ -202,7 +202,8 @@ func (s Scaffold) renderWith(name string, values any) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// quote quotes text that YAML, or a reader, could take for something else.
+// quote returns s as a YAML string. It adds quotes if YAML or a person could mistake s for
+// something else, such as a boolean or a number.
 func quote(s string) string {
 	if plainText.MatchString(s) && !slices.Contains(yamlWords, s) {
 		return s

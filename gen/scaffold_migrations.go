@@ -13,13 +13,13 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// migrationsView describes the package that embeds goose's migrations. It is in their directory,
-// because go:embed cannot reach outside a package's own.
+// migrationsView describes the package that embeds goose's migrations. That package is in the
+// directory of the migrations, because go:embed cannot reach outside a package's directory.
 type migrationsView struct {
 	MigrationsImport  string // an import spec, or "" if the program has no migrations
 	MigrationsPackage string
 	StoreMigrates     bool   // the catalogue has no migrations section
-	embedFile         string // the file to write, or "" if an earlier program has done so
+	embedFile         string // the file to write, or "" if the package declares Embedded already
 }
 
 func newMigrationsView(

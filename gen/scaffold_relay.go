@@ -16,8 +16,9 @@ import (
 )
 
 // Program returns a program that runs and operates the whole service. Its handlers return errors
-// until they are implemented. s must come from ScaffoldOf. files is the catalogue's directory, and
-// importPath returns the import path of a directory in it, such as dir.
+// until they are implemented. s must come from ScaffoldOf. files is the catalogue's directory. dir
+// is the program's directory relative to the catalogue, and importPath returns the import path of
+// any such directory.
 func (s Scaffold) Program(
 	dir, broker string, files fs.FS, importPath func(dir string) (string, error),
 ) ([]output.Write, error) {
@@ -228,8 +229,8 @@ func (v relayView) HasDeathHandlers() bool {
 	return false
 }
 
-// EventsImport imports the generated package as events, since its own name, such as outbox, may
-// clash with another import.
+// EventsImport returns an import spec that names the generated package events. The package's own
+// name, such as outbox, may clash with another import.
 func (v relayView) EventsImport() string {
 	if v.Package == "events" {
 		return v.ImportSpec()

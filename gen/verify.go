@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/sqlc"
 )
 
-// compile has sqlc compile the SQL, and remembers what came of it.
+// compile runs sqlc on the SQL, and records the output in Seen so that later runs can trust it.
 func (g *generator) compile(ctx context.Context) (map[string][]byte, error) {
 	made, err := g.SQLC(ctx, g.sqlFiles)
 	if err == nil {
@@ -19,9 +19,10 @@ func (g *generator) compile(ctx context.Context) (map[string][]byte, error) {
 	return made, err
 }
 
-// verify returns what sqlc makes of the SQL. It gets files on disk that have the sums in the lock,
-// but somebody may have edited both. Unless sqlc has made these files on this machine before,
-// verify runs it. If sqlc cannot be run, verify reports that and returns the files.
+// verify returns sqlc's output for the SQL. before holds the files on disk, which match the hashes
+// in the lock. That proves little, because somebody may have edited both the files and the lock, so
+// verify runs sqlc unless it has produced the same files on this machine before. If sqlc fails,
+// verify adds a diagnostic and returns before.
 func (g *generator) verify(
 	ctx context.Context, before map[string][]byte,
 ) (map[string][]byte, error) {
@@ -40,7 +41,8 @@ func (g *generator) verify(
 	}
 }
 
-// unchecked reports that sqlc's files were compared with the lock only, and why.
+// unchecked returns the diagnostic for sqlc's files having been compared only with the lock,
+// because running sqlc failed with err.
 func (g *generator) unchecked(err error) diag.Diagnostic {
 	reason, _, _ := strings.Cut(err.Error(), "\n")
 	help := "make sure that sqlc can run: " + reason
@@ -53,7 +55,7 @@ func (g *generator) unchecked(err error) diag.Diagnostic {
 		"the Go files were not compared with sqlc's output").WithHelp("%s", help)
 }
 
-// seenAs returns the hash of the SQL and of what sqlc made of it.
+// seenAs returns the key under which Seen records a run of sqlc: a hash of the SQL and the output.
 func (g *generator) seenAs(made map[string][]byte) string {
 	return output.Hash([]byte(g.next.SQL + " " + hashAll(made)))
 }

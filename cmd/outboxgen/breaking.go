@@ -66,12 +66,12 @@ func (s *session) breaking(ctx context.Context, against string) (int, error) {
 	return exitOK, nil
 }
 
-// comparison is what a catalogue's change means.
+// comparison is the result of comparing a catalogue with its baseline.
 type comparison struct {
-	catalogue *catalogue.Catalogue // nil if it has mistakes
+	catalogue *catalogue.Catalogue // nil if the catalogue has errors
 	base      *release             // nil if the baseline has no catalogue
 	changes   []compat.Change
-	list      diag.List // the mistakes; or what breaks a rule, and what is wrong with exceptions
+	list      diag.List // the catalogue's errors, or else the broken rules and bad exceptions
 	sources   map[string][]byte
 }
 
@@ -127,7 +127,8 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 	}
 	compat.Since(old.model, result.changes)
 	for _, d := range compat.Accept(result.changes, c.Exceptions, time.Now()) {
-		// The lock follows each generate, and knows nothing of the change that is agreed on.
+		// Without --against, the baseline is the lock. It already includes any accepted change that
+		// has been generated, so the exception for that change would look unused.
 		if against != "" || d.Rule != diag.ExceptionUnused {
 			result.list.Add(d)
 		}
@@ -139,8 +140,9 @@ func (s *session) compare(ctx context.Context, against string) (comparison, erro
 	return result, nil
 }
 
-// suggestExceptions says how to accept each change that breaks only Go code. The gate cannot see
-// that the code has been changed too, so the usual advice alone would never make it pass.
+// suggestExceptions adds to the help of each change that breaks only Go code how to accept it. The
+// comparison cannot see whether that code has been updated, so following the usual advice alone
+// would never make the command pass.
 func suggestExceptions(changes []compat.Change) {
 	const advice = "%s; to accept the change, add to breaking.allow: " +
 		"{rule: %s, subject: %q, reason: WHY}"

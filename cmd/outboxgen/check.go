@@ -52,7 +52,9 @@ func runCheck(ctx context.Context, args []string, env Env) (int, error) {
 	return c.each(ctx, args, false, func(s *session) (int, error) { return s.check(ctx, *against) })
 }
 
-// check compiles the catalogue and says what differs, and then what it could not find out.
+// check compiles the catalogue and reports the files that differ from the output. If against is
+// set, it also compares the catalogue and migrations with that baseline. Errors that prevented part
+// of the check are returned after the diagnostics have been printed.
 func (s *session) check(ctx context.Context, against string) (int, error) {
 	in, err := s.input(ctx, func() (string, error) { return "", nil })
 	if err != nil {
@@ -131,7 +133,8 @@ func (s *session) diagnoseMigrations(
 	return list, nil
 }
 
-// diagnoseLock returns the warnings about what the lock records and the base's lock does not.
+// diagnoseLock warns of what the lock records but the base never had: steps that were squashed into
+// a baseline migration, and drafts that were generated and then removed on this branch.
 func (s *session) diagnoseLock(compared comparison, against string) diag.List {
 	locked, _ := place{files: s.FS()}.lockOnly() // Generating has reported any error.
 	if locked == nil {

@@ -26,12 +26,11 @@ import (
 
 const defaultFile = "outbox.yaml"
 
-// compile is what generate and check have in common: one catalogue, from its file to a comparison
-// with the disk.
+// compile holds the flags and settings of a command that reads a catalogue.
 type compile struct {
 	env    Env
-	file   string // as messages call it
-	path   string // on the system
+	file   string // the catalogue's path as messages show it
+	path   string // the catalogue's absolute path
 	sqlc   string
 	format *choice
 	// generates says that the command writes generated code, or compares it with the disk.
@@ -67,15 +66,16 @@ func newReader(env Env, f flags) *compile {
 	return c
 }
 
-// session is one run in the catalogue's directory, while other runs wait.
+// session is a command's work on one catalogue. It holds the catalogue's directory open, and locked
+// against conflicting runs.
 type session struct {
 	*compile
 	output.Dir
 	release func()
 }
 
-// open finds the catalogue and waits until no other run is in the way. Runs that only read can go
-// on side by side. If there is no error, the caller closes the session.
+// open finds the catalogue and waits for the lock on its directory. Runs that only read share the
+// lock, and a run that writes holds it alone. If there is no error, the caller closes the session.
 func (c *compile) open(ctx context.Context, args []string, writes bool) (*session, error) {
 	dir, err := c.openDir(args)
 	if err != nil {
@@ -141,7 +141,7 @@ func (s *session) read() (*catalogue.Text, error) {
 	return text, nil
 }
 
-// input returns what compiling the catalogue depends on. sqlc works in the directory that temp
+// input returns the input of gen.Generate. If sqlc is run, it works in the directory that temp
 // returns.
 func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.Input, error) {
 	data, err := output.ReadFile(s.path)
@@ -180,8 +180,8 @@ func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.I
 	return in, nil
 }
 
-// packageFiles returns the directory of a Go package, or nil. It asks the go command only if the
-// place does not follow from the import path, as it does for a package of the catalogue's module.
+// packageFiles returns the directory of a Go package, or nil. For a package of the catalogue's
+// module, the directory follows from the import path. For any other, it asks the go command.
 func (s *session) packageFiles(ctx context.Context, importPath string) fs.FS {
 	home := filepath.Dir(s.path)
 	own, _ := packagePath(home)
@@ -196,8 +196,8 @@ func (s *session) packageFiles(ctx context.Context, importPath string) fs.FS {
 	return output.DirFS(dir)
 }
 
-// sqlcPath returns the flag's value. One with a separator is a file's path, relative to the
-// directory that the command runs in.
+// sqlcPath returns the value of --sqlc. A value with a path separator is made absolute, relative to
+// the directory that the command runs in.
 func (c *compile) sqlcPath() string {
 	if strings.ContainsAny(c.sqlc, `/\`) {
 		return absolute(c.env, c.sqlc)
@@ -205,8 +205,8 @@ func (c *compile) sqlcPath() string {
 	return c.sqlc
 }
 
-// report prints diagnostics in the chosen format. Text has no hints, which would come again at
-// every run, but changes that are accepted.
+// report prints diagnostics in the chosen format. The text format omits hints, which would be
+// repeated at every run, but does show accepted breaking changes, which have the same severity.
 func (c *compile) report(list diag.List, sources map[string][]byte) error {
 	if c.collected != nil {
 		c.collected.Add(list...)

@@ -22,8 +22,8 @@ zsh or fish. To install it:
   fish: outboxgen completion fish > ~/.config/fish/completions/outboxgen.fish
 `
 
-// completionScripts ask outboxgen itself what a line can go on with: the words so far are the
-// arguments, and the last one is begun.
+// completionScripts holds the script for each shell. The scripts run "outboxgen complete" with the
+// words of the command line, of which the last is the one being completed.
 var completionScripts = map[string]string{
 	"bash": `_outboxgen() {
 	local line=${COMP_LINE:0:COMP_POINT} words begun IFS=$' \t\n'
@@ -66,8 +66,8 @@ func runCompletion(_ context.Context, args []string, env Env) (int, error) {
 	return failedIf(err)
 }
 
-// complete prints what the last of the words can be, one on each line. It prints nothing where a
-// file is named.
+// complete prints the completions of the last word, one on each line. It prints nothing where a
+// file is expected, so that the shell completes the file's name.
 func complete(ctx context.Context, words []string, env Env) {
 	if len(words) == 0 {
 		return
@@ -89,7 +89,7 @@ func complete(ctx context.Context, words []string, env Env) {
 	}
 }
 
-// argumentsOf returns what the first argument of a command can be, if it is no file.
+// argumentsOf returns the possible values of a command's first argument, or nil if that is a file.
 func argumentsOf(ctx context.Context, command string, env Env) []string {
 	switch command {
 	case "help":
@@ -123,7 +123,8 @@ func argumentsOf(ctx context.Context, command string, env Env) []string {
 	return nil
 }
 
-// The names in a catalogue that has not been checked can contain shell syntax.
+// These match the names that are safe to offer as completions. The catalogue has not been checked,
+// so its names could contain shell syntax.
 var (
 	eventName  = regexp.MustCompile(`^` + snakeCase + `(\.` + snakeCase + `)+@[1-9][0-9]{0,3}$`)
 	importName = regexp.MustCompile(`^[a-z][a-z0-9_]*$`)

@@ -30,7 +30,8 @@ type detector struct {
 	sqlc     []layout.SQLC
 }
 
-// setDefaults sets what no flag has set, and prints what it finds. dir is the catalogue's.
+// setDefaults fills in the settings that no flag has set, and prints what it detects. dir is the
+// catalogue's directory.
 func setDefaults(env Env, s *gen.Scaffold, dir, sqlcFile string) error {
 	importPath, err := packagePath(dir)
 	if err != nil {
@@ -153,7 +154,7 @@ func (d detector) findMigrations() {
 	dir := below(d.root, d.Migrations)
 	tool := layout.ToolIn(dir)
 	if required := layout.ToolAmong(d.requires); tool == "" ||
-		tool == "plain" && required == "tern" { // tern's files need no mark
+		tool == "plain" && required == "tern" { // tern's files can look like plain SQL
 		tool = required
 	}
 	if d.Format == "" && tool != "" {
@@ -194,7 +195,9 @@ func (d detector) migrationDir() (best string) {
 		name, tool := d.relative(dir), layout.ToolIn(dir)
 		isNamed := strings.Contains(strings.ToLower(name), "migrat")
 		isRead := own.Reads(dir)
-		// Numbered files without a mark may be seeds or queries, and sqlc's directory may be empty.
+		// Numbered files without a tool's marker may be seeds or queries, so they count only if the
+		// directory is named for migrations or sqlc reads it. A directory without migrations counts
+		// only if both are true.
 		if tool == "plain" && !isNamed && !isRead ||
 			tool == "" && !(isNamed && isRead && path.Ext(name) == "") {
 			continue

@@ -14,8 +14,10 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// directiveDir is the directory of the go:generate directive. The last file of the generated
-// package would not do, because files also disappear from the packages below and beside it.
+// directiveDir is the directory of the file with the go:generate directive. Its name sorts last,
+// because go generate fails if a file that it has yet to read is removed. The last file of the
+// generated package would not do, because files are also removed from the packages below and beside
+// it.
 const directiveDir = "zz_generate"
 
 const directiveHeader = `//go:build generate
@@ -36,9 +38,9 @@ func directive(argument string) string {
 }
 
 // directiveFiles returns the files that make go generate compile a catalogue, given the absolute
-// paths of the catalogue and its package. The first is beside the catalogue, or further up if the
-// package is. The module's root gets one too, because a catalogue of shared types can be anywhere
-// in the module and has no directive of its own.
+// paths of the catalogue and its package. The first file's directory is in the closest directory
+// that contains both. The module's root gets a file too, because a catalogue of shared types can be
+// anywhere in the module and has no directive of its own.
 func directiveFiles(catalogue, pkg string) (files []output.Write) {
 	home, parents := filepath.Dir(catalogue), layout.Parents(pkg)
 	root := parents[len(parents)-1]

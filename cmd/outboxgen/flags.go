@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// flags are the flags of a command. If help is asked for, they print its text and then themselves.
+// flags is the flag set of a command, with the text that --help prints before the flags.
 type flags struct {
 	*flag.FlagSet
 	env            Env

@@ -89,7 +89,8 @@ func (s *session) formatFiles(ctx context.Context, check bool) (int, error) {
 	return exitOK, nil
 }
 
-// formatted returns nil if the file cannot be read, after it has said why.
+// formatted returns a file's formatted text and an exit code. If the file cannot be parsed, it
+// reports the diagnostics and returns nil.
 func (c *compile) formatted(file string, data []byte) ([]byte, int, error) {
 	formatted, list := source.Format(file, data)
 	if formatted != nil {

@@ -121,7 +121,8 @@ func removeDrafts(l *lock.Lock, c *catalogue.Catalogue, base *release) []string 
 }
 
 func removeDraftPayloads(l, released *lock.Lock) (drafts []string) {
-	// A catalogue without declarations would remember all that the release has or remembers.
+	// An empty model that remembers the release has all its payloads in Removed: those that the
+	// release declares, and those that it had already removed.
 	var all lock.Model
 	all.Remember(released.Model)
 	names := released.FormerEventsOf(new(catalogue.Catalogue))
@@ -150,7 +151,8 @@ func removeDraftPayloads(l, released *lock.Lock) (drafts []string) {
 	return drafts
 }
 
-// removeDraftMessages makes Protobuf schemas keep, reserve and remember only what the base had.
+// removeDraftMessages resets the Protobuf schemas in l, so that the only removed parts that they
+// keep or reserve are those that the base had. It describes each schema that it changes.
 func removeDraftMessages(l *lock.Lock, c *catalogue.Catalogue, base *release) (drafts []string) {
 	var released lock.Model
 	if base != nil {

@@ -93,7 +93,8 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 	return code, err
 }
 
-// write compiles the catalogue and writes what differs. It fetches the imports to update.
+// write compiles the catalogue and writes the files that differ. update names the imports to fetch
+// again.
 func (s *session) write(ctx context.Context, update []string) (code int, err error) {
 	if err := s.Clean(); err != nil {
 		return exitFailed, err
@@ -159,7 +160,7 @@ func (s *session) printSummary(result gen.Result, changes *output.Changes) {
 	s.printReview(result, changes)
 }
 
-// printReview names the files that a reviewer should read. The rest follows from them.
+// printReview names the files that a reviewer should read. The other files are derived from them.
 func (s *session) printReview(result gen.Result, changes *output.Changes) {
 	var names []string
 	if len(result.Before) == 0 || len(result.Changes) > 0 {
@@ -175,7 +176,7 @@ func (s *session) printReview(result gen.Result, changes *output.Changes) {
 	}
 }
 
-// maxChanges is how many changes of the contract generate prints.
+// maxChanges is the most changes to the catalogue that generate lists.
 const maxChanges = 50
 
 func (c *compile) printsDocument() bool {

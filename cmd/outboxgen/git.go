@@ -14,8 +14,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/remote"
 )
 
-// revision returns the catalogue as it was in a revision. If it was not there, it may have moved
-// since: then it is one of the same service that is not where it was any more.
+// revision returns the catalogue as it was in a git revision, or nil if it did not exist. If the
+// revision has no file at the same path, the catalogue may have moved since. revision then looks
+// for a catalogue of the same service whose old path no longer exists in the working tree.
 func (s *session) revision(ctx context.Context, ref, name, service string) (*release, error) {
 	here := remote.Repository(filepath.Dir(s.path))
 	commit, err := here.Commit(ctx, ref)
@@ -58,7 +59,8 @@ func (s *session) revision(ctx context.Context, ref, name, service string) (*rel
 	return nil, nil
 }
 
-// lockOf returns the lock, if it is that of a service. One that cannot be read is another's.
+// lockOf returns the lock in p if it belongs to service. It returns nil if the lock is missing,
+// unreadable or another service's.
 func (p place) lockOf(service string) *lock.Lock {
 	data, err := fs.ReadFile(p.files, lock.Name)
 	if err != nil {

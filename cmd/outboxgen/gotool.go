@@ -51,7 +51,8 @@ func listDir(ctx context.Context, dir, flag, name string) string {
 // buildList returns the version that the module around dir selects of each module, including those
 // that its go.mod does not list. It returns nil if the go command cannot tell.
 func buildList(ctx context.Context, dir string) map[string]string {
-	// Unlike "go list", this command needs no go.sum. "go get" ignores a workspace, so it must too.
+	// Unlike "go list", this command needs no go.sum. The workspace is turned off because "go get",
+	// whose effect the caller predicts, ignores it too.
 	graph, err := runGo(ctx, dir, []string{"GOWORK=off"}, "mod", "graph")
 	if err != nil {
 		return nil

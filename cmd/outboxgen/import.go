@@ -93,7 +93,8 @@ func runImport(ctx context.Context, args []string, env Env) (int, error) {
 	return failedIf(err)
 }
 
-// reportAll is like report, but prints the diagnostics beyond its limit too, without source lines.
+// reportAll is like report, but also prints the diagnostics beyond diag.MaxPrinted, without their
+// source lines. A list with errors is still cut at that limit.
 func (c *compile) reportAll(list diag.List, sources map[string][]byte) error {
 	if c.format.value != "text" || list.HasErrors() {
 		return c.report(list, sources)

@@ -51,7 +51,7 @@ func runList(ctx context.Context, args []string, env Env) (int, error) {
 	return failedIf(writeList(env.Stdout, parsed))
 }
 
-// writeList prints a table for each kind of thing that there is.
+// writeList prints a table for each kind of declaration that the catalogue has.
 func writeList(w io.Writer, c *catalogue.Catalogue) error {
 	out := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(columns ...string) {

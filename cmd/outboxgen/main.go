@@ -14,19 +14,20 @@ import (
 
 func main() { os.Exit(mainCode()) }
 
-// mainCode returns the exit code, so that what is deferred runs.
+// mainCode runs the command and returns its exit code. It is separate from main because os.Exit
+// skips deferred calls.
 func mainCode() int {
 	ctx, stop := withSignals(context.Background())
 	defer stop()
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(200) // A run is short: it is worth some memory.
+		debug.SetGCPercent(200) // A run is short, so trade memory for speed.
 	}
 	return Do(ctx, os.Args[1:],
 		Env{Stdin: os.Stdin, Stdout: os.Stdout, Stderr: inColour(os.Stderr)})
 }
 
-// inColour returns a file as a writer that takes colours, if it is a terminal and its user has not
-// asked for none (no-color.org).
+// inColour wraps f so that diagnostics are printed in colour. It returns f itself if f is not a
+// terminal, TERM is dumb, or NO_COLOR is set (see no-color.org).
 func inColour(f *os.File) io.Writer {
 	info, err := f.Stat()
 	if err != nil || info.Mode()&os.ModeCharDevice == 0 || os.Getenv("NO_COLOR") != "" ||
@@ -49,13 +50,13 @@ func (i interruption) code() int {
 	return exitFailed
 }
 
-// withSignals returns a context that ends with the first signal that asks for it. Further ones are
-// ignored, since "go tool" sends again what the terminal has sent already.
+// withSignals returns a context that is cancelled by the first SIGINT, SIGTERM or SIGHUP. Later
+// signals are ignored, because "go tool" forwards a signal that the terminal has already delivered.
 func withSignals(parent context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(parent)
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	if !signal.Ignored(syscall.SIGHUP) { // as nohup has it
+	if !signal.Ignored(syscall.SIGHUP) { // Under nohup, SIGHUP must stay ignored.
 		signal.Notify(signals, syscall.SIGHUP)
 	}
 	go func() {

@@ -102,7 +102,8 @@ func (h neighbourhood) hasWrittenIn(dir string) bool {
 	return slices.ContainsFunc(files, func(file string) bool { return path.Dir(file) == dir })
 }
 
-// lockIn reads the lock of a catalogue that is still in a directory.
+// lockIn reads the lock in a directory. It returns nil if there is none, or if the catalogue that
+// the lock names is no longer there.
 func lockIn(dir string) (*lock.Lock, error) {
 	file := filepath.Join(dir, lock.Name)
 	info, err := os.Stat(file)
@@ -123,7 +124,7 @@ func lockIn(dir string) (*lock.Lock, error) {
 	return l, nil
 }
 
-// below returns the path of a name with slashes.
+// below joins dir and a slash-separated name into a path of the operating system.
 func below(dir, name string) string { return filepath.Join(dir, filepath.FromSlash(name)) }
 
 // isRepository reports whether a directory is the root of a git repository.
@@ -140,9 +141,8 @@ func contains(dir, file string) bool {
 	return err == nil && filepath.IsLocal(name)
 }
 
-// sameDir reports whether two paths lead to one directory, through symbolic links and in either
-// case if the file system does not tell them apart. Directories that do not exist yet are
-// compared by name.
+// sameDir reports whether two paths lead to the same directory, allowing for symbolic links and for
+// file systems that ignore case. Directories that do not exist yet are compared by name.
 func sameDir(a, b string) bool {
 	one, errA := os.Stat(a)
 	other, errB := os.Stat(b)
@@ -164,8 +164,8 @@ func realPath(path string) string {
 	return real
 }
 
-// nameOf returns what messages call a file: its path relative to the directory that the command
-// runs in, if there is one.
+// nameOf returns the path that messages show for a file. If possible, the path is relative to the
+// directory that the command runs in.
 func (c *compile) nameOf(file string) string {
 	if relative, err := filepath.Rel(realPath(absolute(c.env, ".")), file); err == nil {
 		return filepath.ToSlash(relative)

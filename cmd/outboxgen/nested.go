@@ -55,8 +55,10 @@ func (n nestedModules) serves(ctx context.Context, catalogue string) bool {
 	return n.isServed[root]
 }
 
-// hasOlderRuntime reads a module's runtime if it can, because a replacement, a workspace or a
-// commit's version says little about its release. Otherwise it compares versions.
+// hasOlderRuntime reports whether the module at root uses a runtime that is too old for this
+// generator's code. It looks for the handshake in the runtime's source, because the required
+// version says little if it is replaced, in a workspace or a pseudo-version. It compares versions
+// only if it cannot find the source.
 func (n nestedModules) hasOlderRuntime(ctx context.Context, root string) bool {
 	required := moduleAround(root).Versions[rootModule]
 	if required == "" {

@@ -21,21 +21,21 @@ type release struct {
 	text       *catalogue.Text // nil if there is only its lock
 	model      lock.Model
 	migrations []lock.Migration
-	files      fs.FS      // those beside the catalogue
+	files      fs.FS      // the catalogue's directory
 	lockedFrom string     // if read from a lock, the file name of its catalogue
 	lock       *lock.Lock // nil if it has none
 	commit     string     // "" unless it comes from git
 }
 
-// place is where an earlier state is.
+// place is a directory, on disk or in a git commit, that holds a state of a catalogue.
 type place struct {
-	prefix string // of the names of its files in messages, such as "main:"
+	prefix string // precedes its file names in messages, such as "main:"
 	commit string // "" unless it is in git
-	files  fs.FS  // those beside the catalogue
+	files  fs.FS  // the catalogue's directory
 }
 
-// earlier finds what the catalogue is compared with: the lock, a file, a directory or a revision of
-// git. It returns nil if there was no catalogue then.
+// earlier returns the baseline that against names: a file, a directory or a git revision, or the
+// catalogue's own lock if against is "". It returns nil if the baseline has no such catalogue.
 func (s *session) earlier(ctx context.Context, against, service string) (*release, error) {
 	name := path.Base(s.file)
 	if against == "" {
@@ -113,7 +113,7 @@ func (p place) release(name string) (*release, error) {
 		compat.NoteRemovals(r.model, m)
 		m.Removed, m.Announces = r.model.Removed, r.model.Announces
 		r.model = m
-	case locked == nil || locked.lockedFrom != name: // a lock replaces only its own catalogue
+	case locked == nil || locked.lockedFrom != name: // Only its own lock can stand in for it.
 		return nil, fmt.Errorf("cannot compare with %s, which has errors: line %d: %s",
 			r.text.Name, list[0].Pos.Line, list[0].Message)
 	}

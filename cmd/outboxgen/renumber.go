@@ -98,8 +98,8 @@ func (s *session) changeMigrations(m catalogue.Migrations, change func() error) 
 // listings describes the migrations of a branch and of its base.
 type listings struct {
 	branch, base migrate.Listing
-	fork         []string // the names in the last commit that the two share, or else in the base
-	lacksHistory bool     // the base is a commit, but the one that the two share is unknown
+	fork         []string // the files in the last shared commit, or else in the base
+	lacksHistory bool     // the base is a commit, but the last shared commit is unknown
 	dir          string   // of the branch's migrations
 	baseFiles    fs.FS
 	baseDir      string // differs from dir if the branch has moved the catalogue or the directory
@@ -179,8 +179,8 @@ func (s *session) history(
 	return here.Files(ctx, commit, dir), fork, true, nil
 }
 
-// diagnoseMoves reports the migrations that do not follow those of the base. The service's own get
-// only a warning, because a team may apply them out of order on purpose.
+// diagnoseMoves reports the new migrations that do not sort after those of the base. Hand-written
+// migrations get only a warning, because a team may apply them out of order on purpose.
 func (s *session) diagnoseMoves(moves []migrate.Move, against string) (list diag.List) {
 	for _, m := range moves {
 		if m.Behind == "" || strings.HasSuffix(m.From, ".down.sql") {
@@ -199,8 +199,8 @@ func (s *session) diagnoseMoves(moves []migrate.Move, against string) (list diag
 	return list
 }
 
-// diagnoseSquash warns if a baseline holds a step that the base lacks. Existing databases skip the
-// baseline, so they would never get the step.
+// diagnoseSquash warns if a squashed baseline migration holds a step that the base branch lacks.
+// Existing databases skip the baseline migration, so they would never get the step.
 func (s *session) diagnoseSquash(l *lock.Lock, base *release, against string) (list diag.List) {
 	if base == nil || len(base.migrations) == 0 {
 		return nil

@@ -69,7 +69,8 @@ func (r requirements) versionOf(module string) string {
 }
 
 // needsVersion reports whether the program imports a module that "go mod tidy" would leave older
-// than minimum. pinsNew says whether to choose the version also if the module is new to the team.
+// than minimum. If the program imports the module but the team does not use it yet, needsVersion
+// returns pinsNew.
 func (r requirements) needsVersion(module, minimum string, pinsNew bool) bool {
 	if !r.imports(module) {
 		return false
@@ -107,8 +108,9 @@ func (r requirements) upgrade() string {
 	return "go get" + modules + " && "
 }
 
-// query returns the argument of "go get" that raises a module. An exact version would lower a newer
-// module and all that need it, so query names one only if it knows that the module is not newer.
+// query returns the argument of "go get" that upgrades a module to at least minimum. Naming that
+// version would downgrade a newer module and everything that needs it, so query uses @upgrade if
+// the module's current version is unknown.
 func (r requirements) query(module, minimum string) string {
 	if r.selected() == nil && r.Versions[module] == "" {
 		return module + "@upgrade"

@@ -75,21 +75,22 @@ func runRetire(ctx context.Context, args []string, env Env) (int, error) {
 	return r.print(env, s.file, lock.Normalise(parsed))
 }
 
-// retirement is what stands in the way of removing an event beside its own catalogue.
+// retirement holds the obstacles to removing an event that come from outside its own catalogue:
+// other services' consumers, and stored events.
 type retirement struct {
 	event       string
 	obstacles   []compat.Obstacle
-	storedKnown bool // what the database has is among them
-	// servicesKnown reports that the consumers in the listed catalogues are among them.
+	storedKnown bool // obstacles includes the events in the database
+	// servicesKnown reports that obstacles includes the consumers in the listed catalogues.
 	servicesKnown bool
-	// unknownSubscriptions describes those that match no known topic. They are not obstacles,
-	// because a listed service may well read another system's topic.
+	// unknownSubscriptions describes the AsyncAPI subscriptions that match no known topic. They are
+	// not obstacles, because a listed service may well read another system's topic.
 	unknownSubscriptions []string
 }
 
-// readStored reads lines of JSON, of which some are about other things. The last check of verify is
-// that of the payloads: without it, verify has failed before it had counted all events. With
-// several stores, each must have that check.
+// readStored reads the output of verify --json, from a file or, for "-", from standard input. Only
+// some of its lines count stored events. The check "payloads" is the last that verify prints, so if
+// any store lacks it, verify failed before counting all events and readStored returns an error.
 func readStored(env Env, file string) ([]compat.Stored, error) {
 	in := env.Stdin
 	if file != "-" {
@@ -151,7 +152,7 @@ func (s *session) importers(service, event string, known []compat.Consumer) []co
 	var found []compat.Obstacle
 	_ = filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
 		switch {
-		case err != nil: // What cannot be read is no catalogue of the team's.
+		case err != nil: // Skip it: the team's own catalogues are readable.
 			return nil
 		case d.IsDir() && (d.Name() == ".git" || d.Name() == "node_modules"):
 			return filepath.SkipDir

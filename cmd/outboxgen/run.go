@@ -17,7 +17,7 @@ const (
 	exitFailed   = 2 // the command could not do its work
 )
 
-// After a signal, the exit code is 128 and its number: 130 for an interrupt, 143 for SIGTERM.
+// After a signal, the exit code is 128 plus its number: 130 for an interrupt, 143 for SIGTERM.
 
 // Env is the process environment of a command.
 type Env struct {
@@ -39,7 +39,7 @@ func Do(ctx context.Context, args []string, env Env) int {
 	switch name {
 	case "help", "-h", "-help", "--help":
 		return help(ctx, args, env)
-	case "complete": // for the scripts of completion
+	case "complete": // a hidden command, which the completion scripts call
 		complete(ctx, args, env)
 		return exitOK
 	case "-version", "--version":
@@ -67,7 +67,7 @@ func Do(ctx context.Context, args []string, env Env) int {
 	return code
 }
 
-// failedIf returns the exit code that goes with an error, if there is one.
+// failedIf returns exitFailed and err if err is not nil, and exitOK otherwise.
 func failedIf(err error) (int, error) {
 	if err != nil {
 		return exitFailed, err
@@ -75,8 +75,9 @@ func failedIf(err error) (int, error) {
 	return exitOK, nil
 }
 
-// interrupted prints what became of a command that was asked to end. If it had begun to move files
-// to their places, it has moved all of them or put the old ones back.
+// interrupted prints the outcome of a command that a signal has stopped, and returns the exit code.
+// A command that had begun to move files into place has either moved them all or restored the old
+// ones.
 func interrupted(env Env, signal interruption, err error) int {
 	done := ": nothing was changed"
 	if err == nil {
@@ -89,8 +90,8 @@ func interrupted(env Env, signal interruption, err error) int {
 	return signal.code()
 }
 
-// command is one of outboxgen's commands. An error is about the command's work; what is wrong with
-// a catalogue is printed.
+// command is one of outboxgen's commands. run returns an exit code, and an error if the command
+// could not do its work. It prints problems in the catalogue itself, as diagnostics.
 type command struct {
 	name, purpose string
 	run           func(ctx context.Context, args []string, env Env) (int, error)

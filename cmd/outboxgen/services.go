@@ -111,8 +111,9 @@ func (c *compile) checkServices(ctx context.Context, args []string, against stri
 	return code, failed
 }
 
-// placeInRepository moves the diagnostics that are outside the command's own files to its
-// catalogue, if the format annotates a pull request. The pull request has no other team's files.
+// placeInRepository prepares diagnostics for the formats that annotate a pull request, which cannot
+// show other teams' files. It moves each diagnostic whose file is not in own to the first line of
+// file, the command's catalogue.
 func (c *compile) placeInRepository(list diag.List, file string, own map[string][]byte) diag.List {
 	if c.format.value == "text" || c.format.value == "json" {
 		return list
@@ -167,7 +168,8 @@ func (c *compile) unread() diag.List {
 	return c.services.Unread
 }
 
-// reportUnread ends a command whose output is complete only if every listed catalogue was read.
+// reportUnread reports the listed catalogues that could not be read, and returns the command's exit
+// code. That is exitProblems if there are any, because the output may then be incomplete.
 func (c *compile) reportUnread() (int, error) {
 	if len(c.unread()) == 0 {
 		return exitOK, nil

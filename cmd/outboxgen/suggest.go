@@ -9,7 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// didYouMean suggests the name that was probably meant: one that begins like it, or the nearest.
+// didYouMean returns a suggestion to append to an error about an unknown name, or "". It prefers a
+// known name that starts with name, and otherwise takes the most similar one.
 func didYouMean(name string, known []string) string {
 	best := diag.Nearest(name, known)
 	if i := slices.IndexFunc(known, func(k string) bool {

@@ -20,8 +20,8 @@ Regenerates whenever the catalogue FILE (default outbox.yaml) or an included fil
 interrupted. If there are errors, it prints them and leaves the generated files unchanged.
 `
 
-// watchInterval is how often watch looks at the files. A look at twenty takes less than a
-// millisecond, and so does one at a large catalogue that includes none.
+// watchInterval is how often watch polls the files. Polling twenty files takes less than a
+// millisecond, and so does polling a large catalogue without includes.
 const watchInterval = 25 * time.Millisecond
 
 func runWatch(ctx context.Context, args []string, env Env) (int, error) {
@@ -31,7 +31,7 @@ func runWatch(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
-	// The first look tells a wrong argument, which no save mends.
+	// Open the catalogue once to fail early on a wrong argument, which no edit could fix.
 	s, err := c.open(ctx, args, false)
 	if err != nil {
 		return exitFailed, err
@@ -40,7 +40,8 @@ func runWatch(ctx context.Context, args []string, env Env) (int, error) {
 	var seen, seenCatalogue string
 	var schemas []string
 	for {
-		// Finding the schema files means parsing the whole catalogue, so it waits for a change.
+		// Finding the schema files means parsing the whole catalogue, so do that only after a
+		// change.
 		if now := c.state(); now != seenCatalogue {
 			seenCatalogue = now
 			schemas = c.schemaFiles()
@@ -57,7 +58,7 @@ func runWatch(ctx context.Context, args []string, env Env) (int, error) {
 	}
 }
 
-// generateOnce does what generate does, and says what is wrong without ending.
+// generateOnce runs generate. It prints any error instead of returning it, so that watch continues.
 func (c *compile) generateOnce(ctx context.Context, args []string) {
 	s, err := c.open(ctx, args, true)
 	if err == nil {
@@ -79,14 +80,14 @@ func (c *compile) schemaFiles() []string {
 	return catalogue.Read(name, data, dir).SchemaFiles()
 }
 
-// state returns the state of the catalogue and its included files.
+// state returns a string that changes whenever the catalogue or an included file does.
 func (c *compile) state() string {
 	dir := output.DirFS(filepath.Dir(c.path))
 	names := []string{path.Base(c.file)}
 	data, err := fs.ReadFile(dir, names[0])
 	if err == nil && bytes.Contains(data, []byte("include")) {
 		for _, pattern := range catalogue.Read(names[0], data, nil).Includes() {
-			found, _ := fs.Glob(dir, pattern) // Its mistakes are the catalogue's.
+			found, _ := fs.Glob(dir, pattern) // Generating reports an invalid pattern.
 			names = append(names, found...)
 		}
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// declaringPackage returns the package that declares t, or "" if g's package does. The type's names
-// in that package lack the prefix.
+// declaringPackage returns the import path of the package that declares t, or "" if g's own package
+// does. Removing prefix from the Go names of t and its constants gives their names in that package.
 func (g *generator) declaringPackage(t *catalogue.Type) (importPath, prefix string) {
 	switch {
 	case g.payloadsPath != "" && t.Owner == "":

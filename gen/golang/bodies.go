@@ -28,7 +28,8 @@ func (g *generator) bodySources() []func() source {
 
 func isResponse(t *catalogue.Type) bool { return t.Role == "response" }
 
-// personalBody returns the part of a job or endpoint with a role, if it holds personal data.
+// personalBody returns the type with a role, such as "request" or "result", of the job or endpoint
+// named owner. It returns nil unless that type holds personal data.
 func (g *generator) personalBody(owner, role string) *catalogue.Type {
 	for _, t := range g.bodies[owner] {
 		if t.Role == role && t.Personal {

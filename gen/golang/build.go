@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// What follows are the building blocks that the constructs are made of.
+// This file has small helpers that build pieces of Go syntax with jennifer.
 
 // selector makes a chain of selectors:
 //
@@ -26,7 +26,7 @@ func selector(first string, rest ...string) *jen.Statement {
 //	Relay: relay
 func pair(name string, value jen.Code) *jen.Statement { return jen.Id(name).Op(":").Add(value) }
 
-// valueLines makes the braces of a literal with an element or more on each line:
+// valueLines makes the braces of a composite literal, with each of lines on a line of its own:
 //
 //	{
 //		Shard: r.Shard, Seq: r.Seq,
@@ -36,7 +36,7 @@ func valueLines(lines ...jen.Code) *jen.Statement {
 	return jen.Custom(jen.Options{Open: "{", Close: "}", Separator: ",", Multi: true}, lines...)
 }
 
-// argumentLines makes a call's parentheses with an argument or more on each line:
+// argumentLines makes the parentheses of a call, with each of lines on a line of its own:
 //
 //	(
 //		first, second,
@@ -117,7 +117,7 @@ func rawString(s string) *jen.Statement {
 //	5
 func integer(n int64) *jen.Statement { return jen.Id(strconv.FormatInt(n, 10)) }
 
-// number makes an untyped number of a literal that the catalogue has checked:
+// number makes an untyped constant from a numeric literal of the catalogue:
 //
 //	0.5
 func number(literal string) (*jen.Statement, error) {
@@ -131,5 +131,5 @@ func number(literal string) (*jen.Statement, error) {
 	if err != nil {
 		return nil, err
 	}
-	return jen.Lit(x + 0), nil // Go has no literal of -0, which this makes 0
+	return jen.Lit(x + 0), nil // Adding 0 turns -0 into 0, because Go has no literal for -0.
 }

@@ -13,13 +13,13 @@ import (
 // columns is the width that comments are wrapped at.
 const columns = 110
 
-// comment makes a comment of paragraphs, without the empty ones. Paragraphs may come from the
-// catalogue: compilers and linters take no line of them for a directive, whatever it says.
+// comment makes a comment from paragraphs, and skips the empty ones. The text may come from the
+// catalogue, so any line that a compiler or linter could take for a directive is quoted.
 func comment(paragraphs ...string) *jen.Statement {
 	return jen.Comment(commentText("", paragraphs...))
 }
 
-// deprecatedComment is comment with a paragraph that tools understand, if instead is not empty:
+// deprecatedComment is like comment, but adds a deprecation notice unless instead is empty:
 //
 //	// Deprecated: use order.placed@2.
 func deprecatedComment(instead string, paragraphs ...string) *jen.Statement {
@@ -48,14 +48,15 @@ func commentText(deprecated string, paragraphs ...string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Two or more quotation marks of a kind, of which gofmt makes others, in round after round.
+// These match runs of backquotes and of apostrophes. gofmt rewrites pairs of them in doc comments
+// as curly quotes, which can take several passes, so wrapped replaces each run beforehand.
 var (
 	backquotes  = regexp.MustCompile("``+")
 	apostrophes = regexp.MustCompile("''+")
 )
 
-// wrapped returns text as lines that fit, without blank ones at either end and without two of them
-// in a row. Line breaks and indentation are kept.
+// wrapped breaks text into lines that fit in a comment, keeping its line breaks and indentation. It
+// drops blank lines at either end, and reduces consecutive blank lines to one.
 func wrapped(text string) []string {
 	var lines []string
 	text = apostrophes.ReplaceAllString(backquotes.ReplaceAllString(printable(text), "`"), `"`)
@@ -97,11 +98,11 @@ func wrapLine(indent, text string) []string {
 	return append(lines, line.String())
 }
 
-// significant matches the beginnings of lines that tools act upon, even with a space behind the
-// slashes.
+// significant lists the prefixes that make Go tools act on a comment line, even if a space follows
+// the slashes.
 var significant = []string{"deprecated:", "go:", "+build", "nolint", "lint:"}
 
-// harmless marks lines as quoted that a tool would act upon.
+// harmless inserts "> " before each line that a tool would act on. It changes lines in place.
 func harmless(lines []string) []string {
 	for i, line := range lines {
 		content := strings.TrimLeft(line, " \t")
@@ -115,8 +116,9 @@ func harmless(lines []string) []string {
 	return lines
 }
 
-// printable returns text as it can stand in Go source: valid UTF-8 with line feeds, without other
-// control characters, byte order marks, and characters that make a line look like another one.
+// printable makes text safe to put in Go source. The result is valid UTF-8, and its line breaks are
+// line feeds. Byte order marks, bidirectional controls and other control characters except tabs are
+// removed.
 func printable(text string) string {
 	text = strings.ReplaceAll(text, "\r\n", "\n")
 	return strings.Map(func(r rune) rune {

@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// consumerSource is inventory_consumer.gen.go and so on: a consumer's interface, its transaction,
-// and its inbox.
+// consumerSource returns a consumer's file, such as inventory_consumer.gen.go. It declares the
+// consumer's interface, its transaction type and the constructor of its inbox.
 func (g *generator) consumerSource(c *catalogue.Consumer) source {
 	s := source{
 		name:         c.FileName,
@@ -24,8 +24,9 @@ func (g *generator) consumerSource(c *catalogue.Consumer) source {
 	return s
 }
 
-// emitMethods makes the methods that enqueue in a handler's transaction. The ID of the field named
-// cause, if any, becomes the events' causation id.
+// emitMethods makes the methods that enqueue events and jobs in a handler's transaction. cause
+// names the field of the transaction type, such as Message, whose ID becomes the events' causation
+// id. It is "" if there is no such field.
 func emitMethods(c *catalogue.Consumer, cause string) (all []jen.Code) {
 	for _, e := range c.Emits {
 		all = append(append(all, emitMethod(c, e)), formerEmits(c, e)...)
@@ -44,11 +45,11 @@ func emitMethods(c *catalogue.Consumer, cause string) (all []jen.Code) {
 
 // consumerInterface makes:
 //
-//	// InventoryConsumer has the effects of consumer "inventory".
+//	// InventoryConsumer handles events for consumer "inventory".
 //	//
 //	// Reserves stock for accepted orders.
 //	//
-//	// Each method runs in tx …
+//	// Each method runs in the transaction …
 //	type InventoryConsumer interface {
 //		HandleOrderPlacedV1(ctx context.Context, tx InventoryTx, e OrderPlacedV1) error
 //	}
@@ -81,7 +82,8 @@ func (g *generator) consumerInterface(c *catalogue.Consumer) jen.Code {
 	).Line().Type().Id(c.GoName + "Consumer").Interface(methods...)
 }
 
-// knownAs says by what name the inbox knows a consumer that was renamed, or nothing.
+// knownAs returns a sentence for the doc comment of a renamed consumer, which gives the original
+// name that the inbox still uses. It returns "" for any other consumer.
 func knownAs(c *catalogue.Consumer) string {
 	if c.Identity() == c.Name {
 		return ""
@@ -91,7 +93,7 @@ func knownAs(c *catalogue.Consumer) string {
 
 // consumerConstructor makes:
 //
-//	// NewInventory returns the inbox of consumer "inventory" on store, …
+//	// NewInventory returns the inbox of consumer "inventory". …
 //	func NewInventory(store *Store, c InventoryConsumer) *inbox.Inbox[pgx.Tx] {
 //		return inbox.New[pgx.Tx]("inventory", store, map[string]inbox.Route[pgx.Tx]{
 //			"order.placed@1": …
@@ -119,7 +121,7 @@ func (g *generator) consumerConstructor(c *catalogue.Consumer) jen.Code {
 		).Add(g.configure(c))))
 }
 
-// configure makes what follows the inbox:
+// configure makes the call that is chained to inbox.New:
 //
 //	.Configure(inbox.Config{
 //		Catalogue: inbox.Catalogue{Service: Service, Types: PayloadTypes()},
@@ -193,7 +195,8 @@ func topicsOf(c *catalogue.Consumer) []string {
 	return slices.Compact(topics)
 }
 
-// importedNames makes the following, or nil if no import of the consumer lists its events:
+// importedNames makes a map of the event names that each imported service offers. It returns nil if
+// none of the copies that the consumer uses lists those names.
 //
 //	map[string][]string{"shop/orders": {"order.cancelled", "order.placed"}}
 func importedNames(c *catalogue.Consumer) jen.Code {
@@ -229,14 +232,14 @@ func texts(values []string) jen.Code {
 	})
 }
 
-// route makes the handling of one event:
+// route makes the entry for one event in an inbox's map of routes:
 //
 //	"order.placed@1": inbox.RouteTo(func(… tx pgx.Tx, m *outbox.Message, e OrderPlacedV1) error {
 //		return c.HandleOrderPlacedV1(ctx, InventoryTx{Tx: tx, Message: m}, e)
 //	})
 //
-// An event that the consumer lifts is converted first. The name is that of the messages: that of
-// the event, or a former one.
+// An event that the consumer lifts is converted first. name is the type that the messages carry,
+// which is the event's current name or a former one.
 func (g *generator) route(c *catalogue.Consumer, e *catalogue.Event, name string) jen.Code {
 	lifting, handled, value := g.lift(c, e)
 	var call jen.Code = jen.Id("c").Dot("Handle"+handled.GoName).Call(
@@ -278,7 +281,7 @@ func messageParam() *jen.Statement { return jen.Id("m").Op("*").Add(outbox("Mess
 //	// InventoryTx is the transaction in which consumer "inventory" handles an event. …
 //	type InventoryTx struct {
 //		pgx.Tx
-//		// Message is what the broker delivered: …
+//		// Message is the delivered message, …
 //		Message *outbox.Message
 //	}
 func (g *generator) consumerTx(c *catalogue.Consumer) jen.Code {
@@ -298,7 +301,7 @@ func (g *generator) consumerTx(c *catalogue.Consumer) jen.Code {
 
 // emitMethod makes:
 //
-//	// EnqueueStockReservedV1 records e in the outbox as part of tx. …
+//	// EnqueueStockReservedV1 adds e to the outbox in tx. …
 //	func (tx InventoryTx) EnqueueStockReservedV1(
 //		ctx context.Context, e StockReservedV1, opts ...outbox.EnqueueOption,
 //	) (outbox.ID, error) {
@@ -335,7 +338,7 @@ func emitsVersions(c *catalogue.Consumer) bool {
 
 // emitVersions makes:
 //
-//	// EnqueueVersions records versions of one fact …
+//	// EnqueueVersions is like Store.EnqueueVersions, in tx.
 //	func (tx InventoryTx) EnqueueVersions(
 //		ctx context.Context, versions []Event, opts ...outbox.EnqueueOption,
 //	) (outbox.ID, error) {
@@ -357,7 +360,7 @@ func versionsParam() *jen.Statement { return jen.Id("versions").Index().Id("Even
 
 // emit makes:
 //
-//	// enqueue leaves the doorbell to be rung after the commit.
+//	// enqueue does not wake the relay, which happens after the commit.
 //	func (tx InventoryTx) enqueue(
 //		ctx context.Context, versions []Event, opts []outbox.EnqueueOption,
 //	) (outbox.ID, error) {
@@ -385,8 +388,8 @@ func emit(c *catalogue.Consumer, cause string) jen.Code {
 		)
 }
 
-// isolation returns the level of a consumer's or endpoint's transactions, or "" for the database's.
-// Package jobs chooses the level of a legacy job itself.
+// isolation returns the isolation level of a consumer's or endpoint's transactions, or "" for the
+// database's default. Jobs do not use it, because package jobs chooses a legacy job's level itself.
 func (g *generator) isolation(declared string) string {
 	if declared == "" && g.catalogue.Legacy {
 		return "read_committed"

@@ -5,7 +5,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// setMethod makes the method of a consumer with sets:
+// setMethod makes the interface method of a consumer that handles its events in sets:
 //
 //	HandleOrderPlacedV1Set(
 //		ctx context.Context, tx StockSetTx, all []inbox.Delivered[OrderPlacedV1],
@@ -19,7 +19,8 @@ func (g *generator) setParam(name string, e *catalogue.Event) jen.Code {
 	return jen.Id(name).Index().Add(inbox("Delivered")).Types(g.payloadType(e))
 }
 
-// joinSet makes the last call of a route. The parameter is not named all, as an import may be.
+// joinSet makes the call that ends the route of a consumer with sets. The callback's parameter is
+// named items, because the name all could hide an imported package.
 //
 //	inbox.JoinSet(ctx, m, e, func(ctx context.Context, items []inbox.Delivered[…]) error {
 //		return c.HandleOrderPlacedV1Set(ctx, StockSetTx{Tx: tx}, items)

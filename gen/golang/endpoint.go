@@ -111,7 +111,8 @@ func (g *generator) doMethod(e *catalogue.Endpoint) jen.Code {
 	return g.callMethod(e, "Do", doc+finishNote(e), jen.Index().Byte())
 }
 
-// finishNote returns the documentation for a method that cannot apply the endpoint's finish.
+// finishNote returns a sentence for the doc comments of the methods that do not start the job in an
+// endpoint's finish key. It returns "" if the endpoint has no such job.
 func finishNote(e *catalogue.Endpoint) string {
 	if e.Finish == nil {
 		return ""
@@ -136,7 +137,8 @@ func (g *generator) finishMethod(e *catalogue.Endpoint) []jen.Code {
 	return []jen.Code{g.callMethod(e, "Finish", doc, jen.Id(e.Finish.Job.GoName))}
 }
 
-// callMethod makes a method that calls the function of package idempotency named verb.
+// callMethod makes the Store method that wraps idempotency.Do or idempotency.Finish, as verb says.
+// out is the type that the method's callback returns.
 func (g *generator) callMethod(e *catalogue.Endpoint, verb, doc string, out jen.Code) jen.Code {
 	name, body := verb+e.GoName, results(out, jen.Error())
 	return deprecatedComment(e.Deprecated, name+doc, sentence(e.Doc)).Line().

@@ -90,7 +90,7 @@ func clientMethod(e *catalogue.Endpoint) jen.Code {
 			jen.Op("&").Id("r"), jen.Id("opts").Op("..."))))
 }
 
-// apiSource is endpoints.gen.go: API, NewHandler, Client and NewClient.
+// apiSource returns endpoints.gen.go, which declares API, NewHandler, Client and NewClient.
 func (g *generator) apiSource() source {
 	var embedded []jen.Code
 	body := []jen.Code{jen.Id("mux").Op(":=").Qual("net/http", "NewServeMux").Call()}
@@ -100,7 +100,7 @@ func (g *generator) apiSource() source {
 		}
 		pattern := e.Method + " " + e.Path
 		if strings.HasSuffix(pattern, "/") {
-			pattern += "{$}" // not the paths below it
+			pattern += "{$}" // Match only this path, and not the paths below it.
 		}
 		embedded = append(embedded, jen.Id(e.GoName+"Endpoint"))
 		body = append(body, selector("mux", "Handle").Call(jen.Lit(pattern),

@@ -10,8 +10,8 @@ import (
 
 const erasestorePath = runtimePath + "/erase/erasestore"
 
-// erasableEvent describes an event to package erase, under each of its names. It makes nothing
-// unless the catalogue has a subject:
+// erasableEvent makes an init function that describes an event to package erase, under its current
+// and former names. It makes nothing unless the catalogue declares a data subject:
 //
 //	func init() {
 //		outboxstore.AddErasable(outboxstore.Erasable{Name: "order.placed@1", Kind: "uuid", …})

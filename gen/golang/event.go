@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// eventSource is order_placed_v1.gen.go and so on: an event's payload and how to enqueue it, if it
-// is the catalogue's own.
+// eventSource returns an event's file, such as order_placed_v1.gen.go. It declares the payload and,
+// if the service produces the event, the methods that enqueue it.
 func (g *generator) eventSource(e *catalogue.Event) source {
 	declarations, payloadErr := g.eventPayload(e)
 	objects, err := g.typesOf(g.types[e])
@@ -85,8 +85,8 @@ func eventStruct(e *catalogue.Event) jen.Code {
 		Add(structType(e.GoName, e.Fields, key))
 }
 
-// eventDoc returns what is said of an event, and of its order; both in one paragraph where there is
-// one.
+// eventDoc returns the paragraphs that document an event and its ordering. The sentence about
+// ordering gets a paragraph of its own only if the event's documentation has several lines.
 func eventDoc(e *catalogue.Event) []string {
 	doc := sentence(e.Doc)
 	if e.Stability != "" {
@@ -221,8 +221,7 @@ func eventKey(e *catalogue.Event) (jen.Code, error) {
 
 // eventID makes:
 //
-//	// OutboxID returns the id of the event, which is the same whenever it is enqueued with the
-//	// same OrderID.
+//	// OutboxID returns the event's id, which is derived from OrderID.
 //	func (e OrderPlacedV1) OutboxID() outbox.ID {
 //		return outbox.DerivedID(Service, "order.placed", e.OrderID.String())
 //	}
@@ -241,7 +240,7 @@ func eventID(e *catalogue.Event) jen.Code {
 
 // eventHeaders makes:
 //
-//	// OutboxHeaders returns the headers that every such event has.
+//	// OutboxHeaders returns the headers added to every event of this type.
 //	func (OrderPlacedV1) OutboxHeaders() map[string]string {
 //		return map[string]string{"tenant": "shop"}
 //	}
@@ -262,13 +261,13 @@ func isEvent(e *catalogue.Event) jen.Code {
 	return jen.Func().Params(jen.Id(e.GoName)).Id("event").Params().Block()
 }
 
-// enqueueErrors is what every function that enqueues by itself says of its errors.
+// enqueueErrors is the part of each generated Enqueue method's doc comment that explains errors.
 const enqueueErrors = "An *outbox.EventError reports an invalid event and leaves tx usable. " +
 	"After any other error, roll tx back."
 
 // enqueueEvent makes:
 //
-//	// EnqueueOrderPlacedV1 records e in the outbox as part of tx: …
+//	// EnqueueOrderPlacedV1 adds e to the outbox in tx. …
 //	func (s *Store) EnqueueOrderPlacedV1(
 //		ctx context.Context, tx pgx.Tx, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 //	) (outbox.ID, error) {
@@ -288,7 +287,7 @@ func (g *generator) enqueueEvent(e *catalogue.Event) jen.Code {
 
 // queueEvent makes:
 //
-//	// QueueOrderPlacedV1 adds to batch what EnqueueOrderPlacedV1 does. …
+//	// QueueOrderPlacedV1 is like EnqueueOrderPlacedV1, but adds its statement to batch. …
 //	func (s *Store) QueueOrderPlacedV1(
 //		ctx context.Context, batch *pgx.Batch, e OrderPlacedV1, opts ...outbox.EnqueueOption,
 //	) (outbox.ID, error) {

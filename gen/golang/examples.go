@@ -10,8 +10,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
-// examplesSource is example_gen_test.go: an example of each payload, which documentation shows and
-// go test runs. An event of which no simple value keeps the constraints has none.
+// examplesSource returns example_gen_test.go, which has a runnable example of each payload. It
+// skips deprecated events, and those for which no simple value satisfies the constraints.
 func (g *generator) examplesSource() source {
 	s := source{name: "example_gen_test.go", isTest: true}
 	for _, e := range g.catalogue.Events {

@@ -5,7 +5,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// What was renamed can still be used under its former names, so that a rename breaks no code.
+// This file generates deprecated aliases for the former names of renamed declarations, so that a
+// rename breaks no code.
 
 // formerTypes makes the former names of a type and of what belongs to it.
 func formerTypes(t *catalogue.Type) []jen.Code {

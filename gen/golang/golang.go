@@ -22,8 +22,8 @@ type File struct {
 	Content []byte
 }
 
-// Emit is like EmitWith for a catalogue whose packages are in one module and have no other files.
-// importPath is the path of the package in go.dir.
+// Emit is like EmitWith, but assumes that all the generated packages are in one module and have no
+// hand-written files. importPath is the path of the package in go.dir.
 func Emit(c *catalogue.Catalogue, importPath string) ([]File, error) {
 	return EmitWith(c, Options{ImportPath: func(dir string) (string, error) {
 		relative, err := filepath.Rel(c.Go.Dir, dir)
@@ -36,7 +36,8 @@ type Options struct {
 	// ImportPath returns the import path of the package in a directory.
 	ImportPath func(dir string) (string, error)
 	// Declared returns the names that a team's own files in a directory declare, with methods in
-	// the form Store.Migrate. Optional declarations yield to those names. It may be nil.
+	// the form Store.Migrate. An optional declaration is not generated if its name is among them.
+	// Declared may be nil.
 	Declared func(dir string) []string
 }
 
@@ -93,7 +94,8 @@ func (o Options) newGenerator(c *catalogue.Catalogue, importPath string) *genera
 	return g
 }
 
-// renderAll makes files of sources, but for those that are empty.
+// renderAll builds and renders the sources concurrently. A source without declarations makes no
+// file.
 func (g *generator) renderAll(sources []func() source) ([]File, error) {
 	type result struct {
 		File
@@ -117,16 +119,17 @@ func (g *generator) renderAll(sources []func() source) ([]File, error) {
 	return files, errors.Join(errs...)
 }
 
-// generator is what the constructs share. None of them changes it, since they run side by side.
+// generator holds what is needed to generate one Go package. Its files are built concurrently, so
+// the functions that build them must not change it.
 type generator struct {
 	catalogue  *catalogue.Catalogue
 	dialect    *dialect.Dialect // nil, like driver, for a package without a store
 	driver     *dialect.Driver
 	importPath string
-	patterns   map[*catalogue.Constraints]string // the variables' names
+	patterns   map[*catalogue.Constraints]string // the name of each pattern's regexp variable
 	schemas    map[string]string                 // see nameSharedSchemas
-	// types are those that have a name in the catalogue, or are part of one, by nil; and those that
-	// an event's payload declares in place, by the event.
+	// types lists the types that each event declares inline. The key nil has the catalogue's named
+	// types, and those that they declare inline.
 	types map[*catalogue.Event][]*catalogue.Type
 	// bodies are the types that jobs and endpoints declare, by their owner.
 	bodies map[string][]*catalogue.Type
@@ -135,7 +138,8 @@ type generator struct {
 	// payloadsPath is the package that declares the events and named types, if this package has
 	// only aliases of them.
 	payloadsPath string
-	// equalTypes has the package that already declares a type, for some types of a nested copy.
+	// equalTypes maps a type of an import's own import to the package that already declares an
+	// identical type. See equalTypesOf.
 	equalTypes map[*catalogue.Type]string
 }
 
@@ -150,7 +154,8 @@ type source struct {
 	err          error
 }
 
-// sources returns what makes the files that depend on the catalogue as a whole.
+// sources returns a function for each file of the package that is built with jennifer. The files
+// that come from templates are made by storeFiles.
 func (g *generator) sources() []func() source {
 	if !g.hasStore() {
 		return append([]func() source{g.serviceSource, g.typesSource, g.privacySource},

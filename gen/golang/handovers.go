@@ -6,12 +6,13 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// maxHandovers ends a chain of handlers, which may be a cycle.
+// maxHandovers limits the length of the chains that handovers follows, because handlers can form a
+// cycle.
 const maxHandovers = 5
 
-// handovers returns the length of the longest chain of handlers that passes people's data on and
-// ends by emitting e. With retention it returns at most 1, since every such event leaves a row,
-// which only a scan that is already under way can miss.
+// handovers returns the length of the longest chain of handlers that passes a person's data on and
+// ends by emitting e. If published events are retained, it returns at most 1: each such event then
+// leaves a row, which an erasure can miss only if its scan is already under way.
 func handovers(c *catalogue.Catalogue, e *catalogue.Event) (n int) {
 	limit := maxHandovers
 	if c.Relay.Retention > 0 {
@@ -25,13 +26,15 @@ func handovers(c *catalogue.Catalogue, e *catalogue.Event) (n int) {
 	return n
 }
 
-// chainLinks are the events and jobs at one place in the chains.
+// chainLinks holds the events and jobs that are the same number of handlers away from the end of a
+// chain.
 type chainLinks struct {
 	events []*catalogue.Event
 	jobs   []*catalogue.Job
 }
 
-// causes returns the events and jobs about people whose handlers can enqueue one of l.
+// causes returns the previous step of the chains: the events and jobs with personal data or a
+// subject whose handlers can enqueue an event or job in l.
 func (l chainLinks) causes(c *catalogue.Catalogue) (causes chainLinks) {
 	for _, consumer := range c.Consumers {
 		if !l.hasAny(consumer.Emits, consumer.Enqueues) {

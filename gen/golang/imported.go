@@ -5,7 +5,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// serviceSource is service.gen.go. It makes:
+// serviceSource returns service.gen.go, the main file of a package without a store:
 //
 //	// Package payments holds events of shop/payments that consumers of this service handle.
 //	package payments
@@ -33,9 +33,9 @@ func (g *generator) serviceSource() source {
 	return s
 }
 
-// importedTypesSource is importedtypes.gen.go, by which operators' tools read what consumers could
-// not handle of other services. An event that two services have is left out: a message says its
-// type alone.
+// importedTypesSource returns importedtypes.gen.go. It registers the imported payload types, so
+// that operators' tools can decode the imported messages that consumers failed to handle. A type is
+// not registered if two services have an event of its name, because the lookup is by name alone.
 func (g *generator) importedTypesSource() source {
 	count := map[string]int{}
 	for _, e := range g.catalogue.Events {

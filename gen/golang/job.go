@@ -26,7 +26,8 @@ func (g *generator) jobSources() (sources []func() source) {
 	return sources
 }
 
-// jobHandlingSource is payment_capture_v1_job.gen.go and so on.
+// jobHandlingSource returns the file with the code that enqueues and handles a job, such as
+// payment_capture_v1_job.gen.go.
 func (g *generator) jobHandlingSource(j *catalogue.Job) source {
 	all := []jen.Code{g.jobType(j), jobSpec(j), g.enqueueJob(j)}
 	if len(j.Result) > 0 {

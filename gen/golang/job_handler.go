@@ -51,7 +51,8 @@ func jobResults(j *catalogue.Job) jen.Code {
 	return results(jen.Id(j.Stem+"Result"), jen.Error())
 }
 
-// returnJobResults makes the results and body of a function that passes on those of call:
+// returnJobResults makes the result list and body of a function that returns what call returns, as
+// (any, error). For a job without a result, call returns only an error:
 //
 //	(any, error) { return nil, call }
 func returnJobResults(j *catalogue.Job, call jen.Code) jen.Code {
@@ -96,7 +97,7 @@ func (g *generator) checkpointJob(j *catalogue.Job) jen.Code {
 			))))
 }
 
-// queueSource is billing_queue.gen.go and so on:
+// queueSource returns a queue's file, such as billing_queue.gen.go:
 //
 //	type BillingWorker interface { RunLedgerCloseV1(…) error }
 //

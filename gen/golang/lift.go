@@ -10,7 +10,7 @@ import (
 
 // liftMethod makes the method of a consumer's interface that converts an event to its next version:
 //
-//	// LiftOrderPlacedV1 returns what e is in the next version. …
+//	// LiftOrderPlacedV1 converts e to the next version. …
 //	LiftOrderPlacedV1(ctx context.Context, e OrderPlacedV1) (OrderPlacedV2, error)
 func (g *generator) liftMethod(l *catalogue.Lift) jen.Code {
 	name := "Lift" + l.From.GoName
@@ -20,8 +20,8 @@ func (g *generator) liftMethod(l *catalogue.Lift) jen.Code {
 		Add(results(g.payloadType(l.To), jen.Error()))
 }
 
-// lift makes the statements that convert an event e, version by version, to one that the consumer
-// handles. It returns that event, and the variable that has it.
+// lift makes the statements that convert the event e, version by version, to a version that the
+// consumer handles. It also returns that version, and the name of the variable that holds it.
 //
 //	v2 := OrderPlacedV2{OrderID: e.OrderID}
 //	v3, err := c.LiftOrderPlacedV2(ctx, v2)
@@ -43,7 +43,7 @@ func (g *generator) lift(
 				jen.List(jen.Id(next), jen.Err()).Op(":=").
 					Id("c").Dot("Lift"+l.From.GoName).Call(jen.Id("ctx"), jen.Id(variable)),
 				jen.If(jen.Err().Op("!=").Nil()).Block(jen.Return(jen.Err())))
-		case len(l.Copied)+len(l.Filled) == 0: // whatever the former versions were
+		case len(l.Copied)+len(l.Filled) == 0: // Nothing is copied, so drop the earlier steps.
 			statements = []jen.Code{jen.Id(next).Op(":=").Add(g.payloadType(l.To)).Values()}
 		default:
 			statements = append(statements, jen.Id(next).Op(":=").Add(g.copyFields(l, variable)))
@@ -52,7 +52,8 @@ func (g *generator) lift(
 	}
 }
 
-// copyFields makes an event of its former version:
+// copyFields makes a literal of an event's next version. It copies fields from the variable named
+// from, and gives new fields their defaults:
 //
 //	OrderPlacedV2{
 //		OrderID: e.OrderID,
@@ -69,7 +70,7 @@ func (g *generator) copyFields(l *catalogue.Lift, from string) jen.Code {
 	return g.payloadType(l.To).Add(valueLines(fields...))
 }
 
-// literal makes a default of a field of e, as an untyped constant or that of an enum:
+// literal makes the default value of a field of e, as an untyped constant or an enum's constant:
 //
 //	"EUR"
 func (g *generator) literal(e *catalogue.Event, r catalogue.Ref, text string) jen.Code {

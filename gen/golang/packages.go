@@ -27,7 +27,7 @@ func (o Options) packages(c *catalogue.Catalogue) ([]*generator, error) {
 	return append(all, o.importedPackages(root, root)...), nil
 }
 
-// inDir returns c with another package, which is named after its directory.
+// inDir returns a copy of c whose Go package is in dir and is named after dir.
 func inDir(c *catalogue.Catalogue, dir string) *catalogue.Catalogue {
 	moved := *c
 	moved.Go.Dir, moved.Go.Package = dir, path.Base(dir)
@@ -45,7 +45,8 @@ func (o Options) importedPackages(root, parent *generator) (all []*generator) {
 			g.equalTypes = root.equalTypesOf(i.Contract)
 		}
 		all = append(append(all, g), o.importedPackages(root, g)...)
-		// A package that go.payloads has moved leaves aliases, so that handlers still compile.
+		// If go.payloads has moved the import's package, generate aliases in its usual place, so
+		// that handlers which import that path still compile.
 		if usual := path.Join(parent.importPath, i.Name); usual != g.importPath {
 			aliases := o.newGenerator(inDir(i.Contract, parent.path(i.Name)), usual)
 			aliases.payloadsPath = g.importPath
@@ -55,14 +56,15 @@ func (o Options) importedPackages(root, parent *generator) (all []*generator) {
 	return all
 }
 
-// equalTypesOf returns the types of a nested copy that an import of g has with the same definition,
-// and the package of each. They become one Go type, so that a handler can pass the common.Money of
-// another service's event to an event of its own.
+// equalTypesOf compares nested, the copy of an import's own import, with g's direct imports of the
+// same service. It maps each type that both define identically to the direct import's package. The
+// two become one Go type, so that a handler can pass the common.Money of another service's event to
+// an event of its own.
 func (g *generator) equalTypesOf(nested *catalogue.Catalogue) map[*catalogue.Type]string {
 	equal, theirs := map[*catalogue.Type]string{}, lock.Normalise(nested)
 	for _, i := range g.catalogue.Imports {
 		if len(i.Types) == 0 || i.Contract.Service != nested.Service ||
-			nestingOf(i.Contract) > nestingOf(nested) { // which could be a cycle of Go imports
+			nestingOf(i.Contract) > nestingOf(nested) { // An alias could cause an import cycle.
 			continue
 		}
 		ours := lock.Normalise(i.Contract)
@@ -76,14 +78,14 @@ func (g *generator) equalTypesOf(nested *catalogue.Catalogue) map[*catalogue.Typ
 	for _, t := range nested.Types {
 		if t.Union != nil && equal[t] == "" {
 			for _, m := range t.Union.Members {
-				delete(equal, m.Type) // It needs the method of this package's union.
+				delete(equal, m.Type) // The union's method can be added only to a local type.
 			}
 		}
 	}
 	return equal
 }
 
-// nestingOf returns the number of levels of copies within a copy.
+// nestingOf returns how deeply a catalogue's imports are nested, which is 0 if it has none.
 func nestingOf(c *catalogue.Catalogue) (levels int) {
 	for _, i := range c.Imports {
 		levels = max(levels, 1+nestingOf(i.Contract))

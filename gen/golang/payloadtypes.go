@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// payloadTypesSource is payloadtypes.gen.go, by which operators' tools read payloads. Each event
-// adds itself, so that the file is the same for all catalogues. It makes:
+// payloadTypesSource returns payloadtypes.gen.go, whose list lets operators' tools decode payloads.
+// Each event's own file appends to the list, so this file is the same for all catalogues:
 //
 //	var payloadTypes []outbox.PayloadType
 //
@@ -25,8 +25,9 @@ func (g *generator) payloadTypesSource() source {
 	return source{name: "payloadtypes.gen.go", declarations: []jen.Code{variable, function}}
 }
 
-// addPayloadType makes, with the names of the members that hold no personal data, each on its own
-// line so that additions from two branches merge:
+// addPayloadType makes the init function that adds an event to payloadTypes. Its arguments are the
+// JSON members that hold no personal data, one on each line so that additions from two branches
+// merge:
 //
 //	func init() {
 //		payloadTypes = append(payloadTypes, outbox.PayloadTypeOf[OrderPlacedV1](
@@ -48,10 +49,10 @@ func (g *generator) addPayloadType(e *catalogue.Event) jen.Code {
 // Types that refer to each other have exponentially many paths. Further members are masked.
 const maxExpanded = 1000
 
-// publicMembers returns the paths of the members that hold no personal data. That of a struct
-// without any stands for all of its members. Within are the types around the fields: one that
-// contains itself is not followed again, and neither is one in a map, whose keys could be taken for
-// members.
+// publicMembers returns the paths of the JSON members that hold no personal data. A struct without
+// personal data gets one path, which covers all its members. A struct with personal data is
+// searched for public members, unless it is in a map, whose keys could be mistaken for members, or
+// in within, which lists the enclosing types and so ends recursion.
 func publicMembers(
 	fields []*catalogue.Field, prefix string, within []*catalogue.Type, budget *int,
 ) (paths []string) {
@@ -68,7 +69,7 @@ func publicMembers(
 			}
 		case t == nil || !t.Personal:
 			paths = append(paths, path)
-		case t.Union != nil: // its types may give one name to what is personal and what is not
+		case t.Union != nil: // Only the tag: a member may be personal in just some variants.
 			if t.Union.Tag != "" && !inMap {
 				paths = append(paths, path+"/"+step.Replace(t.Union.Tag))
 			}
@@ -97,7 +98,7 @@ func publicVariantMembers(t *catalogue.Type, budget *int) (paths []string) {
 	return slices.Compact(paths)
 }
 
-// step makes a member's name a step of a path, as runtime/outbox does.
+// step escapes a member's name for use in a path, in the same way as runtime/outbox.
 var step = strings.NewReplacer("~", "~0", "/", "~1")
 
 // namedType returns the named type of a reference, or of what a list or map contains, or nil.

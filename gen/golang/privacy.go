@@ -5,9 +5,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// privacySource is privacy.gen.go: methods that keep personal data out of logs, for all types that
-// hold some, in their own fields or in what these contain. Events, and the types that they declare
-// in place, have theirs in the events' files.
+// privacySource returns privacy.gen.go. Its methods keep personal data out of logs, for each named
+// type that holds such data at any depth. The methods of events and their inline types are in the
+// events' own files.
 func (g *generator) privacySource() source {
 	return source{name: "privacy.gen.go", declarations: g.privacyOf(g.types[nil])}
 }
@@ -18,7 +18,7 @@ func (g *generator) privacyOf(types []*catalogue.Type) (methods []jen.Code) {
 		if other, _ := g.declaringPackage(t); other != "" {
 			continue
 		}
-		if t.Union != nil && t.Union.Open { // nobody knows what is in it
+		if t.Union != nil && t.Union.Open { // An unknown variant may hold personal data.
 			name := unknownName(t)
 			methods = append(methods, logValueMethod(name, t.Name), formatMethod(name, t.Name))
 		}
@@ -32,7 +32,7 @@ func (g *generator) privacyOf(types []*catalogue.Type) (methods []jen.Code) {
 
 // logValueMethod makes:
 //
-//	// LogValue keeps personal data out of structured logs whose attribute the value is.
+//	// LogValue implements slog.LogValuer, omitting personal data.
 //	func (OrderPlacedV1) LogValue() slog.Value {
 //		return slog.StringValue("order.placed@1 [personal data]")
 //	}
@@ -44,7 +44,7 @@ func logValueMethod(goName, name string) jen.Code {
 
 // formatMethod makes the method that package fmt prefers to all others, whatever the verb:
 //
-//	// Format keeps personal data out of what package fmt makes of a value, by whatever verb.
+//	// Format implements fmt.Formatter, omitting personal data for every verb.
 //	func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 //		_, _ = io.WriteString(f, "order.placed@1 [personal data]")
 //	}

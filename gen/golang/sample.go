@@ -17,11 +17,12 @@ import (
 	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
-// sample is a value of a catalogue's type: in Go, and as the codec writes it.
+// sample is an example value of a catalogue's type, as Go code and as the JSON that it encodes to.
 type sample struct {
 	code jen.Code
 	json string
-	// short is the code within a list or a map, which say the type already; nil for the same.
+	// short is code without its type, for an element of a list or map literal. If short is nil,
+	// code is used there too.
 	short jen.Code
 }
 
@@ -34,20 +35,20 @@ func (s sample) element() jen.Code {
 }
 
 // sampler makes samples for examples. Where the catalogue has no example, it invents a value that
-// keeps the constraints.
+// satisfies the constraints.
 type sampler struct {
-	of     func(name string) *jen.Statement // the name of something in the generated package
-	within []*catalogue.Type                // the types around the value
-	made   int                              // how many values there are so far
-	encode string                           // of the current field
+	of     func(name string) *jen.Statement // qualifies a name of the generated package
+	within []*catalogue.Type                // the enclosing types, to detect recursion
+	made   int                              // the number of values made so far
+	encode string                           // the encode key of the current field
 }
 
-// maxValues is how many values an example has. Types that contain others several times, which do
-// the same, would make millions.
+// maxValues limits the number of values in an example. Without a limit, nested types that each
+// contain the next several times could need millions.
 const maxValues = 500
 
-// fields makes the members of a struct literal and of its JSON object. It reports whether there is
-// a sample of every field that is required. Fields that may be absent are left out.
+// fields makes the members of a struct literal and of its JSON object. It reports whether it found
+// a sample for every required field. Optional fields are left out.
 func (s *sampler) fields(fields []*catalogue.Field) (members []jen.Code, json []string, ok bool) {
 	for _, f := range fields {
 		name := strconv.Quote(f.JSONName) + ":"
@@ -79,7 +80,7 @@ func (s *sampler) fields(fields []*catalogue.Field) (members []jen.Code, json []
 	return members, json, true
 }
 
-// constantJSON returns what a constant is in JSON.
+// constantJSON returns the JSON of a constant field's value.
 func constantJSON(f *catalogue.Field) string {
 	isText := f.Type.Base() == catalogue.String || f.Type.Base() == catalogue.Decimal
 	if f.Type.Named != nil && f.Type.Named.Enum != nil {
@@ -114,10 +115,10 @@ func (s *sampler) value(
 	switch {
 	case s.made > maxValues:
 		return sample{}, false
-	case r.Optional: // an element
+	case r.Optional: // an element of a list or map, since fields skips optional fields
 		return sample{code: jen.Nil(), json: "null"}, true
 	case r.Go != nil && !r.Go.IsEnum:
-		return sample{}, false // Only the team knows how to make one.
+		return sample{}, false // The generator cannot construct a custom type.
 	case r.Elem != nil && r.Elem.Base() == catalogue.Never:
 		json := map[catalogue.Kind]string{catalogue.KindList: "[]", catalogue.KindMap: "{}"}[r.Kind]
 		return sample{code: jen.Nil(), json: json}, !isPositive(c.MinItems)
@@ -147,8 +148,8 @@ func (s *sampler) value(
 	return v, ok
 }
 
-// merged returns the constraints of a named scalar with those of a field. If both say the same
-// thing, it is the field's.
+// merged returns the constraints a of a named scalar, combined with the constraints b of a field.
+// Where both set a constraint, the field's is used.
 func merged(a, b catalogue.Constraints) catalogue.Constraints {
 	if b.MinLength != nil {
 		a.MinLength = b.MinLength
@@ -171,7 +172,7 @@ func merged(a, b catalogue.Constraints) catalogue.Constraints {
 	return a
 }
 
-// refType makes a type as seen from another package.
+// refType makes the Go type of r, qualified for use in the external test package.
 func (s *sampler) refType(r catalogue.Ref) *jen.Statement {
 	t := jen.Empty()
 	if r.Optional {
@@ -196,7 +197,7 @@ func (s *sampler) list(
 	if isPositive(c.MinItems) {
 		count = *c.MinItems
 	}
-	const most = 5 // or it is no example any more
+	const most = 5 // A longer list would not be a readable example.
 	v, ok := s.value(*r.Elem, catalogue.Constraints{}, text)
 	if !ok || count > most {
 		return sample{}, false
@@ -239,7 +240,7 @@ func (s *sampler) named(t *catalogue.Type, text *string) (sample, bool) {
 	}, ok
 }
 
-// union takes the first type.
+// union returns a sample of a union's first variant.
 func (s *sampler) union(u *catalogue.Union) (sample, bool) {
 	m := u.Members[0]
 	r := catalogue.Ref{Kind: catalogue.KindNamed, Named: m.Type}
@@ -259,8 +260,9 @@ func (s *sampler) union(u *catalogue.Union) (sample, bool) {
 	return v, ok && isPlainText(u.Tag+m.Value)
 }
 
-// scalarSample returns a value of a built-in type that keeps the constraints, if there is a simple
-// one.
+// scalarSample returns a value of a built-in type. text is the catalogue's example or default, or
+// nil. Without one, it looks for a simple value that satisfies the constraints, and reports whether
+// it found one.
 func scalarSample(s catalogue.Scalar, c catalogue.Constraints, text *string) (sample, bool) {
 	said := func(otherwise string) string {
 		if text != nil {
@@ -324,7 +326,7 @@ func scalarSample(s catalogue.Scalar, c catalogue.Constraints, text *string) (sa
 	}
 }
 
-// isPlainText reports whether a text stands in Go and in JSON as it is.
+// isPlainText reports whether s needs no escapes in a Go or JSON string.
 func isPlainText(s string) bool {
 	return !strings.ContainsFunc(s, func(r rune) bool {
 		return r == '"' || r == '\\' || !unicode.IsPrint(r)
@@ -336,7 +338,7 @@ var formatSamples = map[string]string{
 	"ipv6": "2001:db8::1", "uri": "https://example.org/",
 }
 
-// sampleText returns a text that keeps the constraints, or "" if no simple one does.
+// sampleText returns a string that satisfies the constraints, or "" if it finds no simple one.
 func sampleText(c catalogue.Constraints) string {
 	text := "text"
 	switch {
@@ -363,7 +365,7 @@ func sampleText(c catalogue.Constraints) string {
 	return text
 }
 
-// shortest returns a text that an expression probably matches.
+// shortest returns a short string that re probably matches. The caller checks that it does.
 func shortest(re *syntax.Regexp) string {
 	var b strings.Builder
 	switch re.Op {
@@ -389,8 +391,8 @@ func shortest(re *syntax.Regexp) string {
 	return b.String()
 }
 
-// sampleNumber returns a number that keeps the constraints, if a whole multiple of what it has to
-// be a multiple of does.
+// sampleNumber returns a number that satisfies the constraints, and reports whether it found one.
+// It tries only multiples of c.MultipleOf, or whole numbers if that is unset.
 func sampleNumber(s catalogue.Scalar, c catalogue.Constraints) (string, bool) {
 	number := func(text *string, otherwise int64) *big.Rat {
 		if text != nil {
@@ -404,7 +406,8 @@ func sampleNumber(s catalogue.Scalar, c catalogue.Constraints) (string, bool) {
 	x := new(big.Rat).Set(step)
 	low := number(c.Min, 0)
 	if c.Min != nil && x.Cmp(low) < 0 || c.Max != nil && x.Cmp(number(c.Max, 0)) > 0 {
-		// The least multiple that is not below the minimum, or below the maximum if there is none.
+		// Take the least multiple that is at least the minimum. Without a minimum, take the
+		// greatest multiple that is at most the maximum.
 		from := low
 		if c.Min == nil {
 			from = number(c.Max, 0)

@@ -30,11 +30,13 @@ var scalars = map[catalogue.Scalar]scalarRow{
 
 type scalarRow struct {
 	goType func() *jen.Statement
-	// hasNil says that the type has a nil of its own, and needs no pointer to be absent.
+	// hasNil reports that the Go type can be nil, so an optional field needs no pointer.
 	hasNil bool
-	// hasMethods says that the type has methods, which a type made of it would lack.
+	// hasMethods reports that the Go type has methods. A named scalar is then an alias for it,
+	// because a defined type would lose those methods.
 	hasMethods bool
-	// keyText makes the text of an event's key. It is nil for types that a key cannot be of.
+	// keyText makes an expression that converts a key to a string. It is nil if the type cannot be
+	// a key.
 	keyText func(value *jen.Statement) jen.Code
 	// length is the function of runtime/payload that checks a length, or "".
 	length string
@@ -52,7 +54,7 @@ func qualified(path, name string) func() *jen.Statement {
 	return func() *jen.Statement { return jen.Qual(path, name) }
 }
 
-// asItIs makes the text of a key that is a text:
+// asItIs returns value unchanged, for a key that is already a string:
 //
 //	e.OrderID
 func asItIs(value *jen.Statement) jen.Code { return value }
@@ -81,7 +83,8 @@ func formatUint64(value *jen.Statement) jen.Code {
 //	strconv.FormatInt(int64(e.OrderID), 10)
 func formatInt32(value *jen.Statement) jen.Code { return formatInt64(jen.Int64().Call(value)) }
 
-// keyText makes the text of a key, or nil if its type has none.
+// keyText makes an expression that converts a key to a string. It returns nil if the type cannot be
+// a key.
 func keyText(r catalogue.Ref, value *jen.Statement) jen.Code {
 	row := scalars[r.Base()]
 	own := r.Go
@@ -93,13 +96,13 @@ func keyText(r catalogue.Ref, value *jen.Statement) jen.Code {
 		return payload("Key").Call(jen.Op("&").Add(value))
 	case row.keyText == nil:
 		return nil
-	case (r.Named != nil || own != nil) && !row.hasMethods: // a type of its own
+	case (r.Named != nil || own != nil) && !row.hasMethods: // Convert to the underlying type.
 		value = row.goType().Call(value)
 	}
 	return row.keyText(value)
 }
 
-// hasNil reports whether a type has a nil of its own, so that it needs no pointer to be absent.
+// hasNil reports whether r's Go type can be nil, so that an optional field needs no pointer.
 func hasNil(r catalogue.Ref) bool {
 	isUnion := r.Named != nil && r.Named.Union != nil // an interface
 	return r.Kind == catalogue.KindList || r.Kind == catalogue.KindMap || isUnion ||

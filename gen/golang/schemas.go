@@ -12,8 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// recordedTexts returns an event's definition and references as JSON strings, in the order in which
-// its shape has them.
+// recordedTexts returns an event's recorded schema and the schemas that it refers to, each as a
+// JSON string. They are in the same order as in the result of shapeOf.
 func recordedTexts(e *catalogue.Event) (all []string) {
 	if e.Schema.Definition == "" {
 		return nil
@@ -44,7 +44,7 @@ func nameSharedSchemas(c *catalogue.Catalogue) map[string]string {
 	return names
 }
 
-// schemasSource is outbox_schemas.gen.go. It makes:
+// schemasSource returns outbox_schemas.gen.go, with a constant for each schema that events share:
 //
 //	const schema5C1F0A9B33D2 = "\"syntax = …\""
 func (g *generator) schemasSource() source {

@@ -40,7 +40,8 @@ func shapeOf(e *catalogue.Event) string {
 
 var unescapeStep = strings.NewReplacer("~1", ".", "~0", "~")
 
-// enclosed returns the type of a body that has t at a path.
+// enclosed returns the shape of a message body that has t nested at path. A numeric step of the
+// path stands for a list, and any other step for a member of an object.
 func enclosed(t *shape.Type, path []string) *shape.Type {
 	for _, step := range slices.Backward(path) {
 		if _, err := strconv.Atoi(step); err == nil {
@@ -182,7 +183,8 @@ func enumShape(e *catalogue.Enum) *shape.Type {
 	return &shape.Type{Kind: shape.Integer, Min: numbers[0], Max: numbers[len(numbers)-1]}
 }
 
-// narrow applies the constraints that a schema's type can also have.
+// narrow tightens t.Min and t.Max to the constraints, if t is an integer or bytes. Other
+// constraints are not part of a shape.
 func narrow(t *shape.Type, c catalogue.Constraints) {
 	var low, high *big.Int
 	switch t.Kind {

@@ -15,7 +15,7 @@ func isPointer(r catalogue.Ref) bool { return r.Nullable || r.Optional && !hasNi
 //
 //	*string
 //
-// One that can be absent, null or a value is:
+// A field that is both optional and nullable has the type:
 //
 //	*payload.Nullable[string]
 func fieldType(r catalogue.Ref) *jen.Statement {
@@ -39,7 +39,7 @@ func elementType(r catalogue.Ref) *jen.Statement {
 	return bareType(r)
 }
 
-// bareType makes a type without regard to its being optional:
+// bareType makes the Go type of r, ignoring whether r is optional or nullable:
 //
 //	map[string][]Line
 func bareType(r catalogue.Ref) *jen.Statement {
@@ -67,7 +67,7 @@ func scalarType(s catalogue.Scalar, own *catalogue.GoType) *jen.Statement {
 	return scalars[s].goType()
 }
 
-// structType makes a struct; key is the first field on the way to an event's ordering key, or nil.
+// structType makes a struct. key is the field that is or contains an event's ordering key, or nil.
 //
 //	type OrderPlacedV1 struct {
 //		OrderID uuid.UUID `json:"order_id"` // ordering key
@@ -107,8 +107,8 @@ func structField(f *catalogue.Field, isKey bool) *jen.Statement {
 	return s
 }
 
-// fieldTags returns the tags of a field, by which runtime/payload reads and writes it. A name that
-// encoding/json does not take has a tag of its own.
+// fieldTags returns the struct tags that tell runtime/payload how to read and write a field. A JSON
+// name that is not valid in a json tag goes into the tag "name" instead.
 func fieldTags(f *catalogue.Field) map[string]string {
 	tags, tag := map[string]string{}, f.JSONName
 	if f.Default != nil {
@@ -147,7 +147,7 @@ func fieldTags(f *catalogue.Field) map[string]string {
 	return tags
 }
 
-// isTagName reports whether encoding/json takes a name from a tag.
+// isTagName reports whether encoding/json accepts name in a struct tag.
 func isTagName(name string) bool {
 	return name != "-" && !strings.ContainsFunc(name, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) &&

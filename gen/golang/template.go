@@ -24,8 +24,10 @@ import (
 // adapterDir holds the adapter, below the generated package.
 const adapterDir = "internal/outboxstore"
 
-// storeFiles returns outbox.gen.go and the adapter. The adapter's NAME.gen.go is the template
-// store/NAME, portable/NAME and ENGINE/NAME; each may be absent. Templates hold only declarations.
+// storeFiles returns the files that come from templates. Those in the folder package, such as
+// outbox.gen.go, go into the generated package. Each NAME.gen.go of the adapter joins the templates
+// store/NAME, portable/NAME (for a portable engine) and ENGINE/NAME, any of which may be absent.
+// Templates hold only declarations; the package clause and imports are added here.
 func (g *generator) storeFiles() ([]File, error) {
 	h, err := g.templateData()
 	if err != nil {
@@ -147,18 +149,18 @@ type templateData struct {
 	JoinByPool               bool   // see catalogue.Go
 	Shards                   int
 	Retention, DeadRetention string              // Go expressions
-	Prefix                   string              // of every table's name
+	Prefix                   string              // the prefix of the tables' names
 	Database                 *catalogue.Database // for the prefixes of features
 	Channel                  string              // for NOTIFY
 	Settle                   string              // the query that settles published events
-	Migrations               string              // their directory
+	Migrations               string              // the directory of the migrations, or ""
 	Features                 []sql.Version
 
 	Consumers bool
 	Jobs      bool
 	Keys      bool   // the table of idempotency keys exists
 	Handlers  bool   // users' handlers run in the store's transactions
-	Owners    string // an expression for their number: each consumer, all jobs and all endpoints
+	Owners    string // an expression that counts the consumers, plus 1 each for jobs and endpoints
 	Retains   bool   // the tables of published events exist
 
 	Reconciles bool
@@ -168,8 +170,9 @@ type templateData struct {
 	declared      []string
 }
 
-// Lacks reports whether the team's own files lack a name, such as Store.Migrate. Earlier releases
-// only promoted such methods from the adapter, so a team can have declared its own.
+// Lacks reports whether the team's own files do not declare a name, such as Store.Migrate.
+// Templates then declare it. In earlier releases such methods were only promoted from the embedded
+// adapter, so a team may have a method of the same name, which a generated one would clash with.
 func (h templateData) Lacks(name string) bool { return !slices.Contains(h.declared, name) }
 
 // Tables returns the quoted names of a PostgreSQL store's tables, as lines of Go literals.
@@ -287,8 +290,8 @@ func duration(d time.Duration) string {
 	return strings.TrimPrefix(fmt.Sprintf("%d * time.%s", n, unit), "1 * ")
 }
 
-// inUnits returns a duration as a number of the largest unit of which it is a whole number, by the
-// name of the unit's constant in package time.
+// inUnits returns d as a count of the largest unit that divides it exactly. unit is the name of a
+// constant in package time, such as Hour.
 func inUnits(d time.Duration) (n int64, unit string) {
 	units := []struct {
 		name string

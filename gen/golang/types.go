@@ -10,7 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// typesSource is types.gen.go: the structs and enums that payloads are made of.
+// typesSource returns types.gen.go, which declares the catalogue's named types.
 func (g *generator) typesSource() source {
 	s := source{name: "types.gen.go"}
 	s.declarations, s.err = g.typesOf(g.types[nil])
@@ -23,8 +23,8 @@ func (g *generator) typesSource() source {
 	return s
 }
 
-// ownTypes makes the team's own types known to the codec. For numbers and booleans, the compiler
-// also checks the underlying type:
+// ownTypes makes the declarations that register the team's custom types with runtime/payload. For
+// numbers and booleans, it also makes the compiler check the underlying type:
 //
 //	var _ = payload.Register[decimal.Decimal, payload.Decimal]()
 //
@@ -61,7 +61,7 @@ func (g *generator) ownTypes() []jen.Code {
 
 // ownType makes:
 //
-//	// Email is the service's own type for string.
+//	// Email is the custom type for string.
 //	type Email = mail.Address
 func ownType(t *catalogue.Type, standsFor string) jen.Code {
 	return deprecatedComment(t.Deprecated,
@@ -125,7 +125,7 @@ func (g *generator) isDeclaredBeside(t *catalogue.Type) bool {
 
 // namedScalar makes:
 //
-//	// SKU is of the catalogue's type string.
+//	// SKU has the catalogue type string.
 //	//
 //	// The number of an article.
 //	type SKU string
@@ -137,7 +137,7 @@ func namedScalar(t *catalogue.Type) jen.Code {
 
 // scalarAlias makes:
 //
-//	// CustomerID is another name for uuid.
+//	// CustomerID is an alias for uuid.
 //	type CustomerID = uuid.UUID
 func scalarAlias(t *catalogue.Type) jen.Code {
 	return deprecatedComment(t.Deprecated, t.GoName+" is an alias for "+string(t.Scalar)+".",
@@ -147,7 +147,7 @@ func scalarAlias(t *catalogue.Type) jen.Code {
 
 // namedStruct makes:
 //
-//	// Money is part of payloads.
+//	// Money is used in payloads.
 //	//
 //	// An amount in the currency's smallest unit.
 //	type Money struct {
@@ -217,7 +217,7 @@ func enumLiteral(t *catalogue.Type, value string) jen.Code {
 
 // enumType makes:
 //
-//	// Channel is one of the constants below, or a value that was added since: …
+//	// Channel is one of the constants below, or a value added later, …
 //	type Channel string
 func enumType(t *catalogue.Type) jen.Code {
 	basic := jen.String()
@@ -300,7 +300,7 @@ func enumValid(t *catalogue.Type) jen.Code {
 
 // enumOpen makes:
 //
-//	// OpenEnum marks an enum that may hold values which its constants do not name.
+//	// OpenEnum marks an enum that can hold values other than its constants.
 //	func (Channel) OpenEnum() {}
 func enumOpen(t *catalogue.Type) jen.Code {
 	return comment(

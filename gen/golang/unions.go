@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// union makes a sealed interface, the methods that make types implement it, and what the codec has
-// to know.
+// union makes a union's sealed interface, the methods by which its variants implement the
+// interface, and its registration with runtime/payload.
 func union(t *catalogue.Type) []jen.Code {
 	declarations := []jen.Code{unionInterface(t)}
 	if t.Union.Open {
@@ -29,12 +29,12 @@ func memberNames(t *catalogue.Type) []string {
 	return names
 }
 
-// unknownName returns the name of the type that holds what readers of a union do not know.
+// unknownName returns the name of the type that holds an open union's unknown variants.
 func unknownName(t *catalogue.Type) string { return "Unknown" + t.GoName }
 
 // unionInterface makes:
 //
-//	// Payment is a Card or a Cash.
+//	// Payment is one of these: Card, Cash.
 //	type Payment interface {
 //		isPayment()
 //	}
@@ -47,7 +47,7 @@ func unionInterface(t *catalogue.Type) jen.Code {
 
 // unknownMember makes:
 //
-//	// UnknownPayment is the JSON of a Payment of a type that was added since. …
+//	// UnknownPayment is the JSON of a Payment of an unknown type, which readers preserve.
 //	type UnknownPayment json.RawMessage
 func unknownMember(t *catalogue.Type) jen.Code {
 	return comment(unknownName(t)+" is the JSON of a "+t.GoName+" of an unknown type, which "+
@@ -94,7 +94,7 @@ func registerUnion(t *catalogue.Type) jen.Code {
 		Call(payload("Union").Types(jen.Id(t.GoName)).Add(valueLines(lines...)))
 }
 
-// zeroOf makes a value of a type:
+// zeroOf makes an empty value of a union's variant:
 //
 //	Card{}
 func zeroOf(t *catalogue.Type) jen.Code {

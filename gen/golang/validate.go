@@ -35,9 +35,9 @@ func scalarValue(receiver string, t *catalogue.Type) value {
 //
 //	e.Email
 //
-// One that may be null, and is no pointer otherwise, is in a variable of guard's:
+// A nullable slice or map is read through the variable that guard declares:
 //
-//	*tags
+//	*value
 func (v value) code() *jen.Statement {
 	if v.Nullable && hasNil(v.Ref) {
 		return jen.Op("*").Id(nullableVariable)
@@ -47,8 +47,8 @@ func (v value) code() *jen.Statement {
 
 const nullableVariable = "value"
 
-// access makes the expression of a field. Of one that can be absent, null or a value, it makes that
-// of a pointer which is nil for the first two:
+// access makes the expression of a field. For a field that is both optional and nullable, the
+// expression is a pointer that is nil if the field is absent or null:
 //
 //	e.Email.Get()
 func (v value) access() *jen.Statement {
@@ -59,7 +59,7 @@ func (v value) access() *jen.Statement {
 	return s
 }
 
-// namePatterns gives each pattern's variable a name that no other has.
+// namePatterns chooses a unique name for the regexp variable of each pattern constraint.
 func namePatterns(c *catalogue.Catalogue) map[*catalogue.Constraints]string {
 	names, uses := map[*catalogue.Constraints]string{}, map[string]int{}
 	add := func(goName string, of *catalogue.Constraints) {
@@ -165,9 +165,9 @@ func validateMethod(goName, receiver, doc string, guarded, checks []jen.Code) je
 		Block(append(guarded, jen.Return(result))...)
 }
 
-// needsGuard reports whether an absent field would fail its check. The checks know of nil pointers,
-// but take a nil slice or map for an empty one, and do not look behind the pointer of one that may
-// be null.
+// needsGuard reports whether the checks of a slice or map must be inside a test for nil. The check
+// functions skip nil pointers, but they treat a nil slice or map as empty, so an absent field would
+// fail a minimum. They also cannot take the pointer that holds a nullable slice or map.
 func needsGuard(v value) bool {
 	if !hasNil(v.Ref) {
 		return false
@@ -186,7 +186,7 @@ func isPositive(n *int) bool { return n != nil && *n > 0 }
 //		}
 //	}
 //
-// That of one that may be null begins with:
+// For a nullable field, the first line is instead:
 //
 //	if value := e.Tags; value != nil {
 func guard(v value, checks []jen.Code) jen.Code {

@@ -36,8 +36,8 @@ func schemaFields(e *catalogue.Event) []jen.Code {
 	return fields
 }
 
-// formats returns an inbox.Format for each event of a consumer that other systems may send. Of
-// versions that share a wire type, the oldest comes first.
+// formats returns an inbox.Format for each of a consumer's events that other systems may send. If
+// several versions share a wire type, the oldest comes first.
 func formats(c *catalogue.Consumer) (all []jen.Code) {
 	events := c.Received()
 	slices.SortStableFunc(events, func(a, b *catalogue.Event) int { return a.Version - b.Version })

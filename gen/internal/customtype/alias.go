@@ -19,7 +19,7 @@ func (n typeName) String() string { return strings.TrimPrefix(n.path+"."+n.name,
 
 const payloadPackage = "github.com/outboxgen/outboxgen/runtime/payload"
 
-// builtIn returns the scalar whose fields have a Go type without go.types, or "" if there is none.
+// builtIn returns the scalar whose default Go type is t, or "" if there is none.
 func builtIn(t typeName) catalogue.Scalar {
 	if t.path == "" && scalar.Named(t.name).IsInteger() {
 		return catalogue.Scalar(t.name)
@@ -27,7 +27,8 @@ func builtIn(t typeName) catalogue.Scalar {
 	return otherBuiltIns[t]
 }
 
-// otherBuiltIns has the results of builtIn, apart from the integers that Go names as we do.
+// otherBuiltIns has the results of builtIn, except for the integers that have the same name in Go
+// and in a catalogue.
 var otherBuiltIns = map[typeName]catalogue.Scalar{
 	{"", "bool"}:    catalogue.Bool,
 	{"", "string"}:  catalogue.String,
@@ -41,8 +42,9 @@ var otherBuiltIns = map[typeName]catalogue.Scalar{
 	{payloadPackage, "Decimal"}:        catalogue.Decimal,
 }
 
-// checkAlias reports a custom type whose Go type also stands for something else. The codec finds a
-// field's rules by its Go type, and an alias is not a type of its own.
+// checkAlias reports a custom type that, after following aliases, is the same Go type as a built-in
+// scalar or as a custom type with another meaning. The codec finds a field's rules by its Go type,
+// so it could not tell the two apart.
 func (k *checker) checkAlias(t *catalogue.GoType) diag.List {
 	target := k.resolve(t)
 	if k.firstOf[target] == nil {
@@ -63,7 +65,8 @@ func (k *checker) checkAlias(t *catalogue.GoType) diag.List {
 		"%s cannot have the rules of %s, because it is the Go type %s, which stands for %s",
 		t.Name, t.Meaning, target, taken).
 		WithHelp("declare a type of its own, without =, or remove the entry from go.types")
-	// Such a catalogue can work, unless it has fields that need the built-in type's own rules.
+	// An alias of a built-in type gets only a warning, unless it adds rules that would also apply
+	// to other fields of that type.
 	addsRules := t.IsEnum || t.IsText && t.Scalar != catalogue.String
 	if isBuiltIn && !(addsRules && k.hasOtherFields(k.catalogue, t, base)) {
 		d.Severity = diag.Warning

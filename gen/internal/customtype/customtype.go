@@ -83,7 +83,7 @@ func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
 		help = "add the methods MarshalText and UnmarshalText, or " + help
 	}
 	d := diag.New(diag.GoType, t.Pos, "the Go type %s cannot stand for %s", t.Name, t.Scalar)
-	if t.IsText && p.hasGenerator { // which may not have written the methods yet
+	if t.IsText && p.hasGenerator { // A code generator may not have written the methods yet.
 		d.Severity = diag.Warning
 	}
 	return diag.List{d.WithHelp("%s", help)}
@@ -91,9 +91,9 @@ func (k *checker) checkDeclaration(t *catalogue.GoType) diag.List {
 
 // declarations describes a package.
 type declarations struct {
-	types        map[string]*declaration // nil for a type that differs between builds
+	types        map[string]*declaration // nil for a type that several files declare
 	methods      map[string]bool         // such as SKU.MarshalText
-	hasGenerator bool                    // other than outboxgen
+	hasGenerator bool                    // a go:generate line runs a tool other than outboxgen
 }
 
 // declaration is a type with the imports of its file.

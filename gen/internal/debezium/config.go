@@ -74,8 +74,9 @@ func Render(c *catalogue.Catalogue, marker string) ([]byte, error) {
 	for _, h := range headers {
 		columns, placement = append(columns, h[0]), append(placement, h[0]+":header:"+h[1])
 	}
-	// The task stops in order if its producer refuses a record, but not if a broker does. The
-	// producer's limit is therefore no higher than the one that a sweeper requires of the topics.
+	// The connector's task stops without reordering events if its producer refuses a record as too
+	// large, but not if a broker does. The producer's limit is therefore no higher than the size
+	// that the sweeper requires the topics to accept.
 	largest := envelopeBytes
 	for _, e := range c.Events {
 		if e.Captured {

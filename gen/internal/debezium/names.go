@@ -33,7 +33,8 @@ func NamesOf(db catalogue.Database, service string) Names {
 
 var unsafe = regexp.MustCompile(`[^a-z0-9_]`)
 
-// identifier reduces text to the characters of a slot name. If it is too long, it ends in a hash.
+// identifier converts text to the characters that a replication slot's name allows. A result longer
+// than limit is shortened, and ends in a hash of text.
 func identifier(text string, limit int) string {
 	name := unsafe.ReplaceAllString(strings.ToLower(text), "_")
 	if len(name) > limit {

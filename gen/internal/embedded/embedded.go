@@ -20,7 +20,7 @@ type Text struct{ fs.FS }
 func (t Text) ReadFile(name string) ([]byte, error) {
 	data, err := fs.ReadFile(t.FS, name)
 	if bytes.IndexByte(data, '\r') < 0 {
-		return data, err // as nearly always, without another copy
+		return data, err // the usual case, which needs no copy
 	}
 	return bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")), err
 }

@@ -126,7 +126,8 @@ func header(doc string) object {
 
 func content(media, schema string) object { return object{media: object{"schema": link(schema)}} }
 
-// problemName contains a dot, so no type of a catalogue can have it.
+// problemName is the name of the schema of error responses. It contains a dot, so it cannot clash
+// with a type of the catalogue.
 const problemName = "outboxgen.Problem"
 
 func problemSchema() object {

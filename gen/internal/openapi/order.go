@@ -9,8 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// ordered is a JSON object whose members follow the catalogue, so that branches that merge there
-// also merge here. Members that are not in order come last.
+// ordered is a JSON object whose members are written in the catalogue's order, so that changes
+// which merge cleanly in the catalogue also do in openapi.json. Members that order does not list
+// come last, sorted by name.
 type ordered struct {
 	order   []string
 	members map[string]object

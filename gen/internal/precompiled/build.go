@@ -70,7 +70,8 @@ func Build(ctx context.Context, compiler sqlc.Command, engine string, old []byte
 	return archive, nil
 }
 
-// compileQueries returns all entries for the variants except their models.
+// compileQueries runs sqlc on the queries of all the variants, and returns the archive's entries by
+// name. The entries of the models are added by addModels.
 func compileQueries(
 	ctx context.Context, compiler sqlc.Command, variants []catalogue.Database,
 ) (map[string][]byte, error) {
@@ -126,7 +127,8 @@ func variants(engine string) []catalogue.Database {
 }
 
 // allQueries returns SQL with every table and every form of each query, so that one run of sqlc
-// compiles them all. A query's name ends in its hash, which names maps to its entry.
+// compiles them all. To keep the forms apart, each query's name gets the hash of its text as a
+// suffix. names maps each hash to the name of the query's entry in the archive.
 func allQueries(all []catalogue.Database) (files sql.Files, names map[string]string, err error) {
 	names = map[string]string{}
 	var head string
@@ -145,7 +147,8 @@ func allQueries(all []catalogue.Database) (files sql.Files, names map[string]str
 			}
 		}
 	}
-	// sqlc may take the file's header for a comment of the first query, so it stays first.
+	// sqlc may take the file's header for a comment of the first query, so the sort keeps the forms
+	// of that query first.
 	first := string(querySQL.Find(files.Queries)) + "Hash"
 	slices.SortFunc(distinct, func(a, b string) int {
 		return strings.Compare(strings.Replace(a, first, " ", 1), strings.Replace(b, first, " ", 1))
@@ -154,7 +157,8 @@ func allQueries(all []catalogue.Database) (files sql.Files, names map[string]str
 	return files, names, nil
 }
 
-// addModels adds the structs of each feature. Features depend only on the outbox's tables.
+// addModels adds an entry for each struct that a feature adds or changes. A feature depends only on
+// the outbox's tables, so each is compiled with those alone.
 func addModels(
 	ctx context.Context, compiler sqlc.Command, engine string, entries map[string][]byte,
 ) error {

@@ -49,7 +49,7 @@ func renamer(db catalogue.Database) func(string) string {
 		from.Prefixes.Idempotency, db.PrefixOf("idempotency_key"),
 	)...)
 	return func(code string) string {
-		// Names are in lower case, so a replaced one is never mistaken for a model.
+		// The names of db are in lower case, so they never match placeholderModel.
 		return placeholderModel.ReplaceAllStringFunc(names.Replace(code), func(m string) string {
 			table := strings.ToLower(wordStart.ReplaceAllString(m, "${1}_$2"))
 			return modelName(names.Replace(table))
@@ -57,7 +57,8 @@ func renamer(db catalogue.Database) func(string) string {
 	}
 }
 
-// lockKeys returns pairs of the advisory lock keys in two databases' queries.
+// lockKeys returns old and new strings for strings.NewReplacer: each advisory lock key in the
+// queries of from, followed by the corresponding key of to.
 func lockKeys(from, to catalogue.Database) (pairs []string) {
 	key := dialect.Of(to.Engine).LockKey
 	files, _ := fs.Glob(embedded.Templates, to.Engine+"/queries/*") // The pattern is valid.

@@ -89,7 +89,7 @@ func CatalogueIn(dir string) string {
 }
 
 // WritingUpwards returns the directories in and below root whose lock has paths that start with
-// "..". Only their catalogues can write outside their own directories.
+// "..". Only the catalogues in those directories write outside their own directory.
 func WritingUpwards(root string) []string {
 	dirs, _ := directories(root, func(string) bool { return false }) // those that could be read
 	return slices.DeleteFunc(dirs, func(dir string) bool {

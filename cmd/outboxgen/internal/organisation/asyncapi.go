@@ -27,9 +27,10 @@ func isAsyncAPI(text *catalogue.Text) bool {
 		asyncAPIVersion.Match(text.Files[text.Name])
 }
 
-// readAsyncAPI returns an application as a service with one consumer, which has the entry's name.
-// The consumer handles an external event for each message. The event's Name is that of the message,
-// and it has a WireType only if the document is certain of it.
+// readAsyncAPI converts an AsyncAPI document to a service with one consumer, which is named after
+// the entry in the list of services. The consumer handles an external event for each message that
+// the document receives. The event has the message's name, and a WireType only if the document
+// states the exact type.
 func readAsyncAPI(
 	ctx context.Context, home string, entry catalogue.Listed, data []byte,
 ) (*service, error) {
@@ -78,7 +79,8 @@ func (s *service) covers(e *catalogue.Event, topic string) bool {
 	return e.Topic == topic
 }
 
-// isNamed reports whether a document can refer to an event by the name of a subscription's message.
+// isNamed reports whether the message of an AsyncAPI subscription is named after the event e. The
+// event's name, wire type and former names all count, with or without a version.
 func (s subscription) isNamed(name string, e lock.Event) bool {
 	own := normalName(s.Name)
 	for _, name := range append([]string{name, cmp.Or(e.WireType, name)}, e.PreviousNames...) {

@@ -14,8 +14,8 @@ type checker struct {
 	hasOwn   bool
 	list     diag.List
 
-	// Every declaration is compared with the first that the services publish, not with all others,
-	// so that the time grows with the number of services and not with its square.
+	// These hold the first declaration under each key. Every other declaration is compared only
+	// with that one, so that the time grows with the number of services and not with its square.
 	byTopic    map[string]declaration
 	byName     map[scoped]declaration // within a topic
 	byWireType map[scoped]declaration // within a topic, and under the scope "" within all topics
@@ -74,14 +74,16 @@ func (k *checker) advise(d diag.Diagnostic, about ...*service) {
 	}
 }
 
-// concerns reports whether the check is run for any of the services, which may be nil.
+// concerns reports whether the command was run on any of the services, which may be nil. If the
+// command has no catalogue of its own, every service counts.
 func (k *checker) concerns(all ...*service) bool {
 	return !k.hasOwn || slices.ContainsFunc(all, func(s *service) bool {
 		return s != nil && s.isOwn
 	})
 }
 
-// deprecation reports a consumer for which another service waits before it removes an event.
+// deprecation warns of a consumer that handles an imported event which its producer has deprecated.
+// The producer cannot remove the event until the consumer stops handling it.
 func (k *checker) deprecation(s subscription) {
 	if s.Import == nil {
 		return
@@ -107,7 +109,7 @@ func (k *checker) subscription(s subscription) {
 		if source == nil { // An unlisted service may publish the event.
 			return
 		}
-		// The topic of an imported event is compared with the rest of the import's copy.
+		// An imported event's topic is not checked here, because checker.imported compares it.
 		if e, ok := source.model.Events[s.TypeName()]; ok &&
 			(s.Import != nil || s.reads(e.Topic)) {
 			return

@@ -48,7 +48,7 @@ func (k *checker) imported(s *service, i *catalogue.Import) {
 		s, producer)
 }
 
-// readsOn reports whether each of the service's consumers of an event has an extra topic.
+// readsOn reports whether all the service's consumers of an event list topic in extra_topics.
 func (s *service) readsOn(event, topic string) bool {
 	for _, c := range s.model.Consumers {
 		if slices.Contains(slices.Concat(c.Handles, c.Lifts), event) &&
@@ -59,7 +59,8 @@ func (s *service) readsOn(event, topic string) bool {
 	return true
 }
 
-// breaksImporter reports whether a service that lacks a change would miss or refuse messages.
+// breaksImporter reports whether a service whose copy predates a change would miss or refuse
+// messages.
 func breaksImporter(c compat.Change) bool {
 	return c.Breaking() &&
 		(c.Breaks&compat.OldReaders != 0 || c.Rule == diag.TopicSame || c.Rule == diag.WireSame)
@@ -83,7 +84,8 @@ func changesSinceCopy(i *catalogue.Import, producer *service) ([]compat.Change, 
 	changes := slices.DeleteFunc(compat.Compare(copied, current), func(c compat.Change) bool {
 		return c.Rule == diag.SchemaRegisterFirst // Only the producer registers schemas.
 	})
-	// An agreed change must be able to merge, since importers can update only afterwards.
+	// Apply the producer's exceptions. A breaking change that it has accepted must be able to
+	// merge, since importers can update their copies only afterwards.
 	compat.Accept(changes, producer.Exceptions, time.Now())
 	return changes, nil
 }
