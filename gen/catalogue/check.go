@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// check resolves what a draft refers to by name, completes its Catalogue, and reports what does not
-// fit together.
+// check resolves the names that a draft refers to, completes its Catalogue, and reports
+// declarations that conflict.
 func check(c *draft, list *diag.List) {
 	k := &checker{
 		protos: map[protoKey]*protoscan.Schema{},
@@ -30,7 +30,8 @@ func check(c *draft, list *diag.List) {
 }
 
 // checks run in this order, and each may rely on those before it. A step whose name starts with
-// check only reports problems. The others also change the draft.
+// check only reports problems, except that checkDebezium sets Event.Captured and checkReservedNames
+// stores the reserved names and the previous names of fields. The others also change the draft.
 var checks = []func(*checker){
 	(*checker).assignJSONNames,
 	(*checker).resolveGoTypes,
@@ -71,19 +72,19 @@ type checker struct {
 	*draft
 	spellings
 	list         *diag.List
-	typesByName  map[string]*typeDraft // those that have a name in the catalogue
+	typesByName  map[string]*typeDraft // without the types that are declared in place
 	draftOf      map[*Type]*typeDraft
 	jobsByName   map[string]*jobDraft
-	eventsByName map[string]*Event    // by what consumers call them
-	typeNames    []string             // in the order of the file, then those of the scalars
-	eventNames   []string             // the same names, in the order of the file
-	collisions   map[[2]diag.Pos]bool // reported already
+	eventsByName map[string]*Event    // by reference, such as payments:payment.settled@1
+	typeNames    []string             // for suggestions: declared types, then scalars
+	eventNames   []string             // for suggestions: own events, then imported ones
+	collisions   map[[2]diag.Pos]bool // the pairs of names that were already reported
 	protos       map[protoKey]*protoscan.Schema
-	searches     int // for a name that was meant
+	searches     int // the number of calls to nearest
 }
 
-// maxSearches is how many unknown names of a catalogue get a suggestion: each is compared with all
-// names that there are, which takes minutes if thousands of them are wrong.
+// maxSearches limits how many unknown names get a suggestion. Each search compares the name with
+// every candidate, which would take minutes for thousands of unknown names.
 const maxSearches = 100
 
 // nearest suggests the candidate that is closest to a misspelt name. It returns "" after
@@ -100,7 +101,7 @@ func (k *checker) add(d diag.Diagnostic) { k.list.Add(d) }
 func (k *checker) indexNames() {
 	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		k.draftOf[t.Type] = t
-		if t.place == "" && strings.Count(t.Name, ".") < 2 { // not that of an import's import
+		if t.place == "" && strings.Count(t.Name, ".") < 2 { // skip types of nested imports
 			k.typesByName[t.Name] = t
 			k.typeNames = append(k.typeNames, t.Name)
 		}
@@ -169,7 +170,7 @@ func (k *checker) nameObjects() {
 	k.typeDrafts = all
 }
 
-// innermost returns the expression at the core of lists and maps; an empty one for none.
+// innermost returns the element type inside any lists and maps, or the zero value if x is nil.
 func (x *typeExpr) innermost() typeExpr {
 	if x == nil {
 		return typeExpr{}

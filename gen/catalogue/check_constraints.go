@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// takes reports whether a constraint fits a type.
+// takes reports whether the named constraint applies to the type r.
 func (r Ref) takes(constraint string) bool {
 	switch r.Kind {
 	case KindList, KindMap:
@@ -38,8 +38,8 @@ func takers(constraint string) string {
 // Formats lists the values of a string's format key.
 var Formats = []string{"email", "hostname", "ipv4", "ipv6", "uri"}
 
-// resolveConstraints checks that the constraints of every field and named scalar fit its type and
-// one another.
+// resolveConstraints checks that the constraints of every field and named scalar apply to its type
+// and do not contradict one another.
 func (k *checker) resolveConstraints() {
 	for _, t := range k.typeDrafts {
 		if !t.isUndefined {
@@ -58,7 +58,7 @@ func (k *checker) resolveConstraints() {
 	})
 }
 
-// constrain checks the constraints of values of a type.
+// constrain checks the constraints that are declared for type r, and stores the valid ones in into.
 func (k *checker) constrain(r Ref, drafts []constraintDraft, into *Constraints) {
 	said := map[string]constraintDraft{}
 	for _, c := range drafts {
@@ -128,7 +128,7 @@ func (k *checker) constraint(r Ref, c constraintDraft, into *Constraints) bool {
 	}
 }
 
-// count reads a limit on a length.
+// count reads a limit on a length or on a number of items.
 func (k *checker) count(c constraintDraft, into **int) bool {
 	lowest := 0
 	if strings.HasPrefix(c.name, "max") {
@@ -172,7 +172,7 @@ func (k *checker) divisor(c constraintDraft, s Scalar, into **string) bool {
 	return true
 }
 
-// format reads what a string is.
+// format reads the value of a string's format key, which must be one of Formats.
 func (k *checker) format(c constraintDraft, into *string) bool {
 	if slices.Contains(Formats, c.text) {
 		*into = c.text
@@ -211,8 +211,8 @@ func unsignedLimit(text string, bits int) (literal, help string) {
 	return strconv.FormatUint(n, 10), ""
 }
 
-// floatLimit turns a number into a Go literal, or says how to mend it. It refuses a number that
-// float64 cannot hold, since the limit would silently be another one.
+// floatLimit is like integerLimit for float64. It refuses a number that float64 would round,
+// because the limit would then silently differ from the one in the catalogue.
 func floatLimit(text string) (literal, help string) {
 	x, err := strconv.ParseFloat(text, 64)
 	nearest := strconv.FormatFloat(x, 'g', -1, 64)
@@ -229,8 +229,9 @@ func floatLimit(text string) (literal, help string) {
 	}
 }
 
-// isNumberOf reports whether text is exactly the number x, or exactly the number that x's shortest
-// text stands for. All three are numbers of a size that float64 has, which bounds the fractions.
+// isNumberOf reports whether text has exactly the value of x, or of shortest, the shortest decimal
+// form of x. The caller has checked that text is in the range of float64, so the big.Rat values
+// cannot be huge.
 func isNumberOf(text string, x float64, shortest string) bool {
 	number, ok := new(big.Rat).SetString(text)
 	short, ok2 := new(big.Rat).SetString(shortest)
@@ -262,7 +263,8 @@ func (k *checker) checkLimitOrder(said map[string]constraintDraft, lower, upper 
 		WithRelated(low.pos, "%s", lower))
 }
 
-// compareNumbers compares two numbers exactly. Texts that are no numbers have been reported.
+// compareNumbers compares two numbers with 200 bits of precision. It returns 0 if either text is
+// not a number, which has already been reported.
 func compareNumbers(a, b string) int {
 	x, _, errX := big.ParseFloat(a, 10, 200, big.ToNearestEven)
 	y, _, errY := big.ParseFloat(b, 10, 200, big.ToNearestEven)

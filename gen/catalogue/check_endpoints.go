@@ -93,7 +93,7 @@ func (k *checker) checkRouteConflicts() {
 	mux, paths := http.NewServeMux(), map[string]string{}
 	for _, e := range k.endpointDrafts {
 		shape := wildcards.ReplaceAllString(e.Path, "{}")
-		// params has reported invalid wildcards.
+		// Skip a route with invalid wildcards, which resolveRouteParams has reported.
 		if e.Path != "" && len(e.Params) == strings.Count(e.Path, "{") &&
 			!register(mux, e.Method+" "+e.Path) {
 			k.add(diag.New(diag.EndpointRoute, e.routeWord.pos,

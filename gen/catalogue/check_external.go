@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// A tombstone's type place and wire type, as the runtime knows them.
+// The runtime identifies a tombstone by these values of Places.Type and Event.WireType.
 const tombstonePlace, tombstoneType = "broker.tombstone", "(tombstone)"
 
 func (x *Places) isTombstone() bool {
@@ -34,8 +34,8 @@ func (k *checker) resolveExternalOptions(e *eventDraft) {
 	}
 }
 
-// warnOfPersonalPlaces warns of a type, id or key in a field that is personal data. It cannot
-// refuse one, because released catalogues have them.
+// warnOfPersonalPlaces warns if an event's type, id or key is read from a field with personal data.
+// It is not an error, because earlier releases accepted such catalogues.
 func (k *checker) warnOfPersonalPlaces(e *eventDraft) {
 	x := cmp.Or(e.Places, new(Places))
 	for i, places := range [][]string{x.Type, x.ID, x.Key} {

@@ -55,7 +55,7 @@ func (k *checker) checkStructNames(fields []*fieldDraft, personal bool) {
 	}
 }
 
-// resolveRestFields checks the fields that hold what a struct does not declare.
+// resolveRestFields checks and marks the rest fields, which collect a struct's undeclared members.
 func (k *checker) resolveRestFields() {
 	k.forEachField(func(f *fieldDraft) {
 		if !f.restKey.isSet() || f.expr == nil {
@@ -89,7 +89,7 @@ const (
 	kebabCase  = "kebab-case"
 )
 
-// assignJSONNames gives fields without a json_name the name that the catalogue's convention makes.
+// assignJSONNames derives the JSON name of each field without a json_name, following json.case.
 func (k *checker) assignJSONNames() {
 	k.forEachField(func(f *fieldDraft) {
 		if !f.jsonNameWord.isSet() && !f.Whole {
@@ -98,7 +98,7 @@ func (k *checker) assignJSONNames() {
 	})
 }
 
-// inCase writes a name in snake_case by another convention. Initialisms are words as all others:
+// inCase converts a snake_case name to another convention. Initialisms get no special treatment:
 // order_id becomes orderId.
 func inCase(name, convention string) string {
 	switch convention {
@@ -117,8 +117,7 @@ func inCase(name, convention string) string {
 	}
 }
 
-// markPersonalData finds the types and events that hold personal data, in their own fields or in
-// what these contain.
+// markPersonalData sets Personal on the types and events that hold personal data at any depth.
 func (k *checker) markPersonalData() {
 	for changed := true; changed; {
 		changed = false
@@ -133,7 +132,7 @@ func (k *checker) markPersonalData() {
 	}
 }
 
-// isPersonal reports whether a type of a union is known to hold personal data.
+// isPersonal reports whether any variant of u is marked as Personal so far. u may be nil.
 func (u *Union) isPersonal() bool {
 	return u != nil &&
 		slices.ContainsFunc(u.Members, func(m UnionMember) bool { return m.Type.Personal })

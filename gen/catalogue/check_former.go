@@ -63,8 +63,7 @@ func (k *checker) assignFormerPartNames(s scope) {
 	}
 }
 
-// nameFormerConstants names the constants of an enum as they were called after the type's former
-// names.
+// nameFormerConstants gives each constant of an enum a name for every former name of the type.
 func (t *typeDraft) nameFormerConstants() {
 	if t.Enum == nil {
 		return
@@ -79,7 +78,7 @@ func (t *typeDraft) nameFormerConstants() {
 	}
 }
 
-// formerEvent returns the Go name of name@version, or "" if it is none.
+// formerEvent returns the Go name for name@version, or "" if text is not a valid event name.
 func (k *checker) formerEvent(text string) string {
 	name, digits, _ := strings.Cut(text, "@")
 	if !eventPattern.MatchString(name) || !versionPattern.MatchString(digits) {
@@ -89,8 +88,9 @@ func (k *checker) formerEvent(text string) string {
 	return k.eventGoName(name, version)
 }
 
-// former reads the former names of what is called now. The function goName returns "" for a text
-// that cannot be such a name.
+// former checks and returns the previous names of a declaration whose current name is now. goName
+// converts a name to Go, and returns "" if the name is invalid. exists reports whether a name is
+// still in use.
 func (k *checker) former(
 	words []word, rule, what, now string, goName func(string) string, exists func(string) bool,
 ) []Former {

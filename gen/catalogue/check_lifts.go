@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// resolveLifts resolves the versions that a consumer lifts, and checks that each leads to one that
-// it handles.
+// resolveLifts resolves the versions that a consumer lifts. It checks that the consumer also
+// handles or lifts the next version of each.
 func (k *checker) resolveLifts(c *consumerDraft) {
 	lifted := k.eventList(c.liftedNames, c.Name+" lifts")
 	for _, from := range lifted {
@@ -53,7 +53,7 @@ func copied(from, to *Event) (fields []Copy, filled []*Field) {
 	for _, f := range to.Fields {
 		old := formerly(from.Fields, f)
 		switch {
-		case old == nil && hasRest && !f.Rest: // The rest may have it.
+		case old == nil && hasRest && !f.Rest: // The rest field may hold the new field's value.
 			return nil, nil
 		case f.Const != nil:
 		case old != nil && isSame(old, f):
@@ -78,7 +78,8 @@ func formerly(fields []*Field, f *Field) *Field {
 	return nil
 }
 
-// isSame reports whether every value of a field is one of the other, in the same Go type.
+// isSame reports whether field a can be copied to field b: a is not a constant, and both have the
+// same type and constraints.
 func isSame(a, b *Field) bool {
 	return a.Const == nil && a.Type.String() == b.Type.String() &&
 		a.Constraints.equal(b.Constraints)

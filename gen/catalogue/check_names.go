@@ -21,8 +21,8 @@ var fixedNames = []string{
 var methodNames = []string{"EventType", "EventKey", "Validate", "LogValue", "MarshalJSON",
 	"UnmarshalJSON"}
 
-// personalMethodNames are the further methods of structs that hold personal data. They keep it out
-// of what is printed.
+// personalMethodNames are the additional methods of structs that hold personal data. They keep that
+// data out of formatted output.
 var personalMethodNames = []string{"Format", "GoString", "String"}
 
 // eventNames are generated for every event; %s is its Go name.
@@ -31,10 +31,10 @@ var eventNames = []string{"%s", "Enqueue%s", "Queue%s"}
 // consumerNames are generated for every consumer; %s is its Go name.
 var consumerNames = []string{"%sConsumer", "%sTx", "New%s"}
 
-// wordsOfGo are the names of one word that generated code has in its packages, its files and its
-// functions, beside the exported ones. No import can be called so: where its package is imported,
-// the name would be taken. The list never grows, so that no import of today is refused some day:
-// helpers have names of two words.
+// wordsOfGo lists the one-word, unexported names that generated code uses for variables,
+// declarations, packages and directories. An import cannot have one of these names, because its Go
+// package would conflict with it. Do not extend the list, which would break existing catalogues:
+// give new generated helpers names of two words instead.
 var wordsOfGo = strings.Fields(`
 	c ctx e err m opts store tx versions v1 v2 v3 v4 v5 v6 v7 v8 v9
 	channel consuming explain insert inspect items join limit list lock most planned purge queue
@@ -48,9 +48,9 @@ var wordsOfGo = strings.Fields(`
 // IsWordOfGo reports whether generated code reserves a name, so that an import cannot use it.
 func IsWordOfGo(name string) bool { return slices.Contains(wordsOfGo, name) }
 
-// scope holds the names that are taken in one place, such as a package or a struct, and by what.
+// scope records which declaration has each name in one namespace, such as a package or a struct.
 type scope struct {
-	place string // in a message: "Go", "JSON" …
+	place string // names the scope in messages, such as "Go"
 	taken map[string]claim
 }
 
@@ -61,8 +61,8 @@ type claim struct {
 
 func newScope(place string) scope { return scope{place: place, taken: map[string]claim{}} }
 
-// claimName takes a name for something, and reports it if the name is taken already. Two names
-// collide if their keys are equal.
+// claimName records that the declaration described by what uses a name, and reports a collision if
+// the name is already taken. Names are compared by key, and name is the form shown in messages.
 func (k *checker) claimName(s scope, key, name, what, help string, pos diag.Pos) {
 	first, ok := s.taken[key]
 	if !ok {
@@ -71,7 +71,7 @@ func (k *checker) claimName(s scope, key, name, what, help string, pos diag.Pos)
 	}
 	pair := [2]diag.Pos{first.pos, pos}
 	if first.pos == pos || k.collisions[pair] {
-		return // Two events of one name collide in all that is generated: one report is enough.
+		return // Two declarations can collide in several generated names. Report them once.
 	}
 	k.collisions[pair] = true
 	d := diag.New(diag.NameCollision, pos, "%s and %s are both called %s in %s", first.what, what,
@@ -150,8 +150,9 @@ func (k *checker) claimPackageNames() {
 	k.nameListFuncs(s)
 }
 
-// nameListFuncs names the functions that list the values of enums. They yield to every other name,
-// because catalogues from before these functions can use their names.
+// nameListFuncs names the functions that list the values of enums. It omits a function whose name
+// is taken, and reports no collision, because catalogues older than these functions may use the
+// name.
 func (k *checker) nameListFuncs(s scope) {
 	for _, t := range slices.Concat(k.typeDrafts, k.importedTypes) {
 		if t.Enum == nil {
@@ -165,7 +166,7 @@ func (k *checker) nameListFuncs(s scope) {
 	}
 }
 
-// isDuplicate reports whether an equal value stands before v, which has been reported as such.
+// isDuplicate reports whether v repeats an earlier value. resolveEnums reports such duplicates.
 func isDuplicate(values []EnumValue, v EnumValue) bool {
 	for _, other := range values {
 		if other.Value == v.Value {

@@ -40,7 +40,7 @@ func (k *checker) checkPreviousNames(fields []*fieldDraft) {
 	}
 }
 
-// fieldsByName returns the places of fields by their names, in the catalogue and in JSON.
+// fieldsByName maps the catalogue name and the JSON name of each field to the field's position.
 func fieldsByName(fields []*fieldDraft) map[string]diag.Pos {
 	has := map[string]diag.Pos{}
 	for _, f := range fields {

@@ -8,7 +8,7 @@ import (
 )
 
 // checkRecursion reports structs that contain themselves, unless through an optional, a list or a
-// map. It reports one circle for each group of types that contain one another.
+// map. It reports one cycle for each group of types that contain one another.
 func (k *checker) checkRecursion() {
 	nodes := map[*Type]int{}
 	for i, t := range k.typeDrafts {
@@ -45,8 +45,7 @@ func (k *checker) reportCircle(circle []arrow[*fieldDraft]) {
 	k.add(d)
 }
 
-// resolveKeys resolves every event's key, and what its id is derived from, to the paths of fields
-// that lead there.
+// resolveKeys resolves the dotted paths in each event's key and id settings to lists of fields.
 func (k *checker) resolveKeys() {
 	for _, e := range k.eventDrafts {
 		if !e.valid {
@@ -65,15 +64,17 @@ func (k *checker) resolveKeys() {
 	}
 }
 
-// reference is a dotted path to a field, and what the event has there.
+// reference is a dotted path to a field, such as an event's key, with the words for its
+// diagnostics.
 type reference struct {
 	word
-	what, aWhat string // key, a key
-	instead     string // what to choose if it cannot be one
-	states      bool   // it may also be a bool or an enum
+	what, aWhat string // the field's role, without and with an article: "key", "a key"
+	instead     string // what to suggest if the field is a constant or personal data
+	states      bool   // the field may also be a bool or an enum
 }
 
-// path returns the fields on the way to the one that is referred to, or nil if there is a problem.
+// path resolves r to one field for each element of its dotted path. It returns nil if the path is
+// invalid, which is reported.
 func (k *checker) path(fields []*fieldDraft, owner string, r reference) []*Field {
 	var path []*Field
 	elements := strings.Split(r.text, ".")
@@ -108,7 +109,7 @@ func (k *checker) reportUnknownKeyField(r reference, name, owner string, fields 
 	var names []string
 	for _, f := range fields {
 		if !f.valid || f.Whole && f.expr == nil {
-			return // That is reported, and may be the reason.
+			return // This field's error has been reported, and may be the cause.
 		}
 		names = append(names, f.Name)
 	}
@@ -125,8 +126,8 @@ func (k *checker) reportUnknownKeyField(r reference, name, owner string, fields 
 	k.add(d)
 }
 
-// keyElement checks a field on the way to a key. The last one is the key itself; the others are
-// structs.
+// keyElement checks one field of the path r. The last field must be usable as a key, and the others
+// must be structs.
 func (k *checker) keyElement(r reference, f *fieldDraft, last bool) bool {
 	report := func(rule, format string, args ...any) diag.Diagnostic {
 		return diag.New(rule, r.pos, format, args...).WithRelated(f.Pos, "field %s", f.Name)
@@ -243,7 +244,7 @@ func (k *checker) reportUnknownEvent(w word, what string) {
 	isMisnamed := func(e *eventDraft) bool { return !e.valid }
 	if isForeign && !k.knowsImport(w, service) ||
 		!isForeign && slices.ContainsFunc(k.eventDrafts, isMisnamed) {
-		return // That is reported, and may be the reason.
+		return // An invalid import or event name has been reported, and may be the cause.
 	}
 	name, _, versioned := strings.Cut(w.text, "@")
 	var versions []string
@@ -299,8 +300,8 @@ func (k *checker) calledNow(former string) string {
 	return ""
 }
 
-// knowsImport reports whether the events of an import are known. If they are not, a diagnostic
-// reports that.
+// knowsImport reports whether the named import has a valid copy. It reports an undeclared import at
+// w. Any other reason for a false result has been reported elsewhere.
 func (k *checker) knowsImport(w word, name string) bool {
 	var names []string
 	for _, i := range k.Imports {

@@ -64,8 +64,8 @@ func (k *checker) memberType(x *typeExpr) *Type {
 	return ref.Named
 }
 
-// form returns what a value of a type is in JSON: object, string, number or boolean. It is "" for
-// types that a union cannot have, since they have no methods of their own in Go.
+// form returns the JSON type of t's values: object, list, string, number or boolean. It returns ""
+// if t cannot be a variant, such as a union or a scalar that is only an alias in Go.
 func (t *Type) form() string {
 	switch {
 	case t.Wrapped() != nil:
@@ -84,7 +84,7 @@ func (t *Type) form() string {
 // isApart checks that a reader cannot mistake a variant of a union for an earlier variant.
 func (k *checker) isApart(t *typeDraft, before []UnionMember, m UnionMember) bool {
 	same := func(other UnionMember) bool {
-		areObjects := other.Type.isObject() && m.Type.isObject() // see untaggedObjects
+		areObjects := other.Type.isObject() && m.Type.isObject() // see resolveUntaggedObjects
 		return other.Type == m.Type || other.Value == m.Value && !areObjects
 	}
 	i := slices.IndexFunc(before, same)
@@ -109,7 +109,7 @@ func (k *checker) isApart(t *typeDraft, before []UnionMember, m UnionMember) boo
 	return false
 }
 
-// hasRoom checks that no field of a struct has the name of the tag.
+// hasRoom checks that no field of the variant m has the same JSON name as the union's tag.
 func (k *checker) hasRoom(t *typeDraft, m UnionMember) bool {
 	for _, f := range k.draftOf[m.Type].fieldDrafts {
 		if t.tagWord.isSet() && strings.EqualFold(f.JSONName, t.tagWord.text) {
@@ -130,7 +130,7 @@ func (k *checker) checkUnionsHaveValues() {
 	for _, t := range k.importedTypes {
 		ends[t.Type] = true
 	}
-	contains := func(f *fieldDraft) bool { // a type that is not known to end
+	contains := func(f *fieldDraft) bool { // f requires a type with no known finite value
 		return f.expr != nil && f.Type.Kind == KindNamed && !f.Type.MayLack() && !ends[f.Type.Named]
 	}
 	// Alternating the direction settles a long chain of types in two passes.

@@ -31,8 +31,8 @@ func (k *checker) resolveValues() {
 	})
 }
 
-// example reads a value that shows what a field is like. A field that has a list or a map shows one
-// of its elements.
+// example checks and returns a field's example, or nil if it is invalid. The example of a list or
+// map is one element.
 func (k *checker) example(f *fieldDraft) *string {
 	n, t := f.exampleNode, innermost(f.Type)
 	isEnum := t.Named != nil && t.Named.Enum != nil
@@ -57,7 +57,8 @@ func (k *checker) example(f *fieldDraft) *string {
 	return &n.Text
 }
 
-// isThere reports whether a well-formed text names a date or a duration that exists.
+// isThere reports whether a text that matches textForms is also a real value. It rejects a date
+// such as 30 February, and a duration that ends in P or T.
 func isThere(s Scalar, text string) bool {
 	var err error
 	switch s {
@@ -71,7 +72,7 @@ func isThere(s Scalar, text string) bool {
 	return err == nil
 }
 
-// textForms are the forms in JSON of types whose values are texts.
+// textForms has the pattern that an example must match, for each scalar whose example is text.
 var textForms = map[Scalar]*regexp.Regexp{
 	UUID: regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`),
 	Timestamp: regexp.MustCompile(`^[0-9]{4}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-5][0-9]:[0-6][0-9]` +
@@ -103,7 +104,8 @@ func (k *checker) checkConstantKeys(f *fieldDraft) {
 	}
 }
 
-// value reads a value of a field's type. It returns nil if there is a problem.
+// value checks n, the value of a field's const, default or example key, against the field's type
+// and constraints. It returns the text of n, or nil after reporting a problem.
 func (k *checker) value(f *fieldDraft, key string, n *source.Node) *string {
 	base, isEnum := f.Type.Base(), f.Type.Kind == KindNamed && f.Type.Named.Enum != nil
 	switch {
@@ -202,7 +204,8 @@ func (c Constraints) brokenBy(text string) string {
 	}
 }
 
-// isMultiple compares numbers of which both have been checked.
+// isMultiple reports whether the number text is an exact multiple of the number of, which must not
+// be zero.
 func isMultiple(text, of string) bool {
 	x, ok := new(big.Rat).SetString(text)
 	divisor, ok2 := new(big.Rat).SetString(of)

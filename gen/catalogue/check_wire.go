@@ -9,8 +9,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// assignWireFormats gives events their topic's envelope and their places, and checks that messages
-// can be told apart.
+// assignWireFormats gives each event its topic's envelope and codec, and completes its Places. It
+// checks that readers can tell the events of a topic apart.
 func (k *checker) assignWireFormats() {
 	byTopic := map[string][]*eventDraft{}
 	for _, e := range k.eventDrafts {
@@ -74,7 +74,8 @@ func (k *checker) checkExternalKeys(e *eventDraft) {
 // pathStep escapes a member's name for a path.
 var pathStep = strings.NewReplacer("~", "~0", ".", "~1")
 
-// completePlaces sets the places that follow from the envelope and the key field.
+// completePlaces fills in where a message has its type, id and key, if the catalogue does not say.
+// The defaults follow from the envelope and the key field.
 func (e *Event) completePlaces() {
 	e.Places = cmp.Or(e.Places, new(Places))
 	x, kind, id := e.Places, "attribute.type", "attribute.id"

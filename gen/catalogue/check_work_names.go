@@ -6,7 +6,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// The Go names of jobs and endpoints, apart from their bodies. %s is the Go name, or a job's stem.
+// The patterns of the Go names generated for queues, jobs and endpoints, apart from their bodies.
+// %s is the declaration's Go name, or a job's Stem.
 var (
 	queueNames    = []string{"%sQueue", "%sWorker"}
 	jobNames      = []string{"%sTx", "%sJob"}

@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// arrow leads from one node of a graph to another. It carries the reason for that.
+// arrow is an edge of a directed graph. why is the declaration that causes the edge, for messages.
 type arrow[T any] struct {
 	from, to int
 	why      T
 }
 
-// circles returns one circle of every group of nodes that can all reach one another: a shortest one
-// through the group's first node. In a graph of n nodes there may be more circles than anybody can
-// count, but never more than n groups. It takes time in proportion to the arrows.
+// circles returns one cycle for each strongly connected component that has any: a shortest one
+// through the component's first node. Listing every cycle could take exponential time, whereas this
+// takes linear time.
 func circles[T any](nodes int, arrows []arrow[T]) [][]arrow[T] {
 	out := make([][]arrow[T], nodes)
 	for _, a := range arrows {
@@ -79,8 +79,8 @@ func (s *tarjan[T]) visit(n int) {
 	}
 }
 
-// shortest returns a shortest way from a node back to itself, or nil. It looks in the node's group
-// only.
+// shortest returns a shortest cycle through start, or nil. It searches breadth first, within the
+// component of start.
 func shortest[T any](out [][]arrow[T], group []int, start int) []arrow[T] {
 	came := map[int]arrow[T]{} // the arrow by which a node was reached first
 	for queue := []int{start}; len(queue) > 0; queue = queue[1:] {
@@ -98,7 +98,7 @@ func shortest[T any](out [][]arrow[T], group []int, start int) []arrow[T] {
 	return nil
 }
 
-// wayTo follows the arrows back from the node at which a circle begins and ends.
+// wayTo reconstructs the cycle through start from the arrows that the search recorded in came.
 func wayTo[T any](came map[int]arrow[T], start int) []arrow[T] {
 	circle := []arrow[T]{came[start]}
 	for a := came[start]; a.from != start; {
@@ -109,10 +109,11 @@ func wayTo[T any](came map[int]arrow[T], start int) []arrow[T] {
 	return circle
 }
 
-// maxListed is how many things of a kind a message lists at most.
+// maxListed is the maximum number of items that a message lists.
 const maxListed = 8
 
-// listed joins words, and leaves out those before the last if there are too many.
+// listed joins words for a message. Of more than maxListed words, it keeps the first few and the
+// last, with an ellipsis between them.
 func listed(words []string, separator string) string {
 	if len(words) > maxListed {
 		words = append(append(words[:maxListed-1:maxListed-1], "…"), words[len(words)-1])

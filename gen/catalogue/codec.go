@@ -31,8 +31,8 @@ type SchemaReference struct {
 	Text string `json:"text"`
 }
 
-// registeredDraft is the value of the key schema. Registered must stay comparable, so the event
-// holds the references.
+// registeredDraft is the decoded value of an event's schema key. The references are not part of
+// Registered, because a slice would stop Registered from being comparable.
 type registeredDraft struct {
 	*Registered
 	references []SchemaReference
@@ -80,7 +80,8 @@ func (d *decoder) registered(p source.Pair, e *eventDraft) {
 	e.SchemaReferences = draft.references
 }
 
-// resolveCodec completes an event's schema. It follows completePlaces.
+// resolveCodec checks an event's schema settings and fills in their defaults. It must run after
+// completePlaces.
 func (k *checker) resolveCodec(e *eventDraft) {
 	s := &e.Schema
 	isInvalid := func(r SchemaReference) bool {
@@ -155,7 +156,7 @@ func (c *Catalogue) HasCodec() bool {
 		func(e *Event) bool { return e.Schema.Codec != "" })
 }
 
-// NeedsRegistry reports whether any such event has a schema registry's framing.
+// NeedsRegistry reports whether any own, external or imported event uses a schema registry.
 func (c *Catalogue) NeedsRegistry() bool {
 	return slices.ContainsFunc(c.withImported(),
 		func(e *Event) bool { return e.Schema.Codec != "" && !e.Schema.IsPlain() })

@@ -7,8 +7,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// enum reads the values of an enum: texts or whole numbers, with the names of their constants if
-// they have some of their own. The first value decides which of the two it is.
+// enum reads the values of an enum, and any explicit names of their constants. The first value
+// decides whether the values are strings or integers.
 func (d *decoder) enum(p source.Pair, typeName string) *Enum {
 	e := &Enum{}
 	if len(p.Value.Items) == 0 {
@@ -40,7 +40,8 @@ func (d *decoder) enum(p source.Pair, typeName string) *Enum {
 	return e
 }
 
-// enumItem reads value, or Name: value. The value is nil if there is none, which is reported.
+// enumItem reads an item of the form "value" or "Name: value". name is nil for the first form.
+// value is nil if the item is invalid, which is reported.
 func (d *decoder) enumItem(item *source.Node) (name, value *source.Node) {
 	value = item
 	if item.Kind == source.Mapping && len(item.Pairs) == 1 {
@@ -61,7 +62,7 @@ func (d *decoder) enumItem(item *source.Node) (name, value *source.Node) {
 	return nil, nil
 }
 
-// constantName checks what follows the type's name in the name of a constant.
+// constantName checks the explicit name of an enum's constant, which excludes the type's name.
 func (d *decoder) constantName(n *source.Node) {
 	d.named(diag.GoName, wordOf(n), exportedPattern.MatchString(n.Text), "a constant",
 		"start with a capital letter, and use only letters and digits")

@@ -240,7 +240,7 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 // services reads a list of CloudEvents sources.
 func (d *decoder) services(p source.Pair) []string {
 	if len(d.texts(p)) < len(p.Value.Items) {
-		return nil // which is reported
+		return nil // texts has reported the invalid items.
 	}
 	services := make([]string, len(p.Value.Items))
 	for i, item := range p.Value.Items {
@@ -249,7 +249,7 @@ func (d *decoder) services(p source.Pair) []string {
 	return services
 }
 
-// batchOrSet refuses a consumer that has both keys.
+// batchOrSet reports a consumer that has both the keys batch and set.
 func (d *decoder) batchOrSet(p source.Pair, c *consumerDraft) {
 	if c.Batch > 0 && c.Set > 0 {
 		d.add(diag.New(diag.KeyUnknown, p.Key.Pos, `a consumer cannot have both "batch" and "set"`).
@@ -257,8 +257,8 @@ func (d *decoder) batchOrSet(p source.Pair, c *consumerDraft) {
 	}
 }
 
-// consumerRetention reads how long a consumer remembers events. A broker may deliver one again
-// within an hour.
+// consumerRetention reads how long a consumer remembers handled events. The minimum is an hour,
+// because a broker may redeliver an event within that time.
 func (d *decoder) consumerRetention(p source.Pair, c *consumerDraft) {
 	c.retentionPos, c.Retention = p.Value.Pos, time.Hour
 	d.span(p, MaxRetention, &c.Retention)

@@ -72,7 +72,8 @@ func (d *decoder) types(p source.Pair, c *draft) {
 // shapes are the keys that say what a type is. Each type has one of them.
 var shapes = []string{"fields", "enum", "type", "union"}
 
-// typeShape checks that a type is one thing, and that only what can be open is so.
+// typeShape checks that a type has exactly one of the keys in shapes. It also applies open, which
+// only an enum or a union can have.
 func (d *decoder) typeShape(t *typeDraft, n *source.Node) {
 	var said []*source.Pair
 	for _, shape := range shapes {
@@ -177,7 +178,8 @@ var fieldTable = table[fieldDraft]{what: "a field", keys: append([]key[fieldDraf
 	{name: "renamed_from", doc: "use previous_names, which takes a list"},
 }, constraintKeys(func(f *fieldDraft) *[]constraintDraft { return &f.constraintDrafts })...)}
 
-// flagKey is a key of fields that is remembered if it is true.
+// flagKey returns a boolean key of a field. If the value is true, it stores the key and its
+// position in the word that into returns.
 func flagKey(name, doc string, into func(*fieldDraft) *word) key[fieldDraft] {
 	return key[fieldDraft]{name, kindBool, false, doc,
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
@@ -262,7 +264,7 @@ func (d *decoder) longForm(entry source.Pair, f *fieldDraft) {
 	}
 }
 
-// constantType returns the type that the value of a constant has by itself.
+// constantType infers the type of a constant field from its value, for a field without a type key.
 func constantType(n *source.Node) *typeExpr {
 	s := String
 	switch {
@@ -276,7 +278,9 @@ func constantType(n *source.Node) *typeExpr {
 	return &typeExpr{kind: KindScalar, name: string(s), pos: n.Pos}
 }
 
-// mark does what a sign does behind a type that is written as text, if the key is there.
+// mark sets *into if the field has key, which is optional or nullable. These keys are only for
+// types in YAML brackets, so mark reports a type written as text, which must use the suffix sign
+// instead.
 func (d *decoder) mark(f *fieldDraft, key word, sign string, into *bool) {
 	if !key.isSet() {
 		return

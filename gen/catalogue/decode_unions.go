@@ -22,7 +22,8 @@ var unionTable = table[typeDraft]{what: "a union", keys: []key[typeDraft]{
 		}},
 }}
 
-// union reads {tag: kind, of: {card: Card}}, or a list of types that their form tells apart.
+// union reads a tagged union, such as {tag: kind, of: {card: Card}}, or an untagged one, which is a
+// list of types.
 func (d *decoder) union(p source.Pair, t *typeDraft) {
 	switch p.Value.Kind {
 	case source.Mapping:
@@ -45,7 +46,8 @@ func (d *decoder) someTypes(n *source.Node, count int) {
 	}
 }
 
-// unionMember adds a type of a union. The node is the value of the tag, or the type itself.
+// unionMember adds the variant x to a union, unless x is nil. n is the variant's tag value, or its
+// list item if the union is untagged.
 func (d *decoder) unionMember(t *typeDraft, n *source.Node, x *typeExpr) {
 	if x != nil {
 		t.Union.Members = append(t.Union.Members, UnionMember{Value: n.Text, Pos: n.Pos})

@@ -13,8 +13,9 @@ import (
 // The codec compiles a Protobuf definition only when the service starts. These checks find the
 // common reasons for a failure before the deploy.
 
-// checkProto checks an event's recorded definition. A registry supplies imports and validates its
-// schemas, but may know an edition that the codec does not.
+// checkProto checks an event's recorded Protobuf definition. With a registry, which supplies
+// imports and validates its schemas, it checks only that the codec supports the syntax or edition.
+// A plain definition gets the full check.
 func (k *checker) checkProto(e *eventDraft) {
 	pos := cmp.Or(e.schemaWord.pos, e.Pos)
 	key := protoKey{e.Schema.Framing, e.Schema.Definition, fmt.Sprint(e.SchemaReferences)}
@@ -61,8 +62,9 @@ func (l *linter) lintDroppedFields() {
 	}
 }
 
-// findDropped describes a field, at any depth, that a message has no place for, or returns "". It
-// skips the messages that hold JSON in the way that derived schemas do.
+// findDropped describes the first field, at any depth, that the Protobuf message t lacks, or
+// returns "". It skips well-known types, and messages with the outboxgen_ fields of derived
+// schemas.
 func findDropped(
 	s *protoscan.Schema, t *protoscan.Type, fields []*Field, seen map[[2]any]bool,
 ) string {
@@ -82,7 +84,8 @@ func findDropped(
 			return "the message " + t.Local + " has no field " + f.JSONName
 		}
 
-		// A list of entries can stand for a map, whose values then are not the entries.
+		// Compare the element types of lists and maps. Skip a map that is stored as a repeated
+		// entry message, because that message is not the type of the map's values.
 		m, ours := t.Members[n], f.Type
 		if ours.Kind == KindList || ours.Kind == KindMap && m.Label != "repeated" {
 			ours = *ours.Elem

@@ -48,7 +48,8 @@ func (c *Catalogue) KeepRemoved(earlier map[string]string) {
 	}
 }
 
-// deriveDefinition leaves the documentation out, so that editing it does not change the contract.
+// deriveDefinition sets the event's definition to its derived schema. It leaves the documentation
+// out, so that editing the documentation does not change the contract.
 func (e *Event) deriveDefinition() (err error) {
 	d := &deriver{event: e}
 	e.Schema.Definition, err = d.file()
@@ -60,7 +61,7 @@ func (e *Event) deriveDefinition() (err error) {
 }
 
 // deriveSchemas records a derived schema for each event that the key export covers or that has
-// field numbers, so that the codec and the gate treat the schema like any other definition.
+// field numbers. The codec and the compatibility checks then treat it like any other definition.
 //
 // An event on a plain topic always needs a definition, even in another service's copy, because its
 // readers have no registry to ask.
@@ -98,8 +99,8 @@ type deriver struct {
 	event     *Event
 	documents bool
 	namespace string
-	prefix    string           // of the names of types that other events may use too
-	names     map[string]*Type // the structs so far
+	prefix    string           // starts the names of types that other events may share
+	names     map[string]*Type // the structs declared so far, by name in the schema
 	err       error
 
 	// These are for Protobuf.
@@ -113,7 +114,8 @@ func (d *deriver) file() (string, error) {
 	dot := strings.LastIndex(record, ".")
 	name := record[dot+1:]
 	d.namespace, d.names = record[:max(0, dot)], map[string]*Type{name: nil}
-	// An event with a record keeps all its names, because they may be registered.
+	// export.package does not rename the types of an event that sets schema.record, because their
+	// names may already be registered.
 	if e.derivation.pkg != "" && e.Schema.Record == "" {
 		d.namespace, d.prefix = e.derivation.pkg, name+"_"
 	}

@@ -62,7 +62,7 @@ func variantFields(u *Union) []*Field {
 	return all
 }
 
-// packed returns r with jsonText in the place of each type that the format lacks.
+// packed returns r with jsonText in place of each type that the event's codec cannot express.
 func (d *deriver) packed(r Ref) Ref {
 	text := Ref{Kind: KindNamed, Named: jsonText}
 	isProtobuf := d.event.Schema.Codec == "protobuf"

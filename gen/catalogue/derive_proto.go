@@ -92,7 +92,8 @@ func (m *protoMessage) qualifyHiddenTypes(pkg string) {
 	}
 }
 
-// text leaves out the names that have no number, which only an abandoned draft can have.
+// text returns the message in .proto syntax. It leaves out fields that are not in numbers, which
+// can only come from an earlier definition that was abandoned.
 func (m *protoMessage) text(numbers []string) string {
 	comment := func(indent string, lines []string) (text string) {
 		for _, line := range lines {

@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// keepRemoved adds what only the event's earlier definition has. Registries refuse a version that
-// drops a message, and buf refuses one that drops a field without reserving its number.
+// keepRemoved adds the messages and field names that only the event's earlier definition has.
+// Registries refuse a version that drops a message, and buf refuses one that drops a field without
+// reserving its number.
 func (d *deriver) keepRemoved() {
 	pkg, earlier := readDerived(d.event.derivation.earlier)
 	if len(earlier) == 0 || pkg != d.namespace || earlier[0].name != d.messages[0].name {

@@ -6,15 +6,15 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// A draft is a catalogue that has been read but not yet resolved: it refers to things by name, and
-// knows where each name stands. What is embedded in a draft is the part of the model that it
-// becomes.
+// A draft is a catalogue that has been decoded but not yet resolved. Its declarations refer to each
+// other by name, and it has the position of each name. Each draft type embeds the part of the model
+// that the checker completes from it.
 type draft struct {
 	Catalogue
 	pos            diag.Pos // of the root
 	ignored        []ignored
-	isCopy         bool   // of another catalogue: it says what events are, and nothing else
-	jsonCase       string // of members without a json_name
+	isCopy         bool   // it is the local copy of an imported catalogue
+	jsonCase       string // json.case
 	allowZero      bool
 	defaultTopic   string
 	defaultRetry   Retry
@@ -25,12 +25,12 @@ type draft struct {
 	consumerDrafts []*consumerDraft
 	jobDrafts      []*jobDraft
 	endpointDrafts []*endpointDraft
-	refusedImports []string // the names of those with mistakes, which have been reported
+	refusedImports []string // the names of invalid imports, which have been reported
 	// importedTypes are the types of the imports' copies, under their qualified names.
 	importedTypes []*typeDraft
 }
 
-// word is a text and where it stands. The zero word is that of a key that the catalogue lacks.
+// word is a text from the catalogue with its position. The zero word stands for an absent key.
 type word struct {
 	text string
 	pos  diag.Pos
@@ -50,8 +50,8 @@ type typeDraft struct {
 	openKey          word   // the key itself; set if open is true
 	saysOpen         bool   // it has the key open, with either value
 	isUndefined      bool   // its definition has a mistake, which has been reported
-	place            string // the field that declares it in place, or "" for a type with a name
-	owner            string // the Go name of the type or event that such a field is part of
+	place            string // the name of its field, variant or role if it is declared in place
+	owner            string // the Go name of the outermost type or event that contains it
 }
 
 // what returns the description of the declaration that messages use.
@@ -68,7 +68,7 @@ func (t *typeDraft) what() string {
 type fieldDraft struct {
 	*Field
 	valid            bool         // its name follows the rules
-	typeNode         *source.Node // of the key type, or nil
+	typeNode         *source.Node // the value of the key type, or nil
 	expr             *typeExpr    // nil if there is no type, or one that does not exist
 	constraintDrafts []constraintDraft
 	jsonNameWord     word

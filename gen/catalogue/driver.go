@@ -7,7 +7,8 @@ import (
 
 var drivers = offered([]string{"pgx", "database/sql"})
 
-// driver checks that the engine has the chosen driver, and clears the name of a default one.
+// driver checks that the engine has the chosen driver. If that is the engine's default, it sets
+// db.Driver to "".
 func (d *decoder) driver(db *Database) {
 	engine := dialect.Of(db.Engine)
 	if engine == nil {

@@ -26,7 +26,7 @@ func Features() []Feature {
 	}
 }
 
-// features returns those that a catalogue uses.
+// features returns the features that the catalogue uses.
 func (c *Catalogue) features() []Feature {
 	used := []Feature{FeatureOutbox}
 	if len(c.Consumers) > 0 {

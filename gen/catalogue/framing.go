@@ -19,7 +19,8 @@ var framings = offered([]string{"confluent", noFraming})
 // IsPlain reports whether the messages are Protobuf without a registry's framing.
 func (r Registered) IsPlain() bool { return r.Framing == noFraming }
 
-// framing checks a topic's framing, and leaves it set only if it is a valid none.
+// framing checks a topic's framing against its codec. It leaves t.framing set only for plain
+// Protobuf, and clears it otherwise.
 func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 	switch {
 	case t.framing == "", t.codec == "" && keys.Get("codec") != nil: // the codec is invalid
@@ -40,8 +41,9 @@ func (d *decoder) framing(t *topicDraft, keys *source.Node) {
 	t.framing = ""
 }
 
-// resolvePlainSchema checks the schema of an event on a plain topic, and sets the record of a
-// recorded definition, which has the messages. deriveSchemas derives any other definition.
+// resolvePlainSchema checks the schema of an event on a plain topic. If the event has a recorded
+// definition, messages lists its Protobuf messages, and the record defaults to one of them.
+// Otherwise deriveSchemas derives a definition later.
 func (k *checker) resolvePlainSchema(e *eventDraft, messages []string) {
 	s, pos := &e.Schema, cmp.Or(e.schemaWord.pos, e.Pos)
 	s.Subject = "" // a catalogue may keep it from the time when the topic had a registry
@@ -69,7 +71,8 @@ func (k *checker) resolvePlainSchema(e *eventDraft, messages []string) {
 }
 
 // defaultRecord returns the only message that is named like the event's wire type, or else the
-// first. Packages are ignored, because a wire type often has that of the generated code.
+// first. Without an exact match it ignores packages, because a wire type often has the package of
+// the producer's generated code instead of the Protobuf package.
 func (e *Event) defaultRecord(messages []string) string {
 	short := func(name string) string { return name[strings.LastIndex(name, ".")+1:] }
 	alike := slices.DeleteFunc(slices.Clone(messages),

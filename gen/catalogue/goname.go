@@ -90,8 +90,9 @@ func (s spellings) eventGoName(name string, version int) string {
 	return fmt.Sprintf("%sV%d", s.camel(name), version)
 }
 
-// The names of generated files end in .gen.go. The go command leaves out files whose names end in
-// _test, _linux and the like before the first point, so that a version or "consumer" comes there.
+// eventFileName returns the name of an event's generated file. The go command gives a meaning to
+// suffixes such as _test and _linux before the first dot. Event files therefore have their version
+// there, and consumer files have _consumer.
 
 func eventFileName(name string, version int) string {
 	return fmt.Sprintf("%s_v%d.gen.go", strings.ReplaceAll(name, ".", "_"), version)

@@ -13,7 +13,7 @@ import (
 
 var goTypePattern = regexp.MustCompile(`^([A-Za-z0-9][A-Za-z0-9._~/-]*)\.([A-Z][A-Za-z0-9_]*)$`)
 
-// resolveGoTypes reads the types that a team has written.
+// goTypes reads go.types, which maps scalars and enums to custom Go types.
 func (d *decoder) goTypes(n *source.Node, g *Go) {
 	g.Types = map[string]*GoType{}
 	for _, p := range n.Pairs {
@@ -31,7 +31,8 @@ func (d *decoder) goTypes(n *source.Node, g *Go) {
 	}
 }
 
-// resolveGoTypes checks what the team's own types stand for, and tells the named scalars.
+// resolveGoTypes checks that each entry of go.types names a type that can have a custom Go type. It
+// completes the GoType, and attaches it to the named scalar or enum, if any.
 func (k *checker) resolveGoTypes() {
 	names := make([]string, 0, len(k.Go.Types))
 	for name := range k.Go.Types {
@@ -101,7 +102,7 @@ func (e *Enum) describe() string {
 
 func hasGoType(s Scalar) bool { return s != String && s != Bytes && s != JSON && s != Never }
 
-// goTypeOf returns the team's own type for what a reference names, or nil.
+// goTypeOf returns the custom Go type of the scalar or named type r, or nil.
 func (k *checker) goTypeOf(r *Ref) *GoType {
 	if r.Named != nil {
 		return r.Named.Go

@@ -30,7 +30,7 @@ type Import struct {
 	Contract *Catalogue
 	Pos      diag.Pos // of the name
 
-	// What became of fetching it, if that was tried.
+	// These fields hold the outcome of fetching the catalogue, if this run tried to.
 
 	Offers  []string          // the events and types that the service has
 	Renamed map[string]string // current names, keyed by former name
@@ -66,7 +66,7 @@ func (i *Import) Used() []string { return slices.Concat(i.Events, i.Types) }
 // CopyName returns the path of an import's copy, from the catalogue's directory.
 func (i *Import) CopyName() string { return path.Join("outboxgen.imports", i.Name+".yaml") }
 
-// defaultCatalogue is the name of a catalogue that a location need not name.
+// defaultCatalogue is the file that a module or git location refers to if it names none.
 const defaultCatalogue = "outbox.yaml"
 
 var importTable = table[Location]{what: "an import", keys: []key[Location]{
@@ -86,14 +86,15 @@ var importTable = table[Location]{what: "an import", keys: []key[Location]{
 		}},
 }}
 
-// None of these begins as an option of a command does.
+// These patterns reject a leading hyphen, so that go and git cannot mistake a value for an option.
 var (
 	modulePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._~/-]*@v[0-9][A-Za-z0-9.+-]*$`)
 	gitPattern    = regexp.MustCompile(`^[A-Za-z0-9./~][^\s]*$`)
 	refPattern    = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/+-]*$`)
 )
 
-// matching reads a text that a pattern matches.
+// matching returns the value of p if it matches pattern. Otherwise it reports the value, suggests
+// example, and returns "".
 func (d *decoder) matching(p source.Pair, pattern *regexp.Regexp, example string) string {
 	if pattern.MatchString(p.Value.Text) {
 		return p.Value.Text
@@ -103,7 +104,8 @@ func (d *decoder) matching(p source.Pair, pattern *regexp.Regexp, example string
 	return ""
 }
 
-// imports reads where other services are, and which of their events consumers name.
+// imports reads the location of each imported catalogue, and collects the events and types that
+// this catalogue uses from it.
 func (t *Text) imports() []*Import {
 	p := t.root.Get("imports")
 	d := &decoder{}
@@ -131,7 +133,8 @@ func (t *Text) imports() []*Import {
 	return all
 }
 
-// location reads a path, or a mapping that says more. Messages call the entry what.
+// location reads a catalogue's location: a path, or a mapping with a module or a git ref. It
+// reports whether the location is valid. what describes the entry in messages.
 func (d *decoder) location(entry source.Pair, what string, l *Location) bool {
 	before := len(d.list)
 	switch {
@@ -209,7 +212,8 @@ func ReadCopy(name string, data []byte) *Text {
 	return t
 }
 
-// contracts resolves what is copied of other services.
+// contracts parses the local copy of each import, sets the import's Contract, and adds its types to
+// c. It reports a copy that is needed but missing.
 func (d *decoder) contracts(c *draft, custom customTypes) {
 	for _, i := range c.Imports {
 		switch {
@@ -241,12 +245,12 @@ func (d *decoder) contracts(c *draft, custom customTypes) {
 	}
 }
 
-// contractKeys are the keys that say what events are.
+// contractKeys are the top-level keys that define events and types, which a copy keeps.
 var contractKeys = []string{
 	"outboxgen", "service", "json", "defaults", "topics", "types", "events", "schemas",
 }
 
-// contract returns the part of the catalogue that says what its events are.
+// contract returns a copy of t that has only the contractKeys.
 func (t *Text) contract() *Text {
 	c := *t
 	c.isCopy, c.directives = true, nil
@@ -319,14 +323,14 @@ func (t *Text) Renamed() map[string]string {
 	return names
 }
 
-// readersKeys are those of an event that tell its readers something. The others are for the service
-// that enqueues it.
+// readersKeys are the keys of an event that its consumers need. The other keys matter only to the
+// service that enqueues it.
 var readersKeys = []string{
 	"doc", "topic", "key", "ordering", "payload", "deprecated", "previous_names", "stability",
 	"wire_type", "external", "schema", "subject",
 }
 
-// only returns the pairs whose keys are among some.
+// only returns a copy of pairs with just the given keys.
 func only(pairs []source.Pair, keys []string) []source.Pair {
 	return slices.DeleteFunc(slices.Clone(pairs), func(p source.Pair) bool {
 		return !slices.Contains(keys, p.Key.Text)

@@ -10,7 +10,8 @@ import (
 )
 
 // A field can have a type of an import, such as common.Money. The type then joins the catalogue's
-// own types under that name, so the lock, the gate and the exports treat it like any other.
+// own types under that name, so the lock, the compatibility checks and the exports treat it like
+// any other.
 //
 // A copy must be complete without its origin. If the copied declarations use types of a third
 // catalogue, the copy has a nested copy of those types under its key imports.
@@ -20,8 +21,8 @@ var serviceKeys = []string{
 	"database", "migrations", "relay", "events", "consumers", "queues", "jobs", "endpoints",
 }
 
-// tableFor returns the keys of a catalogue. One that has only types, or is read as another team's,
-// needs neither go nor database.
+// tableFor returns the table of a catalogue's top-level keys. The keys go and database are optional
+// if the catalogue has only types, or is read by ParseListed.
 func tableFor(text *Text) table[draft] {
 	isService := text.root.Get("types") == nil || len(only(text.root.Pairs, serviceKeys)) > 0
 	if isService && !text.isListed {
@@ -51,8 +52,8 @@ func (t *Text) usedTypes() map[string][]string {
 	return types
 }
 
-// typeImports returns new values for the imports that supply types. Parse changes them, and a copy
-// is parsed with different settings.
+// typeImports returns clones of the imports that supply types. They are cloned because Parse
+// modifies an Import, and the same copy can be parsed several times with different settings.
 func typeImports(all []*Import) (imports []*Import) {
 	for _, i := range all {
 		if len(i.Types) > 0 {
@@ -83,7 +84,8 @@ func (t *Text) nestedCopies() (imports []*Import) {
 	return imports
 }
 
-// appendNestedCopies adds some types of each import to root, which is a copy of c.
+// appendNestedCopies adds the key imports to root, which is a copy of c. Under that key, each
+// import gets a nested copy with the types that are listed for it in types.
 func (c *Catalogue) appendNestedCopies(root *source.Node, types map[*Import][]string) diag.List {
 	pair := func(key string, value *source.Node) source.Pair {
 		return source.Pair{Key: &source.Node{Kind: source.Scalar, Text: key}, Value: value}
@@ -125,7 +127,7 @@ func (c *draft) customTypesOfImports() customTypes {
 	return custom
 }
 
-// service returns the value of that key, or "" if there is none or t is nil.
+// service returns the value of the key service, or "" if there is none or t is nil.
 func (t *Text) service() string {
 	if t == nil || t.root == nil || t.root.Get("service") == nil {
 		return ""
@@ -191,8 +193,8 @@ func (k *checker) dropUnusedImportedTypes() {
 		func(t *typeDraft) bool { return !used[t.Type] })
 }
 
-// qualifiedName returns common.Money for Money if the import common is known to have that type. It
-// returns "" if no import is.
+// qualifiedName returns a type's name with the first import that is known to declare it, such as
+// common.Money for Money. It returns "" if there is no such import.
 func (k *checker) qualifiedName(name string) string {
 	for _, i := range k.Imports {
 		if slices.Contains(i.Offers, name) || slices.Contains(i.Copy.Declared(), name) {

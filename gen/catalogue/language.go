@@ -23,7 +23,7 @@ const (
 	MaxBatch            = 1000
 )
 
-// The keys of the catalogue, and of those mappings that it has one of.
+// catalogueTable has the top-level keys of a catalogue.
 
 var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 	{"outboxgen", kindInteger, true, "the version of the language: 1",
@@ -77,10 +77,10 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		func(_ *decoder, p source.Pair, c *draft) { c.Legacy = p.Value.Text == "true" }},
 	{"include", kindList, false,
 		"additional files with declarations, such as [events/*.yaml]",
-		func(*decoder, source.Pair, *draft) {}}, // Read has done it
+		func(*decoder, source.Pair, *draft) {}}, // handled by Read
 	{"imports", kindMapping, false,
 		"other catalogues, whose events are handled or whose types are used",
-		func(*decoder, source.Pair, *draft) {}}, // as before
+		func(*decoder, source.Pair, *draft) {}}, // handled by Read
 	{"queues", kindMapping, false, "job queues by name", (*decoder).queues},
 	{"jobs", kindMapping, false, "jobs by name and version", (*decoder).jobs},
 	{"endpoints", kindMapping, false, "idempotent endpoints by name", (*decoder).endpoints},
@@ -89,7 +89,7 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 		(*decoder).schemas},
 }}
 
-// copyTable has the keys of what was copied from the catalogue of another service.
+// copyTable has the top-level keys that the local copy of an imported catalogue can have.
 var copyTable = func() table[draft] {
 	t := table[draft]{what: "a catalogue"}
 	for _, k := range catalogueTable.keys {
@@ -236,7 +236,8 @@ var jsonTable = table[draft]{what: "json", keys: []key[draft]{
 
 var jsonCases = offered([]string{snakeCase, camelCase, pascalCase, kebabCase})
 
-// catalogue reads the whole text. It returns nil if there is nothing in it to check.
+// catalogue decodes t into a draft. It returns nil if t is unreadable, empty, not a mapping, or in
+// another version of the language.
 func (d *decoder) catalogue(t *Text) *draft {
 	ignored := d.ignored(t.directives)
 	root, file := t.root, t.Name

@@ -46,7 +46,7 @@ type linter struct {
 	list *diag.List
 }
 
-// laterLints lists the warnings that release 0.2 did not have.
+// laterLints lists the warnings that were added after release 0.2.
 var laterLints = []string{
 	diag.LintIDPII, diag.LintSubject, diag.LintJobUnique, diag.LintJobSchedule,
 }
@@ -77,8 +77,8 @@ func (l *linter) lintMissingDocs() {
 	}
 }
 
-// lintHeaders reports headers that one publisher rejects. They are not errors, because the
-// catalogue does not name its broker and they work on the other one.
+// lintHeaders reports headers that Kafka's or NATS's publisher rejects. They are not errors,
+// because the catalogue does not name its broker, and the headers work on other brokers.
 func (l *linter) lintHeaders() {
 	for _, e := range l.eventDrafts {
 		for _, p := range e.headerPairs {
@@ -132,8 +132,8 @@ func (l *linter) lintPastTense() {
 	}
 }
 
-// lintUnhandledEvents reports events that no consumer handles. If a catalogue has no consumers at
-// all, they are in other repositories.
+// lintUnhandledEvents reports events that no consumer handles. It skips a catalogue without
+// consumers, whose events are presumably handled by other services.
 func (l *linter) lintUnhandledEvents() {
 	if len(l.consumerDrafts) == 0 {
 		return
@@ -183,7 +183,7 @@ func (l *linter) lintShortRetention() {
 	}
 }
 
-// innermost returns the type at the core of lists and maps, or the type itself.
+// innermost returns the element type inside any lists and maps, or r itself if it is neither.
 func innermost(r Ref) Ref {
 	for r.Elem != nil {
 		r = *r.Elem

@@ -23,7 +23,7 @@ func (l *linter) lintClosedEnums() {
 	}
 }
 
-// lintDeprecatedEvents reports the consumers that keep an event from being removed.
+// lintDeprecatedEvents reports consumers that still handle or lift a deprecated event.
 func (l *linter) lintDeprecatedEvents() {
 	for _, c := range l.Consumers {
 		for _, e := range c.Received() {

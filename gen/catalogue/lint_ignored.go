@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// ignored is a comment that silences what a lint rule finds on a line.
+// ignored is an outboxgen:ignore comment, which suppresses one lint rule on one line.
 type ignored struct {
 	rule string
 	line int
@@ -17,7 +17,7 @@ type ignored struct {
 
 const ignoreHelp = "write # outboxgen:ignore RULE and the reason"
 
-// ignored reads the comments for this tool.
+// ignored parses the outboxgen:ignore comments, and reports invalid or unknown directives.
 func (d *decoder) ignored(directives []source.Directive) []ignored {
 	var all []ignored
 	for _, c := range directives {

@@ -6,9 +6,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// lintConsumerLoops reports circles of consumers in which each emits what the next one handles. It
-// reports one circle for each group of consumers that cause one another's events, at the one that
-// comes first in the file.
+// lintConsumerLoops reports cycles of consumers in which each emits an event that the next one
+// handles. It reports one cycle for each group of consumers that trigger one another, at the
+// consumer that comes first in the file.
 func (l *linter) lintConsumerLoops() {
 	nodes := map[*Event]int{} // consumers are numbered first, then events
 	for i, e := range l.eventDrafts {

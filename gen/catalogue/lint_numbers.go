@@ -7,7 +7,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// countWords are what is counted, and never a fraction.
+// countWords are the last words of field names that suggest a whole number.
 var countWords = []string{"attempt", "count", "item", "number", "piece", "quantity", "version"}
 
 // lintNumberTypes reports numeric fields that are likely to outgrow their type, because changing

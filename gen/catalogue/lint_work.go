@@ -89,8 +89,9 @@ func (j *Job) ignoredState() *Field {
 	return nil
 }
 
-// cronFields describes the fields of a cron expression. Months differ in length, so no step of days
-// is even, and only one that is too large is reported.
+// cronFields describes the fields of a cron expression, in order. lintCronSteps reports a step that
+// does not divide size. For days it reports only a step above size, because months differ in length
+// and no step would divide them all.
 var cronFields = []struct {
 	unit, period string
 	size         int

@@ -78,7 +78,7 @@ type Go struct {
 	Examples bool
 	// GORM enables the functions that convert GORM's transactions.
 	GORM bool
-	// Ent is the directory of an ent package that gets such functions, or "".
+	// Ent is the directory of an ent package whose transactions get conversion functions, or "".
 	Ent string
 	// Types maps scalars and named scalars to custom Go types. A name such as common.TenantID
 	// belongs to an import.
@@ -358,7 +358,8 @@ type Event struct {
 
 	// SchemaReferences holds the schemas that Schema.Definition uses, each after those it needs.
 	SchemaReferences []SchemaReference
-	// RemovedMembers is as in the lock, from which the generator sets it.
+	// RemovedMembers has the numbers of the fields and enum values that only earlier definitions of
+	// a plain Protobuf event had. The generator copies it from the lock.
 	RemovedMembers map[string]int32
 
 	schemaFiles []string // the files that its schema names
@@ -398,12 +399,12 @@ type Consumer struct {
 	// PreviousNames lists former names, oldest first. See Identity.
 	PreviousNames []Former
 
-	// What follows is zero or empty for the default.
+	// The following settings are zero if the catalogue leaves them at their defaults.
 
 	MaxAttempts int
 	OnFailure   string   // park or block
 	Unknown     string   // wait, ignore or park
-	Sources     []string // services
+	Sources     []string // the services whose events it accepts
 	Retention   time.Duration
 	Batch       int
 	Set         int       // the most events per call; 0 unless the handlers take sets

@@ -95,10 +95,10 @@ func scalarCalled(name string) Scalar {
 	return ""
 }
 
-// anyScalar is the condition that holds for all of them.
+// anyScalar is the condition for scalarsThat that selects every scalar.
 func anyScalar(Scalar) bool { return true }
 
-// scalarOf returns the scalar that an expression names; none for no expression.
+// scalarOf returns the scalar that x names, or "" if x is nil.
 func scalarOf(x *typeExpr) Scalar {
 	if x == nil {
 		return ""

@@ -47,7 +47,8 @@ func Schema() []byte {
 			"allow": {"type": "array", "items": exceptionTable.schema(nil)},
 		}),
 	})
-	// A file that is included has no version, and nothing else that is required.
+	// Only the main file has the key outboxgen. An included file lacks it, and has no required
+	// keys.
 	root["if"] = schema{"required": []string{"outboxgen"}}
 	root["then"] = schema{"anyOf": []schema{
 		{"required": root["required"]},
@@ -118,7 +119,7 @@ func completedTypes() (names []string) {
 func layOut(value any, indent string) string {
 	data, err := json.Marshal(value)
 	if err != nil {
-		panic("catalogue: " + err.Error()) // It consists of maps, lists and texts.
+		panic("catalogue: " + err.Error()) // Maps, lists and strings always marshal.
 	}
 	if strings.Count(string(data), `"description":`) < 2 {
 		return string(data)
@@ -162,7 +163,7 @@ func endpointSchema() schema {
 
 func refTo(definition string) schema { return schema{"$ref": "#/definitions/" + definition} }
 
-// named is a mapping whose keys are names.
+// named returns the schema of a mapping whose keys match pattern and whose values match value.
 func named(pattern string, value schema) schema {
 	return schema{"type": "object", "propertyNames": schema{"pattern": pattern},
 		"additionalProperties": value}
@@ -170,7 +171,8 @@ func named(pattern string, value schema) schema {
 
 func oneOf(choices []choice) schema { return schema{"enum": choiceNames(choices)} }
 
-// kindSchemas are the forms of values. Keys whose values are mappings have more to say.
+// kindSchemas has the default schema for each kind of value. kindMapping has none, because each
+// mapping has its own keys.
 var kindSchemas = map[kind]schema{
 	kindText: {"type": "string"}, kindOptionalText: {"type": "string"},
 	kindInteger: {"type": "integer"}, kindNumber: {"type": "number"}, kindBool: {"type": "boolean"},
@@ -183,7 +185,8 @@ var kindSchemas = map[kind]schema{
 	kindValue: {"type": []string{"string", "number", "boolean"}},
 }
 
-// schema returns a mapping's schema. Of some keys, more is known than their kind.
+// schema returns the JSON Schema of the table's mapping. A key gets its schema from more, or else
+// from kindSchemas.
 func (t table[T]) schema(more map[string]schema) schema {
 	properties, required := schema{}, []string{}
 	for _, k := range t.keys {
@@ -196,7 +199,7 @@ func (t table[T]) schema(more map[string]schema) schema {
 			from = kindSchemas[k.kind]
 		}
 		for name, value := range from {
-			if name == "$ref" { // beside which draft 7 reads nothing
+			if name == "$ref" { // Draft 7 ignores keywords beside $ref, such as description.
 				name, value = "allOf", []schema{{"$ref": value}}
 			}
 			property[name] = value

@@ -39,7 +39,8 @@ func pairsUnder(n *source.Node, key string) []source.Pair {
 	return n.Get(key).Value.Pairs
 }
 
-// readSchemaFiles leaves it to the checker to report a file that cannot be read.
+// readSchemaFiles adds the schema files that events name to the section schemas, unless it already
+// has them. It skips a file that cannot be read, which resolveSchemaFiles reports later.
 func (t *Text) readSchemaFiles() {
 	scalar := func(text string) *source.Node {
 		return &source.Node{Kind: source.Scalar, Text: text, Pos: t.root.Pos}

@@ -64,7 +64,8 @@ func (d *decoder) listed(p source.Pair, entries *[]Listed) {
 // It removes from t all but the events, types, subscriptions and exceptions, and any unknown keys.
 func (t *Text) ParseListed() (*Catalogue, diag.List) {
 	t.isListed, t.directives = true, nil
-	if len(t.refusedImports) == 0 { // A refused import would hide its consumers.
+	// Unknown keys stay errors if an import was refused, or its subscriptions would go unnoticed.
+	if len(t.refusedImports) == 0 {
 		t.problems = slices.DeleteFunc(t.problems,
 			func(d diag.Diagnostic) bool { return d.Rule == diag.KeyUnknown })
 	}

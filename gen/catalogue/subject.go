@@ -18,7 +18,7 @@ func (d *decoder) subjects(p source.Pair) []word {
 	return []word{wordOf(p.Value)}
 }
 
-// subjectOwner is a version of an event or job.
+// subjectOwner is a version of an event or job. first and all point to its Subject and Subjects.
 type subjectOwner struct {
 	name    string
 	version int
@@ -58,8 +58,8 @@ func (k *checker) resolveAllSubjects() {
 	k.resolveSubjects(jobs)
 }
 
-// resolveSubjects resolves the declared subjects. A version that declares none inherits from the
-// latest version that does, as far as both versions have the same fields.
+// resolveSubjects resolves the declared subjects. A version that declares none inherits the
+// subjects of the latest version that does, except those for which it has no matching field.
 func (k *checker) resolveSubjects(owners []subjectOwner) {
 	latest := map[string]subjectOwner{}
 	for _, o := range owners {
@@ -201,7 +201,8 @@ func (c *Catalogue) hasSubjects() bool {
 		slices.ContainsFunc(c.Jobs, func(j *Job) bool { return j.Subject != nil })
 }
 
-// withSubject declares an event's inherited subject, since a copy may lack the version that has it.
+// withSubject adds the key subject to an event's YAML if the event inherits its subjects. A copy
+// needs the key, because it may lack the version that declares them.
 func (c *Catalogue) withSubject(name string, event *source.Node) *source.Node {
 	i := slices.IndexFunc(c.Events, func(e *Event) bool { return e.TypeName() == name })
 	if i >= 0 && c.Events[i].Subject != nil && event.Get("subject") == nil {

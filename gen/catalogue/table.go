@@ -8,8 +8,9 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-// table lists the keys of a mapping. It is the one place that says what the language has: decoding,
-// suggestions for unknown keys, missing keys, and keys that are not supported yet follow from it.
+// table lists the keys that one kind of mapping can have. The tables define the catalogue language:
+// decoding, the JSON Schema and the diagnostics for unknown, missing and unsupported keys all
+// follow from them.
 type table[T any] struct {
 	what string // what the mapping describes, with its article
 	keys []key[T]
@@ -20,7 +21,7 @@ type key[T any] struct {
 	name     string
 	kind     kind
 	required bool
-	doc      string // for people and editors; of a key that is not compiled yet, what to do instead
+	doc      string // for help texts and editors; for a notYet key, what to use instead
 	decode   func(d *decoder, p source.Pair, into *T)
 }
 
@@ -28,7 +29,7 @@ type key[T any] struct {
 type kind int
 
 const (
-	notYet           kind = iota // the language has the key, but it is not compiled yet
+	notYet           kind = iota // the key is reserved, but not supported yet
 	kindText                     // text that is a name, or prose
 	kindOptionalText             // text that may be ""
 	kindInteger                  // decimal digits
@@ -104,7 +105,7 @@ func (t table[T]) find(name string) *key[T] {
 	return nil
 }
 
-// names returns the keys that can be used today.
+// names returns the names of the supported keys.
 func (t table[T]) names() []string {
 	var names []string
 	for _, k := range t.keys {
@@ -125,7 +126,7 @@ func (d *decoder) unknownKey(n *source.Node, what string, known []string) {
 	d.add(x)
 }
 
-// fitsAs is fits for a key of which it is known what it says.
+// fitsAs is like fits, but adds doc, the key's description, to a diagnostic that has no help text.
 func (d *decoder) fitsAs(p source.Pair, k kind, doc string) bool {
 	before := len(d.list)
 	if d.fits(p, k) {
@@ -224,7 +225,7 @@ func (d *decoder) quote(v *source.Node) {
 		WithHelp("quote it: %q", v.Text))
 }
 
-// shown is a scalar as a message quotes it.
+// shown returns a scalar for use in a message, in quotes if it is text.
 func shown(v *source.Node) string {
 	if v.Reading == source.Text {
 		return quoted(v.Text)
@@ -232,7 +233,7 @@ func shown(v *source.Node) string {
 	return v.Text
 }
 
-// texts reads a list of texts. It reports items that are none, and leaves them out.
+// texts reads a list of strings. It reports an empty list, and reports and omits other items.
 func (d *decoder) texts(p source.Pair) []word {
 	var words []word
 	for _, item := range p.Value.Items {

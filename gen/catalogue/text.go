@@ -14,19 +14,19 @@ import (
 type Text struct {
 	Name  string            // the file name used in diagnostics
 	Files map[string][]byte // the contents of each file, by name
-	// Included are the paths of the files that it includes, from its directory.
+	// Included has the paths of the included files, relative to the catalogue's directory.
 	Included []string
 	// Imports lists the catalogues whose events or types this one uses.
 	Imports []*Import
 	// Legacy is the default of the key legacy_defaults. Callers take it from lock.Lock.IsLegacy.
 	Legacy bool
 
-	dir        fs.FS        // of the file, or nil
+	dir        fs.FS        // the catalogue's directory, or nil
 	root       *source.Node // nil if a file cannot be read
 	directives []source.Directive
 	problems   diag.List
-	places     map[string]diag.Pos // of what the sections have, by section and name
-	isCopy     bool                // it says what events are, and nothing else
+	places     map[string]diag.Pos // of each declaration, by keys such as "types Money"
+	isCopy     bool                // it has only the part of a catalogue that importers need
 	isListed   bool                // see ParseListed
 
 	// A copy is parsed with these settings of the catalogue that imports it.
@@ -92,11 +92,11 @@ func (t *Text) Includes() []string {
 	return patterns
 }
 
-// base returns the name of the catalogue's file without what stands before it.
+// base returns the catalogue's file name without its directory or revision.
 func (t *Text) base() string { return t.Name[strings.LastIndexAny(t.Name, "/:")+1:] }
 
-// beside returns what diagnostics call a file that a path leads to from the catalogue. What stands
-// before the catalogue's own name is a directory, or a revision as in main:outbox.yaml.
+// beside returns the name in diagnostics for a path relative to the catalogue. It has the same
+// prefix as the catalogue's name: a directory, or a revision as in main:outbox.yaml.
 func (t *Text) beside(name string) string { return strings.TrimSuffix(t.Name, t.base()) + name }
 
 // load returns the root of a file, or nil if it cannot be read.
@@ -111,14 +111,14 @@ func (t *Text) load(name string, data []byte) *source.Node {
 	return f.Root
 }
 
-// note remembers where a section has what.
+// note records the position of each declaration in a section, so that duplicates can be reported.
 func (t *Text) note(section string, n *source.Node) {
 	for _, p := range n.Pairs {
 		t.places[section+" "+p.Key.Text] = p.Key.Pos
 	}
 }
 
-// include adds what other files have to the catalogue's sections.
+// include loads the files that match the patterns, and merges their sections into the catalogue.
 func (t *Text) include(d *decoder, patterns []word) {
 	for _, w := range patterns {
 		names := t.matches(d, w)
@@ -143,7 +143,7 @@ func (t *Text) include(d *decoder, patterns []word) {
 	}
 }
 
-// reason returns an error of a file system without the names of the operation and of the file.
+// reason returns the cause of a file system error, without the operation and the path.
 func reason(err error) error {
 	var inner *fs.PathError
 	if errors.As(err, &inner) {
@@ -255,8 +255,8 @@ func (t *Text) Find(keys []string) (diag.Pos, bool) {
 	return valueOf(n, pos), true
 }
 
-// findInPlace returns the place of a type that is declared in place, or of its field that the keys
-// below it name. It returns the zero Pos if there is none.
+// findInPlace returns the position of a type that is declared in place, or of one of its fields if
+// below is a path such as ["fields", "id"]. It returns the zero Pos if there is no such type.
 func (t *Text) findInPlace(name string, below []string) diag.Pos {
 	if p := t.root.Get("types"); p != nil && p.Value.Get(name) != nil {
 		return diag.Pos{}
@@ -281,7 +281,7 @@ func (t *Text) findInPlace(name string, below []string) diag.Pos {
 	return x.Pos
 }
 
-// valueOf returns the place of a value on one line, and otherwise that of its key.
+// valueOf returns the position of n if it is a scalar on its key's line, and otherwise the key's.
 func valueOf(n *source.Node, key diag.Pos) diag.Pos {
 	if n.Kind == source.Scalar && n.Pos.Line == key.Line {
 		return n.Pos

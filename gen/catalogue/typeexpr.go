@@ -10,7 +10,8 @@ import (
 
 const typeForms = "a type is T, T?, T|null, [T] or {string: T}"
 
-// typeExpr reads a type, as text or as brackets of YAML. It returns nil if there is none.
+// typeExpr reads a type that is written as text, or as a YAML list or mapping. It returns nil if
+// the type is missing or invalid, which is reported.
 func (d *decoder) typeExpr(n *source.Node) *typeExpr {
 	switch {
 	case n.Kind == source.Invalid:
@@ -77,7 +78,8 @@ func isMap(n *source.Node) bool {
 	if len(n.Pairs) != 1 {
 		return false
 	}
-	// Catalogues from before a type was added can have fields with its name.
+	// A scalar that was added after the first release does not count, because older catalogues can
+	// have an object whose only field has that name.
 	name := n.Pairs[0].Key.Text
 	return isScalarName(name) && !Scalar(name).row().IsLater
 }
@@ -113,8 +115,8 @@ func (d *decoder) textExpr(n *source.Node) *typeExpr {
 
 var colonType = regexp.MustCompile(`(^|[[ ])([a-z]\w*):([A-Z])`)
 
-// withDot returns common.Money for common:Money, which is how an imported event is named. It
-// returns "" for a text without that mistake.
+// withDot corrects common:Money to common.Money, since only imported events are written with a
+// colon. It returns "" for a text without that mistake.
 func withDot(text string) string {
 	if !colonType.MatchString(text) {
 		return ""
@@ -130,7 +132,7 @@ type exprParser struct {
 	// shift is 0 for plain text and 2 for text in quotes. If it is another number, the text has
 	// escapes, and the columns within it are not known.
 	shift      int
-	problem    string // the first
+	problem    string // the first error message, or ""
 	problemPos diag.Pos
 }
 
@@ -224,7 +226,7 @@ func (p *exprParser) fail(format string, args ...any) {
 	}
 }
 
-// pos returns the place of a range of bytes of the text.
+// pos returns the position of the bytes text[from:to], or of the whole text if it has escapes.
 func (p *exprParser) pos(from, to int) diag.Pos {
 	if p.shift != 0 && p.shift != 2 {
 		return p.node

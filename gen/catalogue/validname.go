@@ -36,7 +36,8 @@ var (
 	servicePattern  = regexp.MustCompile(`^[A-Za-z0-9\-._~:/?#\[\]@!$&'()*+,;=%]+$`)
 )
 
-// named checks a name against a pattern and the length that all names have.
+// named reports whether a name is valid, and adds a diagnostic if not. ok is the result of the
+// caller's pattern check, and named also checks the length against maxName.
 func (d *decoder) named(rule string, w word, ok bool, what, help string) bool {
 	switch {
 	case len(w.text) > maxName:
@@ -61,7 +62,7 @@ func (d *decoder) typeName(n *source.Node) bool {
 
 func (d *decoder) fieldName(n *source.Node) bool {
 	if snakePattern.MatchString(n.Text) && len(n.Text) <= maxName {
-		return true // There are many fields, and the help takes a while to write.
+		return true // Avoid building the help text, which is slow, for every valid field.
 	}
 	return d.named(diag.FieldName, wordOf(n), false, "a field", fieldHelp(n.Text))
 }
@@ -80,7 +81,7 @@ func (d *decoder) consumerName(n *source.Node) bool {
 
 var wordStart = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 
-// snakeHelp proposes the name in snake_case, if it has words that can be written so.
+// snakeHelp suggests the name in snake_case, or states the rule if that would be invalid too.
 func snakeHelp(name string) string {
 	if s := snake(name); snakePattern.MatchString(s) {
 		return "call it " + s
@@ -95,7 +96,7 @@ func snake(name string) string {
 }
 
 func (d *decoder) jsonName(w word) bool {
-	isTag := strings.HasSuffix(w.text, ",omitempty") // by habit
+	isTag := strings.HasSuffix(w.text, ",omitempty") // mistaken for a Go struct tag
 	return d.named(diag.JSONName, w, !isTag && !strings.ContainsFunc(w.text, unicode.IsControl),
 		"a field in JSON", "write only the name, without control characters")
 }
@@ -128,7 +129,7 @@ func (d *decoder) eventName(n *source.Node) (name string, version int, ok bool) 
 	return name, version, true
 }
 
-// eventHelp proposes an event's name if there are words to make it of.
+// eventHelp suggests a valid event name based on name, or states the rule if it finds none.
 func eventHelp(name string) string {
 	var words []string
 	foreign := false
@@ -193,7 +194,7 @@ func (d *decoder) goPackage(v *source.Node, into *string) {
 	*into = v.Text
 }
 
-// importName checks the name of an import, which its Go package has, too.
+// importName checks the name of an import, which is also the name of its generated Go package.
 func (d *decoder) importName(n *source.Node) bool {
 	name := ""
 	if d.goPackage(n, &name); name == "" {
@@ -231,7 +232,8 @@ func (d *decoder) dir(p source.Pair, into *string) bool {
 	return false
 }
 
-// goDir checks a directory that the go command must find a package in.
+// goDir is like dir, but also rejects a directory whose package the go command would ignore or
+// could not import.
 func (d *decoder) goDir(p source.Pair, into *string) {
 	if !d.dir(p, into) {
 		return
@@ -300,7 +302,7 @@ func (d *decoder) databaseNames(db Database) {
 
 const sqlHelp = "use lower-case letters, digits and _"
 
-// schemaHelp says what to write instead of a name that cannot be a schema's, or "" if it can.
+// schemaHelp returns advice if name is not a valid database schema, and "" if it is valid.
 func schemaHelp(name string, engine *dialect.Dialect) string {
 	switch {
 	case !sqlPattern.MatchString(name):

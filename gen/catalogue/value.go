@@ -41,7 +41,7 @@ func isDate(v *source.Node) bool {
 
 func quoted(s string) string { return strconv.Quote(s) }
 
-// text reads prose or a name, without white space around it.
+// text returns a scalar's text without surrounding white space.
 func text(v *source.Node) string { return strings.TrimSpace(v.Text) }
 
 // integer reads a whole number from lowest to highest.
@@ -138,13 +138,13 @@ func parseSpan(s string) (time.Duration, error) {
 
 func formatDays(d time.Duration) string { return fmt.Sprintf("%dd", int(d.Hours()/24)) }
 
-// choice is a value that a key offers.
+// choice is one of the values that a key accepts. notYet marks a reserved, unsupported value.
 type choice struct {
 	value  string
 	notYet bool
 }
 
-// choose reads a value that must be one of those offered.
+// choose reads a value that must be one of choices.
 func (d *decoder) choose(p source.Pair, choices []choice, into *string) {
 	for _, c := range choices {
 		switch {
@@ -166,7 +166,7 @@ func (d *decoder) choose(p source.Pair, choices []choice, into *string) {
 	d.add(x.WithHelp("use %s", offeredNames(choices)))
 }
 
-// offered makes choices of values that can be chosen today.
+// offered returns the values as choices, all of them supported.
 func offered(values []string) []choice {
 	var choices []choice
 	for _, v := range values {

@@ -83,7 +83,7 @@ func (k *checker) wrapVariants() {
 	}
 }
 
-// form returns the JSON type of a wrapped variant, or "" if it cannot be one.
+// form returns the JSON type of a wrapped variant's field, or "" if its type cannot be a variant.
 func (f *Field) form() string {
 	switch r := f.Type; {
 	case r.MayLack(), r.Base() == JSON, r.Base() == Never:

@@ -151,7 +151,8 @@ func (d *decoder) external(p source.Pair, e *eventDraft) {
 	}
 }
 
-// places reads one place or several. The word nowhere yields an empty list, which is not nil.
+// places reads one place in a message, or a list of them. nowhere is the keyword for no place, such
+// as none. It yields an empty list that is not nil, because nil means that the key is absent.
 func (d *decoder) places(p source.Pair, nowhere string) []string {
 	var words []word
 	if p.Value.Kind == source.List {

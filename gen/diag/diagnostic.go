@@ -37,7 +37,7 @@ type Diagnostic struct {
 	Help     string // a suggested fix, or ""
 	Related  []Related
 
-	// What follows is for machines, and empty for most rules.
+	// The following fields are mainly for machine-readable output, and empty for most rules.
 
 	Subject string   // the changed item, such as order.placed@1.note
 	Breaks  []string // whom a change breaks, such as "old readers"
@@ -112,8 +112,8 @@ func compare(a, b Diagnostic) int {
 // MaxPrinted limits the diagnostics in human-readable output. JSON and SARIF include all of them.
 const MaxPrinted = 50
 
-// printed returns the sorted list cut to what is printed, and what was left out. The more severe
-// ones are kept, so that no error is left out for a hint.
+// printed splits the list into at most MaxPrinted sorted diagnostics to print, and the rest. It
+// prefers the more severe ones, so that a hint never displaces an error.
 func (l List) printed() (shown, hidden List) {
 	shown = slices.Clone(l)
 	shown.Sort()

@@ -15,7 +15,7 @@ var examples string
 
 // Example returns a formatted example diagnostic for a rule, or "" if there is none.
 func Example(rule string) string {
-	all := strings.ReplaceAll(examples, "\r\n", "\n") // as a clone on Windows can have them
+	all := strings.ReplaceAll(examples, "\r\n", "\n") // Git on Windows may check out CRLF.
 	_, rest, _ := strings.Cut("\n"+all, "\n=== "+rule+"\n")
 	text, _, _ := strings.Cut(rest, "\n=== ")
 	return strings.TrimSuffix(text, "\n")

@@ -118,8 +118,8 @@ func githubMessage(d Diagnostic) string {
 	return strings.Join(lines, "\n")
 }
 
-// Both escapes are GitHub's own: a percent sign and line breaks everywhere, and what separates
-// properties within them.
+// GitHub's workflow commands require escapes for percent signs and line breaks. In a property's
+// value, colons and commas need escapes too.
 var (
 	dataEscaper     = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A")
 	propertyEscaper = strings.NewReplacer("%", "%25", "\r", "%0D", "\n", "%0A", ":", "%3A", ",",

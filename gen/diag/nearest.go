@@ -23,8 +23,8 @@ func Nearest(s string, candidates []string) string {
 	return best
 }
 
-// distance counts the insertions, deletions, replacements and swaps of neighbours that turn a into
-// b. It stops at limit.
+// distance returns the edit distance from a to b, or limit if that is less. An edit is an
+// insertion, a deletion, a replacement or a swap of adjacent runes.
 func distance(a, b []rune, limit int) int {
 	if abs(len(a)-len(b)) >= limit {
 		return limit

@@ -2,26 +2,26 @@ package diag
 
 import "slices"
 
-// Rule is one thing that a diagnostic can be about. Documentation, `outboxgen rules` and the
-// severity of every diagnostic come from the table of rules.
+// Rule describes one kind of diagnostic. The documentation, `outboxgen rules` and the severity of
+// every diagnostic come from the table of rules.
 type Rule struct {
 	ID       string
 	Category Category
 	Severity Severity
-	Purpose  string // one line: what it demands, or what it warns of
+	Purpose  string // one line that says what the rule requires or warns of
 }
 
 // Category groups rules.
 type Category string
 
-// The categories, in the order in which the compiler gets to them.
+// The categories, in the order in which the compiler checks them.
 const (
 	CategoryYAML     Category = "yaml"     // what people easily misread in YAML
 	CategoryLanguage Category = "language" // the catalogue's keys and values
-	CategoryNames    Category = "names"    // names of things, and of what is generated for them
+	CategoryNames    Category = "names"    // declared names, and the Go names derived from them
 	CategoryModel    Category = "model"    // types, events and consumers that must fit together
-	CategoryOutput   Category = "output"   // what was generated before, and stands on disk
-	// sound, but probably not meant so; never keeps code from being generated
+	CategoryOutput   Category = "output"   // the generated files that are already on disk
+	// valid, but probably a mistake; never prevents code generation
 	CategoryLint Category = "lint"
 	// the documents that outboxgen import reads
 	CategorySchema Category = "schema"
@@ -32,13 +32,13 @@ const (
 
 	CategoryJSON      Category = "json"      // readers of events, old or new
 	CategorySource    Category = "source"    // Go code that uses the generated package
-	CategoryTopology  Category = "topology"  // the way from producers to consumers
+	CategoryTopology  Category = "topology"  // the routing of events from producers to consumers
 	CategoryStorage   Category = "storage"   // the tables
-	CategoryException Category = "exception" // what the catalogue lets through
+	CategoryException Category = "exception" // the entries of breaking.allow
 )
 
-// Compares reports whether the rules of a category are about changes: they hold between two
-// catalogues, and can be broken with a reason (breaking.allow).
+// Compares reports whether a category's rules compare two releases of a catalogue. An entry in
+// breaking.allow can accept a violation of such a rule.
 func (c Category) Compares() bool {
 	return c == CategoryJSON || c == CategorySource || c == CategoryTopology ||
 		c == CategoryStorage

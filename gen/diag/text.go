@@ -14,7 +14,7 @@ import (
 // Terminal is a Writer that supports ECMA-48 colours, which WriteText then uses.
 type Terminal struct{ io.Writer }
 
-// The colours of severities, of hints, and of what is not coloured.
+// The escape sequences for the colours of severities and help. plain resets the colour.
 const (
 	red, yellow, cyan = "\x1b[1;31m", "\x1b[1;33m", "\x1b[1;36m"
 	green, plain      = "\x1b[32m", "\x1b[0m"
@@ -66,7 +66,7 @@ type textPrinter struct {
 	colour   string // of the diagnostic that is being printed
 }
 
-// paint returns a text in a colour, if there are any.
+// paint returns text in a colour, or unchanged if the output is not coloured.
 func (p *textPrinter) paint(colour, text string) string {
 	if !p.coloured || text == "" {
 		return text
@@ -92,7 +92,8 @@ func (p *textPrinter) diagnostic(d Diagnostic) {
 	}
 }
 
-// prefix is the place as editors and terminals recognise it.
+// prefix returns "file:line:column: ", which editors and terminals recognise, without any unknown
+// parts.
 func prefix(pos Pos) string {
 	switch {
 	case pos.File == "":
@@ -141,14 +142,14 @@ func (p *textPrinter) line(pos Pos) (string, bool) {
 	return lines[pos.Line-1], true
 }
 
-// What is shown of a long line, in runes: so much of it, and so much before the caret.
+// Of a long line, at most maxShown runes are printed, normally starting beforeCarets runes before
+// the first caret.
 const (
 	maxShown     = 160
 	beforeCarets = 40
 )
 
-// window cuts a long line to the part around the carets, and returns the range of runes within it
-// that they mark.
+// window cuts a long line to the part around pos. The carets belong under text[start:end].
 func window(line []rune, pos Pos) (text []rune, start, end int) {
 	start = min(max(pos.Column-1, 0), len(line))
 	end = min(max(pos.End-1, start+1), len(line))
@@ -168,8 +169,8 @@ func window(line []rune, pos Pos) (text []rune, start, end int) {
 	return text, start, max(start, min(end-from, len(text)))
 }
 
-// display returns text as a terminal may show it: nothing in it can move the cursor or turn the
-// writing direction.
+// display makes text safe for a terminal, by replacing the runes that could move the cursor or
+// change the writing direction.
 func display(text []rune) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -181,8 +182,7 @@ func display(text []rune) string {
 	return b.String()
 }
 
-// blanks returns white space as wide as text. A tab stays one, so that it reaches the same tab
-// stop.
+// blanks returns white space as wide as text. It keeps tabs, so that they reach the same tab stops.
 func blanks(text []rune) string {
 	var b strings.Builder
 	for _, r := range text {
@@ -195,7 +195,7 @@ func blanks(text []rune) string {
 	return b.String()
 }
 
-// printable returns a message on one line, without what a terminal would obey.
+// printable returns a message on one line, with terminal control characters escaped.
 func printable(s string) string {
 	s = strings.ToValidUTF8(strings.ReplaceAll(s, "\n", " "), "\ufffd")
 	return strings.TrimRight(escape.Line(s), " ")

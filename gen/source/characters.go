@@ -8,11 +8,11 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// maxCharacterProblems is how many diagnostics a file gets that is not text at all.
+// maxCharacterProblems limits the diagnostics about characters, of which a binary file has many.
 const maxCharacterProblems = 10
 
-// checkCharacters reports what is not UTF-8, and characters that a reviewer cannot see. It returns
-// false if there are any.
+// checkCharacters reports invalid UTF-8, and characters that are unprintable or can disguise the
+// text. It returns false if there are any.
 func (l *loader) checkCharacters(data []byte) bool {
 	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff}) {
 		d := diag.New(diag.YAMLEncoding, diag.Pos{File: l.file, Line: 1, Column: 1},
@@ -65,7 +65,7 @@ func judgeRune(r rune, size int, rest []byte, pos diag.Pos) (diag.Diagnostic, bo
 	}
 }
 
-// checkDocuments reports directives, and every document after the first.
+// checkDocuments reports YAML directives, such as %YAML, and every document after the first.
 func (l *loader) checkDocuments() {
 	started := false // content or a "---" has been seen
 	for i, line := range l.lines {
@@ -92,8 +92,8 @@ func isMarker(line []rune, marker string) bool {
 		(len(line) == 3 || line[3] == ' ' || line[3] == '\t')
 }
 
-// indentTab returns the index of a tab before a line's first mark, or -1. A line of white space
-// only has no indentation.
+// indentTab returns the index of the first tab in a line's indentation, or -1. It returns -1 for a
+// blank line.
 func indentTab(line []rune) int {
 	mark := firstMark(line)
 	if mark == len(line) {
@@ -126,7 +126,7 @@ func countSpaces(line []rune) int {
 	return len(line)
 }
 
-// trimmedEnd returns the column after a line's last mark.
+// trimmedEnd returns the column, counted from 1, after a line's last rune that is not white space.
 func trimmedEnd(line []rune) int {
 	n := len(line)
 	for n > 0 && (line[n-1] == ' ' || line[n-1] == '\t') {

@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// convert turns a YAML node into a Node, and reports what the language does not have.
+// convert turns a YAML node into a Node, and reports the YAML features that are not supported.
 func (l *loader) convert(y *yaml.Node, depth int) *Node {
 	n := &Node{Pos: l.span(y)}
 	if depth > MaxDepth {
@@ -39,7 +39,7 @@ func (l *loader) convert(y *yaml.Node, depth int) *Node {
 	return n
 }
 
-// convertPairs fills a mapping. If a key stands twice, it keeps the first one.
+// convertPairs fills the mapping n. It reports a duplicate key, and keeps the first entry.
 func (l *loader) convertPairs(y *yaml.Node, n *Node, depth int) {
 	first := map[string]diag.Pos{}
 	for i := 0; i+1 < len(y.Content); i += 2 {
@@ -91,8 +91,9 @@ func (l *loader) convertKey(y *yaml.Node, depth int) *Node {
 	return key
 }
 
-// coordinate reports whether a key is a plain y or n. These are common names of fields, and no
-// reader of today takes such a key for a boolean.
+// coordinate reports whether a key is y or n, in either case. YAML 1.1 makes these booleans, but
+// they are common field names and current parsers read such keys as strings, so they need no
+// quotes.
 func coordinate(key string) bool { return len(key) == 1 && strings.ContainsAny(key, "yYnN") }
 
 func kindOf(y *yaml.Node) Kind {
@@ -102,7 +103,8 @@ func kindOf(y *yaml.Node) Kind {
 	return Mapping
 }
 
-// checkExtras reports anchors, aliases and tags. It returns false if no value is left.
+// checkExtras reports anchors, aliases and tags. It returns false for an alias, which has no value
+// of its own to convert.
 func (l *loader) checkExtras(y *yaml.Node, pos diag.Pos) bool {
 	switch {
 	case y.Kind == yaml.AliasNode:
@@ -128,7 +130,7 @@ func (l *loader) at(y *yaml.Node) rune {
 	return 0
 }
 
-// sexagesimal matches what older readers take for a number or a time of day.
+// sexagesimal matches base-60 numbers such as 12:30, which YAML 1.1 parsers do not read as strings.
 var sexagesimal = regexp.MustCompile(`^[-+]?[0-9][0-9_]*(:[0-5]?[0-9])+(\.[0-9_]*)?$`)
 
 // numeric matches numbers of any size (YAML 1.2.2, 10.3.2).
@@ -139,8 +141,8 @@ var numeric = regexp.MustCompile(
 var oldBools = map[string]bool{"y": true, "yes": true, "on": true, "n": true, "no": true,
 	"off": true}
 
-// reading says what a scalar may be taken for. The tag is the reader's own guess, as explicit tags
-// have been refused.
+// reading returns the type that YAML parsers may infer for a scalar. y.Tag is the type that our
+// parser inferred, since checkExtras reports explicit tags.
 func reading(y *yaml.Node) Reading {
 	if y.Style&^yaml.TaggedStyle != 0 {
 		return Text // quoted, or a block
@@ -163,7 +165,7 @@ func reading(y *yaml.Node) Reading {
 	mayBeNumber := strings.IndexAny(y.Value, "+-.0123456789") == 0
 	switch {
 	case mayBeNumber && numeric.MatchString(y.Value):
-		return Float // beyond what the reader's own numbers hold: it takes 1e400 for text
+		return Float // The parser treats a number that overflows, such as 1e400, as a string.
 	case mayBeNumber && sexagesimal.MatchString(y.Value), oldBools[strings.ToLower(y.Value)],
 		y.Value == "=", y.Value == "<<":
 		return Ambiguous

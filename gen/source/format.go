@@ -41,7 +41,7 @@ func Format(file string, data []byte) ([]byte, diag.List) {
 	return out, nil
 }
 
-// equals reports whether two nodes say the same, wherever they stand.
+// equals reports whether two nodes have the same content, ignoring their positions.
 func (n *Node) equals(o *Node) bool {
 	return n.Kind == o.Kind && n.Text == o.Text && n.Reading == o.Reading &&
 		slices.EqualFunc(n.Items, o.Items, (*Node).equals) &&
@@ -50,11 +50,11 @@ func (n *Node) equals(o *Node) bool {
 		})
 }
 
-// formatter collects what is to be changed. Lines are counted from 1.
+// formatter plans the changes to a file's white space. Its maps are keyed by line number, from 1.
 type formatter struct {
 	*loader
 	text    map[int]bool   // lines of block scalars
-	indents map[int]int    // of lines that begin with a key or an item of a block
+	indents map[int]int    // the new indentation of lines that start with a key or a dash
 	edits   map[int][]edit // changes between the nodes of a line
 	ends    map[int]int    // the column at which the last node of a line ends
 }
@@ -65,7 +65,7 @@ type edit struct {
 	with     string
 }
 
-// walk plans the changes of a node that stands at an indentation.
+// walk plans the changes to a node and its children. indent is the node's new indentation.
 func (f *formatter) walk(n *Node, indent int) {
 	if n.Reading == Empty {
 		return
@@ -93,7 +93,8 @@ func (f *formatter) walk(n *Node, indent int) {
 	}
 }
 
-// end returns the column behind the first line of a node. Blocks have none: their parts do.
+// end returns the column after the part of a node that is on its first line. For a block list or
+// mapping it returns the first column instead, because walk records the ends of its children.
 func (f *formatter) end(n *Node) int {
 	first := f.rune(n.Pos.Line, n.Pos.Column)
 	if n.Kind == Scalar || first == '[' || first == '{' {
@@ -111,7 +112,7 @@ func (f *formatter) pair(p Pair, indent int) {
 	f.walk(p.Value, indent)
 }
 
-// flow plans the changes within brackets, between nodes that stand on one line.
+// flow plans the spacing inside [ ] or { }. It changes only gaps between nodes on the same line.
 func (f *formatter) flow(n *Node) {
 	line, from := n.Pos.Line, n.Pos.Column+1
 	padding := "" // Prettier writes one space inside each brace.
@@ -147,14 +148,14 @@ func (f *formatter) closes(line, column int) bool {
 	return r == ']' || r == '}'
 }
 
-// place sets the indentation of a line, if nothing stands before the column.
+// place plans a line's new indentation, if the key or dash at column is the first thing on it.
 func (f *formatter) place(line, column, indent int) {
 	if countSpaces(f.line(line)) == column-1 {
 		f.indents[line] = indent
 	}
 }
 
-// gap plans what stands between a column and a node, if that is on the same line.
+// gap plans to replace the text between column from and the node n, if n starts on that line.
 func (f *formatter) gap(line, from int, n *Node, with string) {
 	if n.Pos.Line == line && n.Pos.Column >= from {
 		f.replace(line, from, n.Pos.Column, with)
@@ -170,7 +171,7 @@ func (f *formatter) replace(line, from, to int, with string) {
 	f.edits[line] = append(f.edits[line], edit{from, to, with})
 }
 
-// dash returns where the dash of a block's item stands.
+// dash returns the position of the dash that introduces an item of a block list.
 func (f *formatter) dash(item *Node) (line, column int) {
 	before := f.line(item.Pos.Line)[:item.Pos.Column-1]
 	for line = item.Pos.Line; line > 0; line-- {
@@ -183,7 +184,7 @@ func (f *formatter) dash(item *Node) (line, column int) {
 	return 0, 0
 }
 
-// contentEnd returns how many runes of a line stand before its comment.
+// contentEnd returns the length of a line in runes, without its comment and trailing white space.
 func contentEnd(line []rune) int {
 	if n := firstMark(line); n == len(line) || line[n] == '#' {
 		return 0
@@ -198,10 +199,11 @@ func (f *formatter) rune(line, column int) rune {
 	return 0
 }
 
-// format returns the new lines, and an empty one at the end.
+// format applies the planned changes and returns the lines. The last line is empty, so that the
+// joined text ends with a line break.
 func (f *formatter) format() []string {
 	var out []string
-	shift := 0 // of the last line that has an indentation of its own
+	shift := 0 // how far the last line with a planned indentation moved
 	for n := 1; n <= len(f.lines); n++ {
 		line := f.line(n)
 		old := countSpaces(line)
@@ -233,8 +235,9 @@ func spaces(n int) string { return strings.Repeat(" ", max(n, 0)) }
 
 func trimmed(line []rune) string { return strings.TrimRight(string(line), " \t") }
 
-// commentIndent returns the indentation of a comment's line: that of the next line, as a rule. One
-// that is indented further belongs to what stands before it.
+// commentIndent returns the new indentation of the comment on line n. A comment normally aligns
+// with the next key or item. If it was indented further than that, it aligns with the nearest
+// earlier key or item that had the same indentation.
 func (f *formatter) commentIndent(n int) int {
 	old := countSpaces(f.line(n))
 	next := f.neighbour(n, 1)
@@ -249,8 +252,8 @@ func (f *formatter) commentIndent(n int) int {
 	return f.indents[next]
 }
 
-// neighbour returns the next line in a direction that begins with a key or an item; 0 if there is
-// none.
+// neighbour returns the nearest line after n (direction 1) or before n (direction -1) that starts
+// with a key or an item. It returns 0 if there is none.
 func (f *formatter) neighbour(n, direction int) int {
 	for n += direction; n >= 1 && n <= len(f.lines); n += direction {
 		if _, ok := f.indents[n]; ok {
@@ -260,7 +263,8 @@ func (f *formatter) neighbour(n, direction int) int {
 	return 0
 }
 
-// content returns a line without its indentation. A comment at its end keeps its column.
+// content returns line n with its edits applied and without its indentation, which was old and
+// moves by shift. A trailing comment keeps its column if there is room.
 func (f *formatter) content(n, old, shift int) string {
 	line := f.line(n)
 	slices.SortFunc(f.edits[n], func(a, b edit) int { return a.from - b.from })

@@ -10,15 +10,16 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// isInvisible reports whether a rune looks like a space or like nothing. YAML takes it for text: as
-// indentation it makes a key of another name, and after a colon it makes no key at all.
+// isInvisible reports whether a non-ASCII rune looks like a space or has no glyph. YAML treats such
+// a rune as text. In indentation it becomes part of the key, and after a colon it stops the colon
+// from ending the key.
 func isInvisible(r rune) bool {
 	const brailleBlank = 0x2800
 	return r > unicode.MaxASCII && (r == brailleBlank ||
 		unicode.In(r, unicode.Zs, unicode.Cf, unicode.Other_Default_Ignorable_Code_Point))
 }
 
-// invisibleAt reports the rune at a column, which is counted from 0.
+// invisibleAt returns the diagnostic for an invisible rune. column is counted from 0.
 func (l *loader) invisibleAt(line, column int) diag.Diagnostic {
 	pos := diag.Pos{File: l.file, Line: line, Column: column + 1, End: column + 2}
 	return diag.New(diag.YAMLEncoding,
@@ -28,8 +29,8 @@ func (l *loader) invisibleAt(line, column int) diag.Diagnostic {
 	)
 }
 
-// misplaced returns the index of an invisible rune before a line's first mark, or after the colon
-// of its key, or -1.
+// misplaced returns the index of an invisible rune that ends a line's indentation or follows a
+// key's colon. It returns -1 if there is none.
 func misplaced(line []rune) int {
 	first := slices.IndexFunc(line, func(r rune) bool { return r != ' ' && r != '\t' })
 	if first >= 0 && isInvisible(line[first]) {
@@ -46,8 +47,8 @@ func misplaced(line []rune) int {
 	return -1
 }
 
-// checkInvisible reports lines that are indented with what cannot be seen, except those that are
-// text.
+// checkInvisible reports invisible runes in indentation. It skips the lines in text, which belong
+// to block scalars.
 func (l *loader) checkInvisible(text map[int]bool) {
 	for i, line := range l.lines {
 		first := firstMark(line)
@@ -57,12 +58,12 @@ func (l *loader) checkInvisible(text map[int]bool) {
 	}
 }
 
-// indicator matches what means something to YAML if a space follows.
+// indicator matches the prefixes of a plain scalar after which YAML gives a space a meaning: the
+// empty prefix, a hyphen, a question mark, or a key and its colon.
 var indicator = regexp.MustCompile(`^([-?]|[\w@.-]+:)?$`)
 
-// checkPlain reports an invisible rune in a scalar without quotes if it stands where a space would
-// have meant something: at its beginning, after a hyphen or a key's colon, before a number sign. In
-// a key, there is no place for one.
+// checkPlain reports an invisible rune in an unquoted scalar where a space was probably meant:
+// after an indicator, or before a number sign. In a key it reports an invisible rune anywhere.
 func (l *loader) checkPlain(y *yaml.Node, isKey bool) {
 	if y.Kind != yaml.ScalarNode || y.Style&^yaml.TaggedStyle != 0 {
 		return
@@ -78,7 +79,7 @@ func (l *loader) checkPlain(y *yaml.Node, isKey bool) {
 		}
 		column := y.Column - 1 + i
 		if line := l.line(y.Line); column >= len(line) || line[column] != r {
-			// The scalar goes on in another line.
+			// The rune is on a later line, so report the start of the scalar.
 			column = y.Column - 1
 			if column >= len(line) {
 				continue

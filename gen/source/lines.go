@@ -8,8 +8,8 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// checkTabs reports tabs in the indentation that the YAML reader accepts, except on lines that are
-// text.
+// checkTabs reports the tabs in indentation that the YAML parser has accepted. It skips the lines
+// in text, which belong to block scalars.
 func (l *loader) checkTabs(text map[int]bool) {
 	for i, line := range l.lines {
 		if tab := indentTab(line); tab >= 0 && !text[i+1] {
@@ -28,7 +28,7 @@ func (l *loader) tabProblem(line, tab int) diag.Diagnostic {
 		WithHelp("indent with spaces")
 }
 
-// blockLines returns the lines that are text of a block scalar.
+// blockLines returns the numbers of the lines that hold the content of block scalars.
 func (l *loader) blockLines() map[int]bool {
 	lines := map[int]bool{}
 	for _, start := range l.blocks {
@@ -44,8 +44,8 @@ func (l *loader) blockLines() map[int]bool {
 	return lines
 }
 
-// blockParent returns the indentation of the key or dash that a block scalar belongs to, by the
-// line on which it begins: its text is indented further. It is -1 if there is none.
+// blockParent returns the indentation of the key or dash that owns the block scalar starting on
+// this line, or -1 if the line has neither. The scalar's content is indented further than that.
 func blockParent(line []rune) int {
 	parent, n := -1, countSpaces(line)
 	for n < len(line) && line[n] == '-' && countSpaces(line[n+1:]) > 0 {
@@ -59,7 +59,8 @@ func blockParent(line []rune) int {
 
 var directive = regexp.MustCompile(`(?:^|\s)#\s*(outboxgen:\S.*)`)
 
-// directives returns the comments for this tool, except on lines that are text.
+// directives returns the comments that start with "outboxgen:". It skips the lines in text, which
+// belong to block scalars.
 func (l *loader) directives(text map[int]bool) []Directive {
 	var out []Directive
 	for i, line := range l.lines {
@@ -82,7 +83,7 @@ func (l *loader) directives(text map[int]bool) []Directive {
 	return out
 }
 
-// isOnlyComment reports whether a line has no more than a comment.
+// isOnlyComment reports whether a line is blank or has only a comment.
 func isOnlyComment(line []rune) bool {
 	text := strings.TrimSpace(string(line))
 	return text == "" || text[0] == '#'

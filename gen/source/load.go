@@ -56,7 +56,7 @@ func (l *loader) load(data []byte) (*File, diag.List) {
 	out.Directives = l.directives(text)
 	l.list.Sort()
 	if l.hidden {
-		return nil, l.list // Any further problem may follow from these.
+		return nil, l.list // Further errors could be mere consequences of invisible characters.
 	}
 	return out, l.list
 }
@@ -64,16 +64,16 @@ func (l *loader) load(data []byte) (*File, diag.List) {
 type loader struct {
 	file   string
 	lines  [][]rune
-	mended int   // in how many lines question marks were replaced by standIn
+	mended int   // the number of lines in which standIn has replaced question marks
 	blocks []int // the lines on which block scalars begin
-	hidden bool  // an invisible character stands in the place of a space
+	hidden bool  // an invisible character was found where a space was probably meant
 	list   diag.List
 }
 
 func (l *loader) report(d diag.Diagnostic) { l.list.Add(d) }
 
-// parse reads the first document. It never panics. Unlike yaml.Unmarshal, it does not pass over the
-// rest of a document whose first line is indented further than a later one.
+// parse reads the first document. It never panics. If a line is indented less than the first line,
+// parse returns an error, whereas yaml.Unmarshal silently drops the rest of the document.
 func parse(data []byte) (root yaml.Node, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -93,7 +93,7 @@ func parse(data []byte) (root yaml.Node, err error) {
 	return root, nil // checkDocuments reports a second one
 }
 
-// noDocument is what the YAML reader says of such a rest.
+// noDocument is part of the YAML parser's error for a line that is indented less than the first.
 const noDocument = "did not find expected <document start>"
 
 // splitLines returns the lines without their ends. Only LF and CRLF end a line: checkCharacters has
@@ -107,7 +107,7 @@ func splitLines(data []byte) [][]rune {
 	return out
 }
 
-// line returns the runes of a line, counted from 1; none if there is no such line.
+// line returns the runes of line n, counted from 1, or nil if there is no such line.
 func (l *loader) line(n int) []rune {
 	if n < 1 || n > len(l.lines) {
 		return nil

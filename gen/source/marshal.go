@@ -11,7 +11,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// maxFlow is how long a mapping or list may be, in bytes of its texts, to stand on one line.
+// maxFlow is the greatest Node.length of a mapping or list that Marshal writes on one line.
 const maxFlow = 60
 
 // Marshal returns a node as canonical YAML that Load accepts, without comments.
@@ -87,7 +87,8 @@ func isBlock(text string) bool {
 		!strings.ContainsFunc(text, isHidden) && !strings.ContainsAny(text, "\t\r")
 }
 
-// isPlain reports whether every reader takes a text for one if it has no quotes.
+// isPlain reports whether text can be written without quotes, so that every YAML parser reads it as
+// the same string.
 func isPlain(text string) bool {
 	if lower := strings.ToLower(text); word.MatchString(text) && !oldBools[lower] &&
 		lower != "true" && lower != "false" && lower != "null" {
@@ -101,8 +102,9 @@ func isPlain(text string) bool {
 		root.Content[0].Value == text && reading(root.Content[0]) == Text
 }
 
-// style decides whether a mapping or list is short enough for one line. What is near the root never
-// is: it is what changes.
+// style returns the one-line flow style for a mapping or list that is empty or short. In the top
+// three levels only an empty one qualifies, because their entries change most and should have their
+// own lines in a diff.
 func style(n *Node, depth int) yaml.Style {
 	if len(n.Items)+len(n.Pairs) == 0 || depth > 2 && n.length() <= maxFlow {
 		return yaml.FlowStyle
@@ -110,7 +112,7 @@ func style(n *Node, depth int) yaml.Style {
 	return 0
 }
 
-// length returns how long the texts of a node are together.
+// length estimates the size of a node in flow style: its texts, plus two bytes for each node.
 func (n *Node) length() int {
 	total := len(n.Text) + 2
 	for _, item := range n.Items {

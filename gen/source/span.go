@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// span returns the position of a node. Its end is that of the part which is on the first line.
+// span returns the position of a node. If the node has several lines, it covers only the first.
 func (l *loader) span(y *yaml.Node) diag.Pos {
 	pos := diag.Pos{File: l.file, Line: y.Line, Column: y.Column}
 	line := l.line(y.Line)
@@ -42,7 +42,7 @@ func length(y *yaml.Node, rest []rune) int {
 	}
 }
 
-// wordLength counts the runes up to white space, or up to what ends a word between brackets.
+// wordLength counts the runes before the first white space, comma or closing bracket.
 func wordLength(rest []rune) int {
 	n := slices.IndexFunc(rest, func(r rune) bool {
 		return r == ' ' || r == '\t' || r == ',' ||
@@ -54,8 +54,8 @@ func wordLength(rest []rune) int {
 	return n
 }
 
-// plainLength counts the runes of a plain scalar. One that goes on in the next line ends with this
-// one.
+// plainLength counts the runes of a plain scalar. If the scalar continues on the next line, it
+// counts those on this line.
 func plainLength(value, rest []rune) int {
 	if len(value) <= len(rest) && slices.Equal(value, rest[:len(value)]) {
 		return len(value)
@@ -63,7 +63,7 @@ func plainLength(value, rest []rune) int {
 	return contentLength(rest)
 }
 
-// quotedLength counts the runes up to and with the closing quote.
+// quotedLength counts the runes up to and including the closing quote.
 func quotedLength(rest []rune) int {
 	quote := rest[0]
 	for i := 1; i < len(rest); i++ {
@@ -79,7 +79,7 @@ func quotedLength(rest []rune) int {
 	return contentLength(rest)
 }
 
-// flowLength counts the runes up to and with the bracket that closes the first one.
+// flowLength counts the runes up to and including the bracket that closes the first one.
 func flowLength(rest []rune) int {
 	depth := 0
 	for i := 0; i < len(rest); i++ {

@@ -10,13 +10,12 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// lookAhead is how many lines a quoted text or a bracket may go on for and still be told from an
-// error.
+// lookAhead is how many lines past an apparent syntax error are searched for a closing quote or
+// bracket. firstBadLine also uses it to limit its rounds.
 const lookAhead = 40
 
-// locate turns the YAML reader's error into a diagnostic. The reader often reports the beginning of
-// a block instead of the line, or no place at all. So locate looks for the line itself: it is the
-// one after the longest prefix of the file that is YAML.
+// locate turns the YAML parser's error into a diagnostic. The parser often reports the start of the
+// enclosing block, or no position at all, so locate finds the line with firstBadLine.
 func (l *loader) locate(err error) diag.Diagnostic {
 	number := l.firstBadLine()
 	line := l.line(number)
@@ -24,7 +23,7 @@ func (l *loader) locate(err error) diag.Diagnostic {
 	if tab := slices.Index(line[:mark], '\t'); tab >= 0 { // on a blank line too
 		return l.tabProblem(number, tab)
 	}
-	for n := max(number-1, 1); n <= number; n++ { // the reader may stumble over it one line later
+	for n := max(number-1, 1); n <= number; n++ { // the parser may fail one line after the cause
 		if column := misplaced(l.line(n)); column >= 0 {
 			return l.invisibleAt(n, column)
 		}
@@ -70,12 +69,12 @@ func matchAt(re *regexp.Regexp, line []rune) []int {
 // syntaxCause is a frequent mistake behind an error of the YAML reader.
 type syntaxCause struct {
 	reason string // part of the reader's error
-	// at must match the line, and its first group is marked. If it is nil, any line matches, and
-	// is marked as a whole.
+	// at must match the line, and the diagnostic points at its first group. If at is nil, any line
+	// matches, and the diagnostic points at the whole line.
 	at      *regexp.Regexp
 	rule    string
-	message string // instead of the reader's
-	help    string // with %s for the marked text
+	message string // replaces the parser's message, unless it is ""
+	help    string // %s stands for the text of the first group of at
 }
 
 // syntaxCauses are tried in order.
@@ -126,9 +125,9 @@ var syntaxCauses = []syntaxCause{
 		"check for a missing value, or an extra bracket or comma"},
 }
 
-// firstBadLine returns the number of the line after the longest prefix of the file that parses. A
-// prefix that ends within a quoted text or brackets does not parse either, so that bisection may
-// find a shorter one: it is extended as long as a longer one parses.
+// firstBadLine returns the number of the line after the longest prefix of the file that parses.
+// Bisection alone can stop too early, because a prefix that ends inside quotes or brackets also
+// fails to parse. So it resumes from any longer prefix nearby that parses.
 func (l *loader) firstBadLine() int {
 	good := 0
 	for range lookAhead {
@@ -142,7 +141,8 @@ func (l *loader) firstBadLine() int {
 	return min(good+1, len(l.lines))
 }
 
-// bisect returns a number of lines from good on that parse, while one more does not.
+// bisect returns an n >= good such that the first n lines parse and the first n+1 do not. The first
+// good lines must parse, and the whole file must not.
 func (l *loader) bisect(good int) int {
 	bad := len(l.lines)
 	for bad-good > 1 {
@@ -155,8 +155,9 @@ func (l *loader) bisect(good int) int {
 	return good
 }
 
-// longerPrefix returns a greater number of lines that parse, or good if there is none near. Such a
-// prefix ends with a line that closes something.
+// longerPrefix returns the length of a prefix that parses and is up to lookAhead lines longer than
+// good. It returns good if there is none. Only a line for which closes is true can end such a
+// prefix.
 func (l *loader) longerPrefix(good int) int {
 	for n := good + 2; n <= min(good+lookAhead, len(l.lines)-1); n++ {
 		if closes(l.line(n)) && l.parses(n) {
@@ -166,8 +167,8 @@ func (l *loader) longerPrefix(good int) int {
 	return good
 }
 
-// closes reports whether a line can end what an earlier one began: brackets, a quoted text,
-// directives.
+// closes reports whether a line may end a construct from an earlier line: it has a closing bracket
+// or a quote, or is the --- that follows YAML directives.
 func closes(line []rune) bool {
 	return isMarker(line, "---") || slices.ContainsFunc(line, func(r rune) bool {
 		return strings.ContainsRune("]}\"'", r)

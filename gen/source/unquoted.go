@@ -12,17 +12,19 @@ import (
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
-// standIn replaces a question mark that the YAML reader would refuse.
+// standIn is a private-use rune that temporarily replaces a question mark that the YAML parser
+// would refuse.
 const standIn = '\ue000'
 
-// maxMended is how many lines of a file are mended: for each, the file is read many times.
+// maxMended limits the lines that mend repairs, because each repair parses the file many times.
 const maxMended = 20
 
-// unquoted matches an optional type that lacks its quotes, with what stands before and after it.
+// unquoted matches an optional type without quotes, such as string?, at the start of a line or
+// after a bracket, comma or colon. Its group is the type.
 var unquoted = regexp.MustCompile(`(?:^|[\[{,:])\s*([A-Za-z_][A-Za-z0-9_]*\?(?:\|null)?)\s*`)
 
-// read parses the file. Optional types that lack their quotes are reported, and read as if they had
-// them, so that all of them are found at once, and what else is wrong.
+// read parses the file. It reports each optional type that needs quotes and then parses it as if it
+// had them, so that one run finds all such types and the file's other errors.
 func (l *loader) read() (*yaml.Node, error) {
 	for {
 		root, err := parse(l.text(len(l.lines)))
@@ -32,9 +34,9 @@ func (l *loader) read() (*yaml.Node, error) {
 	}
 }
 
-// mend replaces question marks in the first bad line, and in those after it while brackets may be
-// open, until the reader gets beyond it. If the reader never does, mend leaves the lines as they
-// are and returns false.
+// mend tries to repair the syntax error on line bad. It calls mendLine on that line, and on later
+// lines that may be inside the same brackets, until the parser gets past the last line changed. If
+// that never happens, mend restores the lines and returns false.
 func (l *loader) mend(bad int) bool {
 	var problems diag.List
 	before := slices.Clone(l.lines)
@@ -56,7 +58,8 @@ func (l *loader) mend(bad int) bool {
 	return false
 }
 
-// mendLine replaces the question marks of a line's unquoted optional types, and says so.
+// mendLine replaces the question mark of each unquoted optional type on line n with standIn, and
+// returns a diagnostic for each.
 func (l *loader) mendLine(n int) diag.List {
 	var problems diag.List
 	line := slices.Clone(l.line(n))
@@ -75,8 +78,8 @@ func (l *loader) mendLine(n int) diag.List {
 	return problems
 }
 
-// unquotedPart returns a byte for each rune of a line. Quoted texts, and runes that are not ASCII,
-// are replaced.
+// unquotedPart returns a line with one byte for each rune, so that byte offsets are rune offsets.
+// It masks quoted strings and non-ASCII runes with double quotes.
 func unquotedPart(line []rune) []byte {
 	const blot = '"'
 	bare := bytes.Repeat([]byte{blot}, len(line))
@@ -91,7 +94,7 @@ func unquotedPart(line []rune) []byte {
 	return bare
 }
 
-// restored returns text as it is in the file.
+// restored turns each standIn in text back into a question mark.
 func (l *loader) restored(text string) string {
 	if l.mended == 0 {
 		return text
