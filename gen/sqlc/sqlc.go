@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -45,9 +46,9 @@ const (
 func (c Command) String() string { return strings.Join(c.Args, " ") }
 
 // Compile runs sqlc in a new directory under temp, or under the system's temporary directory if
-// temp is "", and returns the generated Go files by name. The input must include a sqlc.yaml that
-// writes them to its own directory. SQL errors are returned as a *CompileError. When ctx is done,
-// sqlc and its child processes are stopped.
+// temp is "" or a path that sqlc cannot use. It returns the generated Go files by name. The input
+// must include a sqlc.yaml that writes them to its own directory. SQL errors are returned as a
+// *CompileError. When ctx is done, sqlc and its child processes are stopped.
 func (c Command) Compile(
 	ctx context.Context, temp string, files map[string][]byte,
 ) (map[string][]byte, error) {
@@ -55,6 +56,11 @@ func (c Command) Compile(
 		return nil, err
 	}
 	c.Builds = false // checkVersion has run sqlc, so it is already built.
+
+	// sqlc makes its input's paths absolute, and then takes a path with these for a pattern.
+	if strings.ContainsAny(temp, "*?[]") {
+		temp = ""
+	}
 	dir, err := os.MkdirTemp(temp, "outboxgen-sqlc-")
 	if err != nil {
 		return nil, fmt.Errorf("sqlc: %w", err)
@@ -72,17 +78,20 @@ func (c Command) Compile(
 }
 
 func readGo(dir string) (map[string][]byte, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
+	// The directory is not part of the pattern, in which a backslash would have a meaning.
+	files := os.DirFS(dir)
+	names, err := fs.Glob(files, "*.go")
 	if err != nil {
 		return nil, fmt.Errorf("sqlc: %w", err)
 	}
+
 	made := map[string][]byte{}
-	for _, path := range paths {
-		data, err := os.ReadFile(path)
+	for _, name := range names {
+		data, err := fs.ReadFile(files, name)
 		if err != nil {
 			return nil, fmt.Errorf("sqlc: %w", err)
 		}
-		made[filepath.Base(path)] = data
+		made[name] = data
 	}
 	if len(made) == 0 {
 		return nil, errors.New("sqlc: succeeded but generated no Go files")

@@ -53,6 +53,23 @@ func TestCompileReturnsTheGoFilesAndCleansUp(t *testing.T) {
 	}
 }
 
+func TestCompileWorksBelowAPathThatLooksLikeAPattern(t *testing.T) {
+	t.Parallel()
+	// Like sqlc, the fake finds no input below brackets.
+	c := fake(t, "v1.31.1", `case $dir in *\[*) exit 1;; esac; echo m > "$dir/models.go"`)
+	for _, name := range []string{"[old]", "[unclosed", `back\slash`} {
+		parent := filepath.Join(t.TempDir(), name)
+		if err := os.Mkdir(parent, 0o700); err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := c.Compile(t.Context(), parent, input())
+		if err != nil || string(got["models.go"]) != "m\n" {
+			t.Errorf("below %s: got %q, %v, want models.go", name, got, err)
+		}
+	}
+}
+
 // TestNobodyIsToldToWaitForWhatIsBuilt has sqlc compile for longer than building may take in
 // silence.
 func TestNobodyIsToldToWaitForWhatIsBuilt(t *testing.T) {
