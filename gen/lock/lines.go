@@ -362,6 +362,10 @@ func union(a, b json.RawMessage) json.RawMessage {
 	if json.Unmarshal(a, &into) != nil || json.Unmarshal(b, &from) != nil {
 		return b
 	}
+	if into == nil { // JSON's null decodes without an error
+		return b
+	}
+
 	for key, value := range from {
 		into[key] = union(into[key], value)
 	}

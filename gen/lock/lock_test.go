@@ -299,6 +299,31 @@ func TestMergedLinesAreALock(t *testing.T) {
 	}
 }
 
+func TestAMergedEntryReplacesANull(t *testing.T) {
+	t.Parallel()
+	intact := encode(t, text, nil)
+	want, err := lock.Parse([]byte(intact))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var merged strings.Builder
+	for line := range strings.Lines(intact) {
+		if key, _, _ := strings.Cut(line, ": "); strings.HasPrefix(key, `"model.events `) {
+			merged.WriteString(key + ": null,\n")
+		}
+		merged.WriteString(line)
+	}
+	if merged.String() == intact {
+		t.Fatal("the lock has no line for an event")
+	}
+
+	got, err := lock.Parse([]byte(merged.String()))
+	if err != nil || !got.Same(want) {
+		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
+	}
+}
+
 // The lock of the release before stays as it is for as long as it says the same.
 func TestALockOfFormat2SaysTheSame(t *testing.T) {
 	t.Parallel()
