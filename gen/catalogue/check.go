@@ -30,8 +30,7 @@ func check(c *draft, list *diag.List) {
 }
 
 // checks run in this order, and each may rely on those before it. A step whose name starts with
-// check only reports problems, except that checkDebezium sets Event.Captured and checkReservedNames
-// stores the reserved names and the previous names of fields. The others also change the draft.
+// check only reports problems. The others also change the draft.
 var checks = []func(*checker){
 	(*checker).assignJSONNames,
 	(*checker).resolveGoTypes,
@@ -51,14 +50,14 @@ var checks = []func(*checker){
 	(*checker).resolveKeys,
 	(*checker).assignWireFormats,
 	(*checker).applyDefaultPolicies,
-	(*checker).checkDebezium,
+	(*checker).markCapturedEvents,
 	(*checker).checkMigrationTool,
 	(*checker).resolveSubscriptions,
 	(*checker).resolveJobs,
 	(*checker).resolveEndpoints,
 	(*checker).resolveReconciliations,
 	(*checker).markPersonalData,
-	(*checker).checkReservedNames,
+	(*checker).assignReservedNames,
 	(*checker).resolveFormerNames,
 	(*checker).resolveAllSubjects,
 	(*checker).checkFieldNames,

@@ -2,9 +2,9 @@ package catalogue
 
 import "github.com/outboxgen/outboxgen/gen/diag"
 
-// checkReservedNames reports a reserved name that is used again, because stored events may still
-// have the name with its old meaning.
-func (k *checker) checkReservedNames() {
+// assignReservedNames stores the reserved names of types and events. It reports a reserved name
+// that is used again, because stored events may still have the name with its old meaning.
+func (k *checker) assignReservedNames() {
 	for _, t := range k.typeDrafts {
 		has := fieldsByName(t.fieldDrafts)
 		if t.Enum != nil {
@@ -21,12 +21,12 @@ func (k *checker) checkReservedNames() {
 	}
 	for _, e := range k.eventDrafts {
 		e.Reserved = k.reserve(e.reservedWords, e.TypeName(), fieldsByName(e.fieldDrafts))
-		k.checkPreviousNames(e.fieldDrafts)
+		k.assignPreviousNames(e.fieldDrafts)
 	}
 }
 
-// checkPreviousNames reports a previous name of a field that is also a name of another field.
-func (k *checker) checkPreviousNames(fields []*fieldDraft) {
+// assignPreviousNames stores the previous names of fields, and reports any that a field still has.
+func (k *checker) assignPreviousNames(fields []*fieldDraft) {
 	for _, f := range fields {
 		for _, w := range f.previousWords {
 			if other := findField(fields, w.text); other != nil {

@@ -13,8 +13,9 @@ func (d *decoder) relayMode(p source.Pair, r *Relay) {
 	r.Debezium = mode == "debezium"
 }
 
-// checkDebezium reports the features that need a polling relay.
-func (k *checker) checkDebezium() {
+// markCapturedEvents marks the events that Debezium publishes, and reports the features that need a
+// polling relay.
+func (k *checker) markCapturedEvents() {
 	if !k.Relay.Debezium {
 		return
 	}

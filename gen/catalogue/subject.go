@@ -126,7 +126,7 @@ func subjectProblem(f *Field, last bool) (problem, help string) {
 	case f.Const != nil || f.Default != nil:
 		return "has a constant or default value", "choose a field that identifies one person"
 	case last && t.Base() != String && t.Base() != UUID && !t.Base().IsInteger():
-		return "is of type " + f.Type.String(), "choose a string, uuid, int32 or int64"
+		return "is of type " + f.Type.String(), "choose a string, a uuid or an integer"
 	case !last && !isStruct:
 		return "is of type " + f.Type.String() + " and has no fields", "use a path through structs"
 	}

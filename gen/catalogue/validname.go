@@ -149,7 +149,7 @@ func eventHelp(name string) string {
 			"letters, digits and _"
 	case foreign:
 		return "each dot-separated word must start with a letter: call it " + proposal +
-			"@1; events of another system, whose type is not name@version, cannot be handled yet"
+			"@1; if its messages have another type, set wire_type to that type"
 	default:
 		return "call it " + proposal + "@1"
 	}
