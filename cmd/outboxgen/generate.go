@@ -21,8 +21,8 @@ killed, the next one completes its work. Concurrent runs take turns. With DIR/..
 it compiles every catalogue in and below DIR.
 
 Commit all of its output, including outboxgen.lock. It lists the catalogue's changes, BREAKING ones
-first, but does not reject them; use "outboxgen breaking" for that. The last line names the
-files that deserve a review.
+first, but does not reject them; use "outboxgen breaking" with --against for that. The last line
+names the files that deserve a review.
 
 You do not need sqlc: its output for every query is built in.
 `

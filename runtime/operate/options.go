@@ -28,11 +28,13 @@ var zeroDefaults = map[string]string{
 	"handle-timeout":      "5m",
 	"job-timeout":         "1m",
 	"lease":               "30s",
+	"log-format":          "the program's own logger, or text with --log-level",
+	"log-level":           "that of the program's own logger, or info with --log-format",
 	"max-attempts":        "12",
-	"max-held-bytes":      "16 MiB",
+	"max-held-bytes":      "16777216, which is 16 MiB",
 	"max-in-flight":       "4096, or 1024 for each of several stores",
 	"max-waiting":         "200000",
-	"max-waiting-bytes":   "256 MiB",
+	"max-waiting-bytes":   "268435456, which is 256 MiB",
 	"min-read-interval":   "15ms, or --poll-interval if that is shorter",
 	"poll-interval":       "1s; for jobs, at most a third of --lease",
 	"publish-concurrency": "64, or 4 if the transport publishes in batches",
@@ -54,7 +56,7 @@ func (c *call) defineOptions() {
 	f.StringVar(&c.args.logLevel, "log-level", "",
 		"lowest `level` to log: debug, info, warn or error")
 	f.BoolVar(&c.Relay.WaitForSchema, "wait-for-schema", c.Relay.WaitForSchema,
-		"wait for a missing migration instead of exiting")
+		"wait for a missing migration instead of exiting; not needed with CheckMigrations")
 	f.BoolVar(&c.Relay.PauseMaintenance, "pause-maintenance", c.Relay.PauseMaintenance,
 		"do not create or drop partitions, or delete expired events")
 	f.BoolFunc("direct-connection", directUsage, func(text string) error {
@@ -77,11 +79,11 @@ func (c *call) defineOptions() {
 	f.IntVar(&subscriber.Concurrency, "consumer-concurrency", subscriber.Concurrency,
 		"maximum number of concurrent handlers per subscriber")
 	f.IntVar(&subscriber.MaxWaiting, "max-waiting", subscriber.MaxWaiting,
-		"maximum number of a consumer's messages that wait in the database; -1 for none")
+		"maximum number of a consumer's messages that wait in the database; -1 to store none")
 	f.Int64Var(&subscriber.MaxWaitingBytes, "max-waiting-bytes", subscriber.MaxWaitingBytes,
-		"maximum total size of the payloads of a consumer's messages that wait in the database")
+		"maximum bytes in the payloads of a consumer's messages that wait in the database")
 	f.IntVar(&subscriber.MaxHeldBytes, "max-held-bytes", subscriber.MaxHeldBytes,
-		"size of the messages that a subscriber keeps in memory")
+		"size in bytes of the messages that a subscriber keeps in memory")
 	f.BoolVar(&c.Service.KeepSlowSets, "keep-slow-sets", c.Service.KeepSlowSets,
 		"let a slow set or batch run until its timeout, instead of splitting it")
 	f.IntVar(&c.Service.Workers, "workers", c.Service.Workers, "number of workers per job queue")
