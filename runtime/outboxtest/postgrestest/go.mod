@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270103123538-e82bcc4d2370
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270103150446-52a67d811ada
 )
 
 require (
