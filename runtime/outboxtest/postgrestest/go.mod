@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/jackc/pgx/v5 v5.7.6
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270103150446-52a67d811ada
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104012200-cc812bc70bb7
 )
 
 require (
