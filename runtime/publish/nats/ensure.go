@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -140,8 +141,9 @@ func policyProblems(
 	return nil
 }
 
-// skipsStored reports whether the stream is known to hold more messages for an unused consumer than
-// it will deliver.
+// skipsStored reports whether the stream is known to hold a message that an unused consumer will
+// not deliver. It compares positions rather than counts, because the server updates a consumer's
+// NumPending some time after it has stored a message.
 func skipsStored(ctx context.Context, js jetstream.JetStream, c *jetstream.ConsumerInfo) bool {
 	ctx, cancel := context.WithTimeout(ctx, maxLatency)
 	defer cancel()
@@ -149,16 +151,43 @@ func skipsStored(ctx context.Context, js jetstream.JetStream, c *jetstream.Consu
 	if err != nil {
 		return false
 	}
-	var stored uint64
+
+	lastPerSubject := c.Config.DeliverPolicy == jetstream.DeliverLastPerSubjectPolicy
 	for _, filter := range filters(c.Config) {
-		if info, err := stream.Info(ctx, jetstream.WithSubjectFilter(filter)); err == nil {
-			for _, n := range info.State.Subjects {
-				stored += n
-			}
+		// An unused consumer starts at the sequence after Delivered.Stream.
+		oldest, err := stream.GetMsg(ctx, 1, jetstream.WithGetMsgSubject(filter))
+		if err == nil && oldest.Sequence <= c.Delivered.Stream {
+			return true
+		}
+		if lastPerSubject && repeatedBefore(ctx, stream, filter, c.Created) {
+			return true
 		}
 	}
-	now, err := stream.Consumer(ctx, c.Name) // counts messages published meanwhile
-	return err == nil && stored > now.CachedInfo().NumPending+now.CachedInfo().Delivered.Consumer
+	return false
+}
+
+// repeatedBefore reports whether some subject of a filter is known to have two messages that were
+// stored before the given time.
+func repeatedBefore(ctx context.Context, stream jetstream.Stream, filter string, t time.Time) bool {
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(filter))
+	if err != nil {
+		return false
+	}
+
+	for subject, count := range info.State.Subjects {
+		if count < 2 {
+			continue
+		}
+		first, err := stream.GetMsg(ctx, 1, jetstream.WithGetMsgSubject(subject))
+		if err != nil {
+			continue
+		}
+		second, err := stream.GetMsg(ctx, first.Sequence+1, jetstream.WithGetMsgSubject(subject))
+		if err == nil && second.Time.Before(t) {
+			return true
+		}
+	}
+	return false
 }
 
 // durableProblems are those of a consumer that has to remember what it has handled.

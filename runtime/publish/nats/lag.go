@@ -19,7 +19,8 @@ func (s *OrderedSubscriber) Lag(ctx context.Context) (lag int64, err error) {
 	return lag, nil
 }
 
-// Lag returns the number of messages that the durable consumer has not acknowledged.
+// Lag returns the number of messages that the durable consumer has not acknowledged. The server
+// counts a message shortly after storing it, so the result can omit one that has just arrived.
 func (s *source) Lag(ctx context.Context) (int64, error) {
 	began := time.Now()
 	info, err := s.info(ctx)

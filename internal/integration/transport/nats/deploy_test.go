@@ -55,9 +55,11 @@ func TestChangingPartitionsDoesNotRepeatHistory(t *testing.T) {
 		k.publish(w, 2)
 		r := startOrdered(t, w.js, config, k.handler())
 		k.await()
+		stream, err := w.stream.Info(t.Context())
+		check(t, err)
 		eventually.Equal(t, "consumers that have acknowledged everything", func() (settled int) {
 			for c := range w.stream.ListConsumers(t.Context()).Info() {
-				if c.NumPending == 0 && c.NumAckPending == 0 {
+				if c.Delivered.Stream == stream.State.LastSeq && c.NumAckPending == 0 {
 					settled++
 				}
 			}

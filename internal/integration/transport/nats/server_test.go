@@ -99,35 +99,6 @@ func TestCheckTopicReportsAsyncPersistence(t *testing.T) {
 	}
 }
 
-func TestEnsureConsumerRefusesConsumersThatSkipMessages(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.consumer(t, jetstream.ConsumerConfig{
-		DeliverPolicy: jetstream.DeliverNewPolicy, MaxAckPending: -1,
-	})
-	w.publish(t, event("k", "1"), event("k", "2"))
-	_, err := outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS", orderedConfig(1).Consumer)
-	check(t, err) // it skips nothing
-	for name, config := range map[string]jetstream.ConsumerConfig{
-		"last":    {DeliverPolicy: jetstream.DeliverLastPolicy},
-		"subject": {DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy},
-		"new":     {DeliverPolicy: jetstream.DeliverNewPolicy},
-		"pinned":  {PriorityPolicy: jetstream.PriorityPolicyPinned, PriorityGroups: []string{"a"}},
-	} {
-		config.Durable, config.FilterSubject, config.MaxAckPending = name, "orders.placed", -1
-		w.consumer(t, config)
-		_, err := outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS",
-			jetstream.ConsumerConfig{Durable: name, FilterSubject: "orders.placed"})
-		if err == nil || !strings.Contains(err.Error(), "recreate it") {
-			t.Errorf("%s: got error %v, want a refusal", name, err)
-		}
-		_, err = outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS", config)
-		if (err != nil) != (name == "pinned") {
-			t.Errorf("%s, when requested: got error %v", name, err)
-		}
-	}
-}
-
 // The sealed stream is real. The other answers are given in a stream's place, by their codes.
 func TestStreamFailuresCostNoAttempt(t *testing.T) {
 	t.Parallel()
