@@ -32,10 +32,22 @@ func (d Dir) tryHold(bool) (release func(), err error) {
 	switch {
 	case err == nil:
 		return func() { _ = syscall.CloseHandle(h) }, nil
-	case errors.Is(err, sharingViolation), errors.Is(err, deletePending),
-		errors.Is(err, syscall.ERROR_ACCESS_DENIED):
+	case errors.Is(err, sharingViolation), errors.Is(err, deletePending):
 		return nil, errHeld
+	case errors.Is(err, syscall.ERROR_ACCESS_DENIED) && isTempDirWritable():
+		return nil, errHeld // Windows also denies access to a file that it is removing.
 	default:
 		return func() {}, nil
 	}
+}
+
+// isTempDirWritable reports whether this process can create a temporary file.
+func isTempDirWritable() bool {
+	f, err := os.CreateTemp("", "outboxgen-*")
+	if err != nil {
+		return false
+	}
+	_ = f.Close()
+	_ = os.Remove(f.Name())
+	return true
 }
