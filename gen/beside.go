@@ -49,7 +49,7 @@ func (g *generator) checkSQLC() error {
 		})
 }
 
-func (g *generator) checkBeside(dir, name string, mend func(string) string) error {
+func (g *generator) checkBeside(dir, name string, help func(string) string) error {
 	files := map[string][]byte{}
 	for _, f := range g.plan.Files {
 		if path.Dir(f.Path) == dir {
@@ -58,7 +58,7 @@ func (g *generator) checkBeside(dir, name string, mend func(string) string) erro
 	}
 	list, sources := beside.Check(g.Dir, beside.Package{
 		Name: name, Dir: dir, Files: files, Removed: g.isRemoved, Display: g.display,
-		OtherPackage: mend,
+		OtherPackage: help,
 	})
 	if len(list) == 0 {
 		return nil

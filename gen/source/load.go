@@ -62,12 +62,12 @@ func (l *loader) load(data []byte) (*File, diag.List) {
 }
 
 type loader struct {
-	file   string
-	lines  [][]rune
-	mended int   // the number of lines in which standIn has replaced question marks
-	blocks []int // the lines on which block scalars begin
-	hidden bool  // an invisible character was found where a space was probably meant
-	list   diag.List
+	file     string
+	lines    [][]rune
+	repaired int   // the number of lines in which standIn has replaced question marks
+	blocks   []int // the lines on which block scalars begin
+	hidden   bool  // an invisible character was found where a space was probably meant
+	list     diag.List
 }
 
 func (l *loader) report(d diag.Diagnostic) { l.list.Add(d) }

@@ -16,8 +16,8 @@ import (
 // would refuse.
 const standIn = '\ue000'
 
-// maxMended limits the lines that mend repairs, because each repair parses the file many times.
-const maxMended = 20
+// maxRepaired limits the repaired lines, because each repair parses the file many times.
+const maxRepaired = 20
 
 // unquoted matches an optional type without quotes, such as string?, at the start of a line or
 // after a bracket, comma or colon. Its group is the type.
@@ -28,24 +28,24 @@ var unquoted = regexp.MustCompile(`(?:^|[\[{,:])\s*([A-Za-z_][A-Za-z0-9_]*\?(?:\
 func (l *loader) read() (*yaml.Node, error) {
 	for {
 		root, err := parse(l.text(len(l.lines)))
-		if err == nil || !l.mend(l.firstBadLine()) {
+		if err == nil || !l.repair(l.firstBadLine()) {
 			return &root, err
 		}
 	}
 }
 
-// mend tries to repair the syntax error on line bad. It calls mendLine on that line, and on later
-// lines that may be inside the same brackets, until the parser gets past the last line changed. If
-// that never happens, mend restores the lines and returns false.
-func (l *loader) mend(bad int) bool {
+// repair tries to correct the syntax error on line bad. It calls repairLine on that line, and on
+// later lines that may be inside the same brackets, until the parser gets past the last line
+// changed. If that never happens, repair restores the lines and returns false.
+func (l *loader) repair(bad int) bool {
 	var problems diag.List
 	before := slices.Clone(l.lines)
 	for n := bad; n <= min(bad+lookAhead, len(l.lines)); n++ {
-		found := l.mendLine(n)
+		found := l.repairLine(n)
 		if len(found) == 0 {
 			continue
 		}
-		if l.mended++; l.mended > maxMended {
+		if l.repaired++; l.repaired > maxRepaired {
 			break
 		}
 		problems.Add(found...)
@@ -58,9 +58,9 @@ func (l *loader) mend(bad int) bool {
 	return false
 }
 
-// mendLine replaces the question mark of each unquoted optional type on line n with standIn, and
+// repairLine replaces the question mark of each unquoted optional type on line n with standIn, and
 // returns a diagnostic for each.
-func (l *loader) mendLine(n int) diag.List {
+func (l *loader) repairLine(n int) diag.List {
 	var problems diag.List
 	line := slices.Clone(l.line(n))
 	bare := unquotedPart(line)
@@ -96,7 +96,7 @@ func unquotedPart(line []rune) []byte {
 
 // restored turns each standIn in text back into a question mark.
 func (l *loader) restored(text string) string {
-	if l.mended == 0 {
+	if l.repaired == 0 {
 		return text
 	}
 	return strings.ReplaceAll(text, string(standIn), "?")
