@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -122,72 +121,6 @@ func compareDurable(
 	problemList(&skips)(len(missing) > 0, "it does not receive %s: add it to its filter",
 		strings.Join(missing, ", "))
 	return append(problems, skips...), len(consumerProblems(found))+len(skips) == 0
-}
-
-// policyProblems checks a consumer that should deliver the whole stream. Another policy is refused
-// only if the consumer was never used and is about to skip a stored message, and else logged.
-func policyProblems(
-	ctx context.Context, js jetstream.JetStream, c *jetstream.ConsumerInfo,
-) []string {
-	if c.Config.DeliverPolicy == jetstream.DeliverAllPolicy {
-		return nil
-	}
-	text := fmt.Sprintf("its DeliverPolicy %q skips messages: recreate it with DeliverAllPolicy, "+
-		"or set the same policy in the config", c.Config.DeliverPolicy)
-	if c.Delivered.Consumer == 0 && c.NumWaiting == 0 && skipsStored(ctx, js, c) {
-		return []string{text}
-	}
-	slog.WarnContext(ctx, "outboxnats: consumer "+c.Name+": "+text)
-	return nil
-}
-
-// skipsStored reports whether the stream is known to hold a message that an unused consumer will
-// not deliver. It compares positions rather than counts, because the server updates a consumer's
-// NumPending some time after it has stored a message.
-func skipsStored(ctx context.Context, js jetstream.JetStream, c *jetstream.ConsumerInfo) bool {
-	ctx, cancel := context.WithTimeout(ctx, maxLatency)
-	defer cancel()
-	stream, err := js.Stream(ctx, c.Stream)
-	if err != nil {
-		return false
-	}
-
-	lastPerSubject := c.Config.DeliverPolicy == jetstream.DeliverLastPerSubjectPolicy
-	for _, filter := range filters(c.Config) {
-		// An unused consumer starts at the sequence after Delivered.Stream.
-		oldest, err := stream.GetMsg(ctx, 1, jetstream.WithGetMsgSubject(filter))
-		if err == nil && oldest.Sequence <= c.Delivered.Stream {
-			return true
-		}
-		if lastPerSubject && repeatedBefore(ctx, stream, filter, c.Created) {
-			return true
-		}
-	}
-	return false
-}
-
-// repeatedBefore reports whether some subject of a filter is known to have two messages that were
-// stored before the given time.
-func repeatedBefore(ctx context.Context, stream jetstream.Stream, filter string, t time.Time) bool {
-	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(filter))
-	if err != nil {
-		return false
-	}
-
-	for subject, count := range info.State.Subjects {
-		if count < 2 {
-			continue
-		}
-		first, err := stream.GetMsg(ctx, 1, jetstream.WithGetMsgSubject(subject))
-		if err != nil {
-			continue
-		}
-		second, err := stream.GetMsg(ctx, first.Sequence+1, jetstream.WithGetMsgSubject(subject))
-		if err == nil && second.Time.Before(t) {
-			return true
-		}
-	}
-	return false
 }
 
 // durableProblems are those of a consumer that has to remember what it has handled.

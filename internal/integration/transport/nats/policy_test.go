@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 
@@ -81,6 +82,28 @@ func TestEnsureConsumerRefusesToSkipASupersededMessage(t *testing.T) {
 		jetstream.ConsumerConfig{Durable: "stock", FilterSubject: "orders.>"})
 	if err == nil || !strings.Contains(err.Error(), "recreate it") {
 		t.Errorf("got error %v, want a refusal", err)
+	}
+}
+
+// The user may lack the right to get messages, and a denied request would delay the start.
+func TestEnsureConsumerGetsNoMessageForAnIdleConsumer(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.store(t, "orders.other")
+	w.consumer(t, jetstream.ConsumerConfig{
+		DeliverPolicy: jetstream.DeliverNewPolicy, FilterSubject: "orders.placed",
+		MaxAckPending: -1,
+	})
+	requests, err := w.nc.SubscribeSync("$JS.API.STREAM.MSG.GET.>")
+	w.subscribed(t, err)
+
+	_, err = outboxnats.EnsureConsumer(t.Context(), w.js, "ORDERS",
+		jetstream.ConsumerConfig{Durable: "stock", FilterSubject: "orders.placed"})
+	check(t, err)
+
+	check(t, w.nc.FlushTimeout(eventually.Patience))
+	if n, _, err := requests.Pending(); n != 0 || err != nil {
+		t.Errorf("got %d requests for messages and error %v, want none", n, err)
 	}
 }
 
