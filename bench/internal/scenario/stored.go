@@ -16,7 +16,7 @@ import (
 )
 
 // The release against which scenarios are measured.
-const lastRelease, lastReleaseCommit = "release 0.7", "7b8f4bb5"
+const lastRelease, lastReleaseCommit = "release 0.8", "d80ce249"
 
 // backlogShape is a kind of consumer, and the backlog that it drains.
 type backlogShape struct {
