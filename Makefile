@@ -39,10 +39,10 @@ TEST = $(TESTENV) '$(CURDIR)/scripts/test.sh'
 RACE_IF_POSSIBLE = $(if $(filter 1,$(shell go env CGO_ENABLED)),-race)
 
 # make test leaves out these packages, whose dependencies take minutes to compile.
-SLOW_TO_COMPILE := /(bench|examples|skew|observe|publish/(sqs|pubsub))(/|$$)
-# These packages install outboxgen, or build earlier releases.
+SLOW_TO_COMPILE := /(bench|examples|observe|publish/(sqs|pubsub))(/|$$)
+# These packages install outboxgen, or upgrade it.
 RELEASES := ./internal/integration/release/install ./internal/integration/release/upgrade
-IS_RELEASES := /(skew|release/(install|upgrade))(/|$$)
+IS_RELEASES := /release/(install|upgrade)$$
 # except leaves out the packages that match a regular expression, unless the user chose PACKAGES.
 except = $(if $(filter work,$(PACKAGES)),EXCEPT='$(1)')
 
@@ -77,16 +77,11 @@ test-race: RACE = $(RACE_IF_POSSIBLE)
 test-race: ## test the runtime in the root module with the race detector
 	@$(TEST) $(RACED)
 
-# Without the workspace, internal/skew gets the oldest supported pgx.
-.PHONY: test-api
-test-api: testdeps ## check the API and the generated code of each release against today's code
-	@cd internal/skew && GOWORK=off TAGS=servers $(TEST) ./...
-
 .PHONY: test-slice
 test-slice: testdeps ## run one of the slices in scripts/slices.txt (SLICE=databases)
 	@$(TESTENV) FULL_SIZE_RACE=$(RACE_IF_POSSIBLE) scripts/slice.sh '$(SLICE)'
 
-test-race test-api test-slice test-servers test-releases: TIMEOUT = 40m
+test-race test-slice test-servers test-releases: TIMEOUT = 40m
 
 .PHONY: test-servers
 test-servers: testdeps-servers $(if $(filter work,$(PACKAGES)),test-race)
@@ -94,13 +89,15 @@ test-servers: ## run every test except those of releases (needs Java 17, Maven, 
 	@TAGS=servers $(call except,$(IS_RELEASES)) $(TEST) $(PACKAGES)
 
 .PHONY: test-releases
-test-releases: testdeps-servers build-oldest test-api ## test installation, upgrades from each release, and the oldest dependencies
+test-releases: testdeps-servers test-oldest ## test installation, upgrades from each release, and the oldest dependencies
 	@TAGS=servers $(TEST) $(RELEASES)
 
-# go list -export compiles as go build does, but links nothing.
-.PHONY: build-oldest
-build-oldest: ## compile each public module with the oldest dependencies that it accepts
+# Without the workspace, each module gets the versions that it requires itself, and internal/fixtures gets the oldest
+# supported pgx. go list -export compiles as go build does, but links nothing.
+.PHONY: test-oldest
+test-oldest: testdeps ## compile each public module with the oldest dependencies that it accepts, and test the oldest pgx
 	@for dir in $(PUBLIC) internal/fixtures; do GOWORK=off go -C $$dir list -export ./... >/dev/null || exit 1; done
+	@cd internal/fixtures && GOWORK=off $(TEST) ./...
 
 # By default, make test-newest runs the suites in which our code meets each library.
 NEWEST := ./examples/orm $(addprefix ./internal/integration/,feature/handlers feature/endpoints \

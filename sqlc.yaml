@@ -153,19 +153,6 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
-    schema: internal/integration/release/upgrade/release1/events/outboxdb/schema.sql
-    queries: internal/integration/release/upgrade/release1/events/outboxdb/queries.sql
-    gen:
-      go:
-        package: outboxdb
-        out: internal/integration/release/upgrade/release1/events/outboxdb
-        sql_package: pgx/v5
-        omit_sqlc_version: true
-        emit_exported_queries: true
-        emit_result_struct_pointers: true
-        overrides:
-          - {db_type: timestamptz, go_type: time.Time}
-  - engine: postgresql
     schema: internal/fixtures/postgresql/payments/events/outboxdb/schema.sql
     queries: internal/fixtures/postgresql/payments/events/outboxdb/queries.sql
     gen:

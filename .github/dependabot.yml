@@ -20,13 +20,12 @@ updates:
       - /internal/integration
       - /internal/integration/brokerenv
       - /internal/integration/compiler/migrations
-      - /internal/skew
     schedule: {interval: monthly}
     groups:
       tests: {patterns: ["*"]}
     ignore:
       - dependency-name: github.com/outboxgen/* # scripts/siblings.sh sets these
-      - dependency-name: github.com/jackc/* # fixtures and skew stay on the oldest supported pgx
+      - dependency-name: github.com/jackc/* # the fixtures stay on the oldest supported pgx
 
   - package-ecosystem: gomod
     directory: /tools

@@ -22,7 +22,7 @@ jobs:
         stage: [gate, databases, handlers, transports, simulation, sweep, engines, compiler, installation, upgrades]
     env:
       OUTBOXGEN_TEST_SIZE: ${{ github.event_name == 'schedule' && 'full' || '' }}
-      OUTBOXGEN_TEST_TURN: all # the jobs run side by side, so they have time for every server and release
+      OUTBOXGEN_TEST_TURN: all # the jobs run side by side, so they have time for every server
     runs-on: ubuntu-latest
     timeout-minutes: 150
     # .ci/run installs the servers from Debian's packages, as root.
@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the tests build earlier releases
+          fetch-depth: 0 # the tests build the previous release
           persist-credentials: false
       # The checkout belongs to the runner's user, and some tests ignore git's global settings.
       - run: git config --system --add safe.directory '*'

@@ -37,8 +37,7 @@ func outboxdbDirs(t *testing.T, top string) []string {
 	t.Helper()
 	var dirs []string
 	err := fs.WalkDir(os.DirFS(top), ".", func(path string, d fs.DirEntry, err error) error {
-		if err == nil && d.IsDir() && (d.Name() == "testdata" || path == "internal/skew" ||
-			len(path) > 1 && path[0] == '.') {
+		if err == nil && d.IsDir() && (d.Name() == "testdata" || len(path) > 1 && path[0] == '.') {
 			return fs.SkipDir
 		}
 		if err == nil && d.IsDir() && d.Name() == sql.Package {

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"io/fs"
 	"maps"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -18,11 +17,22 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
-const skew = "../../internal/skew/"
+// releases holds an archive of each release's projects.
+const releases = "../../internal/integration/release/testdata/"
 
-// frozen returns a project of internal/skew, with retention added.
-func frozen(t *testing.T, project string) *world {
-	w := load(t, os.DirFS(skew+project))
+func openArchive(t *testing.T, file string) fs.FS {
+	archive, err := zip.OpenReader(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { archive.Close() })
+	return archive
+}
+
+// loadUnversioned returns a project from before the tables had versions, with retention added.
+func loadUnversioned(t *testing.T, name string) *world {
+	project, _ := fs.Sub(openArchive(t, releases+"unversioned.zip"), name)
+	w := load(t, project)
 	w.catalogue.Database.Keep(catalogue.FeatureRetention)
 	return w
 }
@@ -55,20 +65,13 @@ func load(t *testing.T, project fs.FS) *world {
 
 // releasedProjects returns the projects of release 0.1 and every later release.
 func releasedProjects(t *testing.T) map[string]fs.FS {
-	projects := map[string]fs.FS{
-		"0.1/postgresql": os.DirFS(skew + "generated3/postgresql"),
-		"0.1/sqlite":     os.DirFS(skew + "generated3/sqlite"),
-	}
-	archives, err := filepath.Glob(skew + "releases/*.zip")
+	projects := map[string]fs.FS{}
+	archives, err := filepath.Glob(releases + "v*.zip")
 	if len(archives) == 0 {
 		t.Fatal("no releases:", err)
 	}
 	for _, name := range archives {
-		archive, err := zip.OpenReader(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { archive.Close() })
+		archive := openArchive(t, name)
 		locks, _ := fs.Glob(archive, "*/"+lock.Name)
 		for _, at := range locks {
 			dir := path.Dir(at)
@@ -113,7 +116,7 @@ func TestBridgeComesBetweenTheLegacyMigrationAndTheSteps(t *testing.T) {
 	t.Parallel()
 	for project, at := range map[string]int{"plain": 1, "prefixed": 1, "stuck": 2} {
 		for _, lost := range []bool{false, true} {
-			w := frozen(t, "generated0/"+project)
+			w := loadUnversioned(t, project)
 			path, text := w.first()
 			before := w.known
 			if lost {
@@ -134,7 +137,7 @@ func TestBridgeComesBetweenTheLegacyMigrationAndTheSteps(t *testing.T) {
 
 func TestBridgeIsOmittedIfTheTeamWroteOne(t *testing.T) {
 	t.Parallel()
-	w := frozen(t, "generated0/stuck")
+	w := loadUnversioned(t, "stuck")
 	w.put("migrations/00002_orders.sql", "create table messaging.app_outbox_schema ();")
 	if r := w.generate(); len(r.Stale) > 0 || strings.Contains(w.written(), "bridge") {
 		t.Errorf("got\n%s", w.written())

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-const gateCall = "lint test test-race test-api"
+const gateCall = "lint test test-race"
 
 // late starts a run at minute 45, because bash counts SECONDS from the value that it inherits.
 const late = "SECONDS=2700"
@@ -139,7 +139,7 @@ func TestCIRepeatsAFailedSliceFirst(t *testing.T) {
 
 func TestCIRunsNoSliceAfterAFailedGate(t *testing.T) {
 	m := newCIMachine(t)
-	m.expectLeftOut(m.expect("FAILS=test-api", 1, gateCall), "a b c")
+	m.expectLeftOut(m.expect("FAILS=test-race", 1, gateCall), "a b c")
 }
 
 func TestCIRunsTheStagesThatAreNamed(t *testing.T) {

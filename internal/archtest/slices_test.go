@@ -32,8 +32,7 @@ func TestEachPackageIsInTheGateOrInOneSlice(t *testing.T) {
 		}
 		dir := path.Dir(file)
 		leftOut := leftOutOfMakeTest.MatchString("/"+dir) || testsMoreWithServers.Match(text)
-		inTestAPI := matchesPattern("./internal/skew/...", dir)
-		needsSlice[dir] = needsSlice[dir] || leftOut && !inTestAPI
+		needsSlice[dir] = needsSlice[dir] || leftOut
 	}
 
 	all, owners := readSlices(t), map[string][]string{}

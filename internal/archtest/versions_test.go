@@ -20,7 +20,7 @@ func TestTestModulesShareDependencyVersions(t *testing.T) {
 			continue
 		}
 		for name, version := range requirements(t, dir) {
-			if onOldestPgx[dir] && strings.HasPrefix(name, "github.com/jackc/") {
+			if dir == onOldestPgx && strings.HasPrefix(name, "github.com/jackc/") {
 				continue
 			}
 			if other, ok := first[name]; !ok {
@@ -33,15 +33,13 @@ func TestTestModulesShareDependencyVersions(t *testing.T) {
 	}
 }
 
-// onOldestPgx lists the modules that compile and run generated code on the oldest supported pgx.
-var onOldestPgx = map[string]bool{"internal/fixtures": true, "internal/skew": true}
+// onOldestPgx is the module that compiles and runs generated code on the oldest supported pgx.
+const onOldestPgx = "internal/fixtures"
 
 func TestOldestPgxStaysTested(t *testing.T) {
 	const oldest = "v5.7.6"
-	for dir := range onOldestPgx {
-		if got := requirements(t, dir)["github.com/jackc/pgx/v5"]; got != oldest {
-			t.Errorf("%s requires pgx %s, want %s", dir, got, oldest)
-		}
+	if got := requirements(t, onOldestPgx)["github.com/jackc/pgx/v5"]; got != oldest {
+		t.Errorf("%s requires pgx %s, want %s", onOldestPgx, got, oldest)
 	}
 }
 

@@ -11,7 +11,6 @@ require (
 	github.com/nats-io/nats.go v1.53.1
 	github.com/ncruces/go-sqlite3 v0.37.0
 	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/skew v0.0.0-20270104215141-f808b511bdbc
 	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc
 	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0-20270104215141-f808b511bdbc
 	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270104215141-f808b511bdbc
@@ -266,8 +265,6 @@ require (
 replace github.com/outboxgen/outboxgen => ../..
 
 replace github.com/outboxgen/outboxgen/internal/fixtures => ../fixtures
-
-replace github.com/outboxgen/outboxgen/internal/skew => ../skew
 
 replace github.com/outboxgen/outboxgen/internal/testenv => ../testenv
 

@@ -20,7 +20,7 @@ func TestGeneratedCodeIsUpToDate(t *testing.T) {
 		}
 		name := d.Name()
 		hidden := name != ".." && strings.HasPrefix(name, ".")
-		if d.IsDir() && (hidden || name == "testdata" || name == "skew") {
+		if d.IsDir() && (hidden || name == "testdata") {
 			return fs.SkipDir
 		}
 		if name == "outbox.yaml" {

@@ -9,16 +9,15 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
-	today "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	pg "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	file "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	former "github.com/outboxgen/outboxgen/internal/skew/generated1/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
-// application is the code of one release, on one database.
+// application is the generated code on one database.
 type application struct {
 	store    storage.Store
 	witness  inbox.Handler
@@ -42,20 +41,19 @@ type transaction interface {
 	stray(ctx context.Context, entity string) (uuid.UUID, error)
 }
 
-// The names of releases.
+// The names of the applications.
 const (
-	thisRelease   = "this release"
-	formerRelease = "the former release"
-	onSQLite      = "this release on SQLite"
+	onPostgreSQL = "PostgreSQL"
+	onSQLite     = "SQLite"
 )
 
-// releases open the applications on a database.
-var releases = map[string]func(ctx context.Context, database string) (application, error){
-	thisRelease: openToday, formerRelease: openFormer, onSQLite: openFile,
+// applications holds the function that opens each application on a database.
+var applications = map[string]func(ctx context.Context, database string) (application, error){
+	onPostgreSQL: connectPostgres, onSQLite: openFile,
 }
 
-// batched has what is delivered together handled together, by one of the releases. On SQLite,
-// others would have to wait for long to write.
+// batched handles the messages of a delivery in one transaction. The application on SQLite does not
+// use it, because other writers would wait too long.
 var batched = inbox.Config{Batch: 20}
 
 // apply is the consumer. Only the inbox prevents that an effect happens twice.
@@ -68,8 +66,12 @@ func apply(ctx context.Context, tx transaction, id uuid.UUID, entity string) err
 		caused.String())
 }
 
-// pgTx is a transaction of PostgreSQL, for any release.
-type pgTx struct{ pgx.Tx }
+// pgTx is a transaction of PostgreSQL.
+type pgTx struct {
+	pgx.Tx
+	store *pg.Store
+	cause *pg.WitnessTx // nil in a producer
+}
 
 func (tx pgTx) exec(ctx context.Context, query string, args ...any) error {
 	_, err := tx.Exec(ctx, query, args...)
@@ -81,98 +83,45 @@ func (tx pgTx) number(ctx context.Context, query string, args ...any) (n int64, 
 	return n, err
 }
 
-type todayTx struct {
-	pgTx
-	store *today.Store
-	cause *today.WitnessTx // nil in a producer
-}
-
-func openToday(context.Context, string) (application, error) {
+func connectPostgres(context.Context, string) (application, error) {
 	pool, err := pglogin.Config{Variable: envDatabase}.Pool()
 	if err != nil {
 		return application{}, err
 	}
-	store := today.NewStore(pool)
+	store := pg.NewStore(pool)
 	return application{
 		store: store, close: pool.Close, timeout: 1500 * time.Millisecond,
-		witness: today.NewWitness(store, todayTx{store: store}).Configure(batched),
+		witness: pg.NewWitness(store, pgTx{store: store}).Configure(batched),
 		transact: func(ctx context.Context, f func(tx transaction) error) error {
 			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-				return f(todayTx{pgTx: pgTx{tx}, store: store})
+				return f(pgTx{Tx: tx, store: store})
 			})
 		},
 	}, nil
 }
 
-func (tx todayTx) things(
+func (tx pgTx) things(
 	ctx context.Context, entity string, from, to int64,
 ) ([]uuid.UUID, error) {
-	var list []today.Event
+	var list []pg.Event
 	for n := from; n <= to; n++ {
-		list = append(list, today.ThingHappenedV1{Entity: entity, N: n})
+		list = append(list, pg.ThingHappenedV1{Entity: entity, N: n})
 	}
 	return tx.store.Enqueue(ctx, tx.Tx, list...)
 }
 
-func (tx todayTx) stray(ctx context.Context, entity string) (uuid.UUID, error) {
-	e := today.StrayHappenedV1{Entity: entity}
+func (tx pgTx) stray(ctx context.Context, entity string) (uuid.UUID, error) {
+	e := pg.StrayHappenedV1{Entity: entity}
 	if tx.cause != nil {
 		return tx.cause.EnqueueStrayHappenedV1(ctx, e)
 	}
 	return tx.store.EnqueueStrayHappenedV1(ctx, tx.Tx, e)
 }
 
-func (tx todayTx) HandleThingHappenedV1(
-	ctx context.Context, w today.WitnessTx, e today.ThingHappenedV1,
+func (tx pgTx) HandleThingHappenedV1(
+	ctx context.Context, w pg.WitnessTx, e pg.ThingHappenedV1,
 ) error {
-	return apply(ctx, todayTx{pgTx{w.Tx}, tx.store, &w}, w.Message.ID, e.Entity)
-}
-
-// formerTx does the same with the code that an earlier release has generated.
-type formerTx struct {
-	pgTx
-	store *former.Store
-	cause *former.WitnessTx
-}
-
-func openFormer(context.Context, string) (application, error) {
-	pool, err := pglogin.Config{Variable: envDatabase}.Pool()
-	if err != nil {
-		return application{}, err
-	}
-	store := former.NewStore(pool)
-	return application{
-		store: store, witness: former.NewWitness(store, formerTx{store: store}), close: pool.Close,
-		transact: func(ctx context.Context, f func(tx transaction) error) error {
-			return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
-				return f(formerTx{pgTx: pgTx{tx}, store: store})
-			})
-		},
-	}, nil
-}
-
-func (tx formerTx) things(
-	ctx context.Context, entity string, from, to int64,
-) ([]uuid.UUID, error) {
-	var list []former.Event
-	for n := from; n <= to; n++ {
-		list = append(list, former.ThingHappenedV1{Entity: entity, N: n})
-	}
-	return tx.store.Enqueue(ctx, tx.Tx, list...)
-}
-
-func (tx formerTx) stray(ctx context.Context, entity string) (uuid.UUID, error) {
-	e := former.StrayHappenedV1{Entity: entity}
-	if tx.cause != nil {
-		return tx.cause.EnqueueStrayHappenedV1(ctx, e)
-	}
-	return tx.store.EnqueueStrayHappenedV1(ctx, tx.Tx, e)
-}
-
-func (tx formerTx) HandleThingHappenedV1(
-	ctx context.Context, w former.WitnessTx, e former.ThingHappenedV1,
-) error {
-	return apply(ctx, formerTx{pgTx{w.Tx}, tx.store, &w}, w.Message.ID, e.Entity)
+	return apply(ctx, pgTx{w.Tx, tx.store, &w}, w.Message.ID, e.Entity)
 }
 
 // fileSettings are those that docs/operations/databases.md recommends.

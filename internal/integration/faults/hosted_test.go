@@ -74,9 +74,8 @@ func (p *postgres) demote(w *world, random *rand.Rand) string {
 		return holds(w.Context(), p.url(), "current_setting('transaction_read_only') = 'off'")
 	})
 	for _, process := range w.processes {
-		// These begin their transactions on the pool, where the runtime does not see them.
-		isFormerConsumer := process.role == "consumer" && process.release == formerRelease
-		if process.role == "producer" || isFormerConsumer {
+		// Producers begin their transactions on the pool, where the runtime does not see them.
+		if process.role == "producer" {
 			process.kill(w.T)
 			process.start(w.T)
 		}

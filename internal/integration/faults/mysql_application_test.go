@@ -13,9 +13,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 )
 
-const onMySQL = "this release on MySQL"
+const onMySQL = "MySQL"
 
-func init() { releases[onMySQL] = connectMySQL }
+func init() { applications[onMySQL] = connectMySQL }
 
 type mysqlTx struct {
 	*sql.Tx

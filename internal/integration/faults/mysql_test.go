@@ -34,7 +34,7 @@ func openMySQL(w *world, f mysqlenv.Flavour) *mysqlServer {
 	return m
 }
 
-func (m *mysqlServer) release() string { return onMySQL }
+func (m *mysqlServer) application() string { return onMySQL }
 
 // address gives the two processes of each role different protocols.
 func (m *mysqlServer) address(w *world, process string) string {

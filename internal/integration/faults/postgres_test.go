@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
+	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/tcpproxy"
@@ -31,8 +32,6 @@ type postgres struct {
 	links    []*tcpproxy.Proxy // those that lead to the server
 	pooler   string            // the URL of PgBouncer, once it runs
 	password string            // of passwordRole, if the processes use that role
-	schema   schema
-	isFormer bool // the tables are those of the former release
 }
 
 func openPostgres(w *world, p postgres) *postgres {
@@ -55,15 +54,12 @@ func openPostgres(w *world, p postgres) *postgres {
 		must(w.T, p.server.AddPasswordRole(w.Context(), p.db, passwordRole))
 		p.password = passwordRole
 	}
-	p.schema = loadSchema(w)
 	p.exec(w, `CREATE UNLOGGED TABLE before_crash (n integer)`)
-	for _, m := range p.schema.today {
-		p.exec(w, m.up)
-	}
+	p.exec(w, fixtures.Schema("postgresql/plain"))
 	return &p
 }
 
-func (p *postgres) release() string { return thisRelease }
+func (p *postgres) application() string { return onPostgreSQL }
 
 // url is the database's own.
 func (p *postgres) url() string { return p.server.URLOf(p.db) }
@@ -161,10 +157,13 @@ func (p *postgres) faults(w *world) []fault {
 	if p.plain {
 		return faults
 	}
-	faults = append(faults, fault{"migrate the tables", 4, // even the short form goes both ways
-		func(*rand.Rand) string { return p.migrate(w) }},
-		fault{"deploy another release", 3,
-			func(random *rand.Rand) string { return p.deploy(w, random) }})
+	faults = append(faults, fault{"stop a process in an orderly way, and start it again", 3,
+		func(random *rand.Rand) string {
+			process := w.processes[random.IntN(len(w.processes))]
+			process.stop(w.T)
+			process.start(w.T)
+			return process.name
+		}})
 	if !p.server.Private() {
 		w.Log("left out, since the server is not a private instance: restarts, a promotion, " +
 			"a full disk")

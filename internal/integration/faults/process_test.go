@@ -15,11 +15,11 @@ import (
 
 // process is one of an installation's processes, which is killed and started again.
 type process struct {
-	name    string // such as relay 2
-	role    string
-	release string
-	env     []string
-	log     string // the file of what it writes to standard error, over all its lives
+	name string // such as relay 2
+	role string
+	app  string // a key of applications
+	env  []string
+	log  string // the file of what it writes to standard error, over all its lives
 
 	cmd   *exec.Cmd
 	stdin io.Closer
@@ -33,7 +33,7 @@ func (p *process) start(t *testing.T) {
 	defer func() { _ = log.Close() }()
 	p.cmd = exec.Command(os.Args[0])
 	p.cmd.Env = append(append(os.Environ(), p.env...), envRole+"="+p.role,
-		envRelease+"="+p.release)
+		envApp+"="+p.app)
 	p.cmd.Stderr = log
 	p.stdin, err = p.cmd.StdinPipe()
 	must(t, err)
@@ -107,7 +107,7 @@ func (w *world) addProcess(role string, number int) {
 	w.Helper()
 	name := fmt.Sprint(role, " ", number)
 	p := &process{
-		name: name, role: role, release: w.database.release(),
+		name: name, role: role, app: w.database.application(),
 		log: filepath.Join(w.dir, fmt.Sprint(role, "-", number, ".log")),
 		env: []string{
 			envDatabase + "_FILE=" + w.mountSecret(name, w.database.address(w, name)),

@@ -22,7 +22,7 @@ import (
 // The environment variables by which the test's own binary runs in another role.
 const (
 	envRole     = "FAULTS_ROLE"
-	envRelease  = "FAULTS_RELEASE"
+	envApp      = "FAULTS_APPLICATION"
 	envDatabase = "FAULTS_DATABASE"
 	envBroker   = "FAULTS_BROKER"
 	envLedger   = "FAULTS_LEDGER"
@@ -55,7 +55,7 @@ func child(play func(context.Context, application, ledger) error) error {
 	if err != nil {
 		return err
 	}
-	app, err := releases[os.Getenv(envRelease)](ctx, address)
+	app, err := applications[os.Getenv(envApp)](ctx, address)
 	if err != nil {
 		return err
 	}

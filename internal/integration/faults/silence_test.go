@@ -34,7 +34,6 @@ func (w *world) failOverSilently(links []*tcpproxy.Proxy, promote func() (addres
 // silenceAndPromote replaces a silent primary by its synchronous standby.
 func (p *postgres) silenceAndPromote(w *world) string {
 	w.Helper()
-	p.upgradeAll(w) // the former release does not wait for the standby
 	standby := p.startStandby(w, true)
 	w.advance(200)
 

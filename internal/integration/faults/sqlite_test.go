@@ -27,7 +27,7 @@ func openSQLite(w *world) sqliteFile {
 
 func (f sqliteFile) address(*world, string) string { return string(f) }
 
-func (f sqliteFile) release() string { return onSQLite }
+func (f sqliteFile) application() string { return onSQLite }
 
 func (f sqliteFile) look(_ *world, use func(db *sql.DB) error) error {
 	db, err := sql.Open("sqlite", "file:"+string(f)+fileSettings)

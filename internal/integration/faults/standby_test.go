@@ -17,7 +17,6 @@ const cutOff = 12 * time.Second
 // answered, so the check allows for no loss.
 func (p *postgres) cutOffAndPromote(w *world) string {
 	w.Helper()
-	p.upgradeAll(w) // the former release does not wait for the standby
 	standby := p.startStandby(w, true)
 	client, db := p.startRequests(w)
 	w.advance(200)
@@ -38,19 +37,6 @@ func (p *postgres) cutOffAndPromote(w *world) string {
 		return holds(w.Context(), standby.URLOf(db), hasOneEffect(key))
 	})
 	return fmt.Sprint("which lacks ", interrupted, " interrupted commits of producers")
-}
-
-// upgradeAll brings the tables and the processes to this release.
-func (p *postgres) upgradeAll(w *world) {
-	w.Helper()
-	if p.isFormer {
-		p.migrate(w)
-	}
-	for _, process := range w.processes {
-		if process.release != thisRelease {
-			w.roll(process, thisRelease)
-		}
-	}
 }
 
 // semiSynchronous are MariaDB's flags for the replication that the manual recommends. Commits wait

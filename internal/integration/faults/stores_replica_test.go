@@ -35,7 +35,7 @@ import (
 )
 
 const (
-	onStores  = "this release on several stores"
+	onStores  = "several stores"
 	envSocket = "FAULTS_SOCKET" // of a replica's endpoints
 
 	// These are files in a tenant's ledger, with which the test steers the replicas.
@@ -48,7 +48,7 @@ const (
 
 func init() {
 	roles["replica"] = runReplica
-	releases[onStores] = func(context.Context, string) (application, error) {
+	applications[onStores] = func(context.Context, string) (application, error) {
 		return application{close: func() {}}, nil // the service opens the stores
 	}
 }

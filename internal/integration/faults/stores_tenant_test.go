@@ -30,7 +30,7 @@ type tenant struct {
 }
 
 func (t *tenant) address(*world, string) string { return t.url }
-func (t *tenant) release() string               { return onStores }
+func (t *tenant) application() string           { return onStores }
 func (t *tenant) faults(*world) []fault         { return nil }
 
 func (t *tenant) look(_ *world, f func(*sql.DB) error) error { return f(t.db) }

@@ -136,7 +136,7 @@ func (f *fleet) start() {
 		name := fmt.Sprint("replica-", n)
 		sockets = append(sockets, filepath.Join(f.dir, name))
 		p := &process{
-			name: name, role: "replica", release: onStores, log: sockets[n] + ".log",
+			name: name, role: "replica", app: onStores, log: sockets[n] + ".log",
 			env: []string{
 				"OUTBOXGEN_STORES_FILE=" + f.listFile(), envLedger + "=" + f.dir,
 				envBroker + "=" + f.broker.address(f.world, name), envSocket + "=" + sockets[n],

@@ -24,8 +24,8 @@ const patience = 5 * time.Minute // the time limit of what stands still
 type database interface {
 	// address returns where one more process finds the database.
 	address(w *world, process string) string
-	// release is the one that processes begin with.
-	release() string
+	// application returns the name of the application that runs on this database.
+	application() string
 	// look calls f with the database itself, past whatever is between it and the processes.
 	look(w *world, f func(db *sql.DB) error) error
 	faults(w *world) []fault

@@ -3,10 +3,10 @@
 package migrations_test
 
 import (
+	"archive/zip"
 	"context"
 	"database/sql"
 	"io/fs"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -41,9 +41,13 @@ var describe = map[string]string{
 
 func TestInstallAndBridgeCreateTheSchemaOfTheSteps(t *testing.T) {
 	t.Parallel()
-	starts := map[string]fs.FS{
-		"install": fstest.MapFS{}, "bridge": os.DirFS("../../../skew/generated0/plain"),
-	}
+	archive, err := zip.OpenReader("../../release/testdata/unversioned.zip")
+	check(t, err)
+	defer archive.Close()
+	unversioned, err := fs.Sub(archive, "plain")
+	check(t, err)
+
+	starts := map[string]fs.FS{"install": fstest.MapFS{}, "bridge": unversioned}
 	for _, engine := range []string{"postgresql", "sqlite"} {
 		steps, _ := generate(t, engine, "plain", 1000)
 		_, want := schemaOf(t, engine, "plain", steps)

@@ -13,9 +13,6 @@ import (
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
-
-	"github.com/outboxgen/outboxgen/gen"
-	"github.com/outboxgen/outboxgen/internal/skew/api"
 )
 
 var (
@@ -25,44 +22,28 @@ var (
 
 // TestFreeze writes a release's archive. scripts/freeze.sh runs it.
 func TestFreeze(t *testing.T) {
-	m := frozenModule(t, *frozenCheckout)
-	tool := shell{*frozenCheckout, m.env}.link(t, "cmd/outboxgen")
-	for project := range frozenDrivers {
-		m.writeProject(t, project, "")
+	m, tool := userModule(t, *frozenCheckout), generator(t, *frozenCheckout)
+	for project := range drivers {
+		m.writeProject(t, "released", project, "")
 		m.run(t, tool, "generate", project+"/outbox.yaml")
-		_, url := frozenDatabase(t, project, m.migrations(project)...)
-		for _, program := range m.linkFrozen(t, project) {
-			m.with("DATABASE_URL="+url).run(t, program, "fill")
-		}
+
+		_, url := newDatabase(t, project, m.migrations(project)...)
+		program := m.link(t, project)
+		m.with("DATABASE_URL="+url).run(t, program, "fill")
+		m.with("DATABASE_URL="+url).run(t, program, "fill-waiting")
 		m.write(t, project+"/dump.sql", dump(t, project, url))
 	}
-	for _, broker := range gen.Brokers {
-		project := shell{dir: m.dir + "/postgresql"}
-		if broker == "debezium" {
-			captured := strings.Replace(project.read(t, "outbox.yaml"),
-				"relay: {", "relay: {mode: debezium, ", 1)
-			project.dir = m.dir + "/debezium"
-			project.write(t, "outbox.yaml", captured)
-			project.run(t, tool, "generate")
-		}
-		project.run(t, tool, "init", "--relay", "cmd/"+broker, "--broker", broker)
-	}
+	m.write(t, "debezium/outbox.yaml", strings.Replace(m.read(t, "postgresql/outbox.yaml"),
+		"relay: {", "relay: {mode: debezium, ", 1))
+	m.run(t, tool, "generate", "debezium/outbox.yaml")
 
-	files := os.DirFS(*frozenCheckout)
-	dirs, err := api.Packages(files, "gen", "runtime", "templates")
-	check(t, err)
-	recorded, err := api.NewTree(*frozenCheckout, files).Record(dirs...)
-	check(t, err)
-	m.write(t, "api.txtar", string(recorded))
-
-	// The SQL in outboxdb repeats the migrations and the Go code, and no test reads the documents.
-	m.run(t, "sh", "-c", "rm -f go.mod go.sum */events/outboxdb/*.sql */outbox.schema.json "+
-		"*/events/CONTRACT.md")
+	// An upgrade regenerates the code, so the archive needs only what users store.
+	m.run(t, "sh", "-c", "rm -rf go.* */*.go */events */outbox.schema.json */.gitattributes")
 	var archive bytes.Buffer
 	w := zip.NewWriter(&archive)
 	check(t, w.AddFS(os.DirFS(m.dir)))
 	check(t, w.Close())
-	check(t, os.WriteFile(frozenReleases+*frozenName+".zip", archive.Bytes(), 0o644))
+	check(t, os.WriteFile(archives+*frozenName+".zip", archive.Bytes(), 0o644))
 }
 
 // dumpNoise matches comments, client commands and settings, which depend on the tool's version.

@@ -1,6 +1,7 @@
 //go:build unix && servers
 
 // Package install_test releases a copy of the repository, then installs and deploys it as users do.
+// The tests named TestServersUpgrade prove that upgrades from earlier releases work.
 package install_test
 
 import (

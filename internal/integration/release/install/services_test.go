@@ -84,9 +84,6 @@ func (s shell) combineScaffolds(t *testing.T, dir string) string {
 	var imports, cases string
 	for _, broker := range slices.Sorted(maps.Keys(brokers)) {
 		files, _ := filepath.Glob(filepath.Join(s.dir, dir, broker, "*.go"))
-		if len(files) == 0 { // the release is older than this transport
-			continue
-		}
 		library := combined + "/" + broker
 		for _, file := range files {
 			s.write(t, library+"/"+filepath.Base(file),

@@ -6,82 +6,32 @@ import (
 	"fmt"
 	"hash/crc32"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
-	"github.com/jackc/pgx/v5"
-
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
-	"github.com/outboxgen/outboxgen/gen/sqlc"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-const (
-	released = "release1/events/outboxdb"
-	today    = "events/outboxdb"
-)
-
-func read(t *testing.T, dir, name string) []byte {
-	t.Helper()
-	data, err := os.ReadFile(filepath.Join(dir, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
-}
-
-// compile has sqlc compile the queries of one release against the tables of another.
-func compile(t *testing.T, queries, schema string) (map[string][]byte, error) {
-	t.Helper()
-	here, err := filepath.Abs(".")
-	if err != nil {
-		t.Fatal(err)
-	}
-	command, err := sqlc.Find(t.Context(), "", here)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return command.Compile(t.Context(), t.TempDir(), map[string][]byte{
-		sql.SchemaFile:  read(t, schema, sql.SchemaFile),
-		sql.QueriesFile: read(t, queries, sql.QueriesFile),
-		sql.ConfigFile:  read(t, queries, sql.ConfigFile),
-	})
-}
-
 // query matches the text of a query in the Go that sqlc generates, with its name.
 var query = regexp.MustCompile("(?s)`-- name: (\\w+) [^`]*`")
 
-// TestTheReleasesQueriesSuitTodaysTables has sqlc compile them: their parameters and results in Go
-// are the same. Their texts differ, since sqlc expands *.
-func TestTheReleasesQueriesSuitTodaysTables(t *testing.T) {
-	t.Parallel()
-	made, err := compile(t, released, today)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"queries.sql.go", "copyfrom.go", "db.go"} {
-		got := query.ReplaceAllString(string(made[name]), "$1")
-		if want := query.ReplaceAllString(string(read(t, released, name)), "$1"); got != want {
-			t.Errorf("%s differs on today's tables", name)
-		}
-	}
-}
-
-// refused returns the queries of a release that the server refuses.
-func (w *world) refused(dir string) []string {
+// refused returns the generated queries that the server refuses.
+func (w *world) refused() []string {
 	w.Helper()
+	code, err := os.ReadFile("events/outboxdb/queries.sql.go")
+	w.must(err)
 	conn, err := w.pool.Acquire(w.Context())
 	w.must(err)
 	defer conn.Release()
 	var names []string
-	all := query.FindAllSubmatch(read(w.T, dir, "queries.sql.go"), -1)
+	all := query.FindAllSubmatch(code, -1)
 	if len(all) < 20 {
-		w.Fatalf("found %d queries in %s", len(all), dir)
+		w.Fatalf("found %d queries", len(all))
 	}
 	for _, q := range all {
 		if _, err := conn.Conn().Prepare(w.Context(), "",
@@ -93,22 +43,8 @@ func (w *world) refused(dir string) []string {
 	return names
 }
 
-// TestTheServerTakesTheReleasesQueriesOnTodaysTables uses the queries as deployed code sends them.
-func TestTheServerTakesTheReleasesQueriesOnTodaysTables(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	w.migrate(before)
-	if got := w.refused(released); len(got) > 0 {
-		t.Fatalf("on its own tables: %v are refused", got)
-	}
-	w.migrate(latest)
-	if got := append(w.refused(released), w.refused(today)...); len(got) > 0 {
-		t.Errorf("on today's tables: %v are refused", got)
-	}
-}
-
-// TestWhatTodaysCodeNeedsOfTheNextTables lists the queries that fail on the tables of the previous
-// release, which is why the tables are migrated first. An enqueue names the missing migration.
+// TestWhatTodaysCodeNeedsOfTheNextTables lists the queries that fail on version 1 of the
+// tables, which is why the tables are migrated first. An enqueue names the missing migration.
 func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
@@ -137,19 +73,20 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")
 	want = append(want, "InsertEvent", "InsertRepublishedCopy", "FindOldestDue")
 	want = slices.Compact(slices.Sorted(slices.Values(want)))
-	if got := w.refused(today); !slices.Equal(got, want) {
+	if got := w.refused(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 
 	w.migrate(beforeValidated)
 	for _, steps := range []int64{1, 100} {
-		err := pgx.BeginFunc(t.Context(), w.pool,
-			func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, 1, 0, steps) })
-		w.says(err, outbox.ErrMigrationMissing, "_outboxgen_outbox_5.sql")
+		w.says(w.enqueue(steps), outbox.ErrMigrationMissing, "_outboxgen_outbox_5.sql")
 	}
 
 	w.migrate(latest)
-	w.inTx(func(tx pgx.Tx) error { return w.enqueueNext(t.Context(), tx, 100, 0, 100) })
+	if got := w.refused(); len(got) > 0 {
+		t.Errorf("%v are refused on the latest tables", got)
+	}
+	w.must(w.enqueue(100))
 	if n := w.count(`SELECT count(*) FROM outbox`); n != 100 {
 		t.Errorf("got %d events, want 100", n)
 	}

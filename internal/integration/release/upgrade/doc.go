@@ -1,6 +1,6 @@
-// Package upgrade tests how the tables move to their next version while relays, producers and
-// consumers of two releases are running; docs/operations/operating.md has the order of the steps.
-// The code generated here is the next release; release1 is the previous one, frozen.
+// Package upgrade tests PostgreSQL's migrations step by step: their locks, their order, and what
+// the generated code does on tables that are too old or too new. Package install tests upgrades
+// from earlier releases.
 package upgrade
 
 //go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate

@@ -1,4 +1,4 @@
-# The next release: the same catalogue, by an outboxgen whose tables are newer.
+# This project has a migration file for each version of its tables.
 outboxgen: 1
 service: outboxgen/upgrade
 

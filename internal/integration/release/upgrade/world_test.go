@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,15 +18,13 @@ import (
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/pressly/goose/v3"
 
-	next "github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events"
-	old "github.com/outboxgen/outboxgen/internal/integration/release/upgrade/release1/events"
+	"github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// before is how many migrations release 1 has: version 1 of each feature.
+// before is the number of migrations that create version 1 of each feature.
 const before = 3
 
 // beforeValidated is how many migrations precede version 5 of the outbox.
@@ -47,18 +44,17 @@ func countMigrations(pattern string) int64 {
 	return int64(len(names))
 }
 
-// world is a database of the test's own, with the stores of two releases.
+// world is a database of the test's own, with a store on it.
 type world struct {
 	*testing.T
-	pool *pgxpool.Pool
-	old  *old.Store
-	next *next.Store
+	pool  *pgxpool.Pool
+	store *events.Store
 }
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	pool := postgresenv.Open(t)
-	return &world{T: t, pool: pool, old: old.NewStore(pool), next: next.NewStore(pool)}
+	return &world{T: t, pool: pool, store: events.NewStore(pool)}
 }
 
 func (w *world) must(err error) {
@@ -104,6 +100,18 @@ func (w *world) inTx(f func(tx pgx.Tx) error) {
 	w.must(pgx.BeginFunc(w.Context(), w.pool, f))
 }
 
+// enqueue adds a number of events to the outbox.
+func (w *world) enqueue(steps int64) error {
+	var list []events.Event
+	for step := range steps {
+		list = append(list, events.StepTakenV1{Walk: 1, Step: step})
+	}
+	return pgx.BeginFunc(w.Context(), w.pool, func(tx pgx.Tx) error {
+		_, err := w.store.Enqueue(w.Context(), tx, list...)
+		return err
+	})
+}
+
 // says fails the test unless an error wraps another one and contains all words.
 func (w *world) says(err, wrapped error, words ...string) {
 	w.Helper()
@@ -115,23 +123,13 @@ func (w *world) says(err, wrapped error, words ...string) {
 	w.wraps(err, wrapped)
 }
 
-// process is a running relay.
-type process struct {
-	*outbox.Relay
-	stop func()
-}
-
-func (w *world) run(
-	store storage.Store, publisher outbox.Publisher, config outbox.Config,
-) *process {
+// startRelay runs a relay until the test ends or calls stop.
+func (w *world) startRelay(publisher outbox.Publisher, config outbox.Config) (stop func()) {
 	w.Helper()
-	if config.Logger == nil {
-		config.Logger = slog.New(slog.DiscardHandler)
-	}
 	config.Lease, config.PollInterval = 6*time.Second, 50*time.Millisecond
-	relay, err := outbox.NewRelay(store, publisher, config)
+	relay, err := outbox.NewRelay(w.store, publisher, config)
 	w.must(err)
-	return &process{relay, servicetest.Go(w, func(ctx context.Context) error {
+	return servicetest.Go(w, func(ctx context.Context) error {
 		err := relay.Run(ctx)
 		// With so short a lease, a stalled relay may miss its time to leave.
 		if ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
@@ -139,7 +137,7 @@ func (w *world) run(
 			return nil
 		}
 		return err
-	})}
+	})
 }
 
 // logbook is a log that can be read while others write.

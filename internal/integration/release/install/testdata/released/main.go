@@ -1,5 +1,7 @@
-// This program is frozen with each release. "fill" leaves work in every state; "drain" retries the
-// requests, completes the work and prints each effect.
+// This program fills the database that is stored for a release, and drains the databases of all
+// releases. The command fill leaves work in every state. The command drain retries the requests,
+// completes the work and prints each effect. The stored databases were filled by earlier versions
+// of this program, so its keys, ids and catalogue must keep their meaning.
 package main
 
 import (
@@ -12,29 +14,37 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/skew/releases/PROJECT/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+
+	"shop.example/shop/PROJECT/events"
 )
 
 var (
 	ctx     = context.Background()
-	store   = events.NewStore(must(open(os.Getenv("DATABASE_URL"))))
+	url     = os.Getenv("DATABASE_URL")
+	store   = events.NewStore(must(open(url)))
 	witness = events.NewWitness(store, handlers{})
-	filling = os.Args[1] == "fill"
+	filling = strings.HasPrefix(os.Args[1], "fill")
 )
 
 func main() {
-	if filling {
-		post("/things", "done", "dead", "parked", "delayed", "declined")
-		post("/chores", "answered")
-		work()
-		post("/things", "pending")
-		post("/chores", "waiting")
-		return
-	}
+	map[string]func(){
+		"fill": fill, "drain": drain, "fill-waiting": fillWaiting, "drain-waiting": drainWaiting,
+	}[os.Args[1]]()
+}
+
+func fill() {
+	post("/things", "done", "dead", "parked", "delayed", "declined")
+	post("/chores", "answered")
+	work()
+	post("/things", "pending")
+	post("/chores", "waiting")
+}
+
+func drain() {
 	post("/things", "done", "declined", "pending", "pending-again", "new")
 	must(jobs.Replay(ctx, store, id("dead")))
 	must(store.ReplayDeadLetters(ctx, storage.ReplayDeadLettersParams{IDs: []outbox.ID{id("dead")}}))
