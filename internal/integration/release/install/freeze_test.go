@@ -9,7 +9,6 @@ import (
 	"net"
 	"os"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/go-sql-driver/mysql"
@@ -33,8 +32,7 @@ func TestFreeze(t *testing.T) {
 		m.with("DATABASE_URL="+url).run(t, program, "fill-waiting")
 		m.write(t, project+"/dump.sql", dump(t, project, url))
 	}
-	m.write(t, "debezium/outbox.yaml", strings.Replace(m.read(t, "postgresql/outbox.yaml"),
-		"relay: {", "relay: {mode: debezium, ", 1))
+	m.write(t, "debezium/outbox.yaml", debeziumCatalogue(t))
 	m.run(t, tool, "generate", "debezium/outbox.yaml")
 
 	// An upgrade regenerates the code, so the archive needs only what users store.

@@ -75,18 +75,27 @@ func unpack(t *testing.T, archive string) shell {
 }
 
 // writeProject copies a program from testdata, and adapts it to the project's engine and driver.
-// The settings are added to the catalogue's database.
 func (s shell) writeProject(t *testing.T, program, project, settings string) {
-	engine := strings.Replace(project, "databasesql", "postgresql, driver: database/sql", 1)
-	adapt := strings.NewReplacer("ENGINE", engine+settings, "PROJECT", project).Replace
-	source := shell{dir: "testdata/" + program}
-
-	files, err := os.ReadDir(source.dir)
-	check(t, err)
+	files, _ := filepath.Glob("testdata/" + program + "/*.go")
 	for _, file := range files {
-		s.write(t, project+"/"+file.Name(), adapt(source.read(t, file.Name())))
+		code := strings.ReplaceAll(shell{}.read(t, file), "PROJECT", project)
+		s.write(t, project+"/"+filepath.Base(file), code)
 	}
 	s.write(t, project+"/driver.go", shell{}.read(t, "testdata/drivers/"+project+".go"))
+	s.write(t, project+"/outbox.yaml", catalogueFor(t, program, project, settings))
+}
+
+// catalogueFor returns a program's catalogue for a project, with further settings of its database.
+func catalogueFor(t *testing.T, program, project, settings string) string {
+	engine := strings.Replace(project, "databasesql", "postgresql, driver: database/sql", 1)
+	text := shell{}.read(t, "testdata/"+program+"/outbox.yaml")
+	return strings.Replace(text, "ENGINE", engine+settings, 1)
+}
+
+// debeziumCatalogue returns the catalogue of testdata/released with Debezium in place of the relay.
+func debeziumCatalogue(t *testing.T) string {
+	return strings.Replace(catalogueFor(t, "released", "postgresql", ""),
+		"relay: {", "relay: {mode: debezium, ", 1)
 }
 
 // regenerate runs a generator on an existing project, and returns the migrations that it adds. It

@@ -11,8 +11,12 @@ import (
 // sample has one key per offset, with "-" for none. Offsets 2, 4 and 6 are unhandled.
 const sample = "bb-bababb"
 
-// releasedMetadata is the first release's metadata for sample, committed at offset 2.
-const releasedMetadata = "outboxgen1:BwAAAsT83sUO"
+// These are the metadata that releases have committed for sample, at offset 2. Brokers keep such
+// metadata, so never change a constant. If the format changes, add one.
+const (
+	releasedMetadata = "outboxgen1:BwAAAsT83sUO"         // release 0.1
+	stampedMetadata  = "outboxgen1:BwCCgICAIAAAAsT83sUO" // from release 0.2
+)
 
 func sampleKey(offset int) string { return strings.Trim(sample[offset:offset+1], "-") }
 
@@ -26,6 +30,14 @@ func sampleProgress() *progress.Partition {
 	return p
 }
 
+func TestTodaysMetadataIsRecorded(t *testing.T) {
+	t.Parallel()
+	if offset, got := sampleProgress().Commit(); offset != 2 || got != stampedMetadata {
+		t.Errorf("got %q at offset %d, want %q at 2; record a new format beside the released ones",
+			got, offset, stampedMetadata)
+	}
+}
+
 func TestResumeDeliversUnhandledMessages(t *testing.T) {
 	t.Parallel()
 	_, current := sampleProgress().Commit()
@@ -36,6 +48,8 @@ func TestResumeDeliversUnhandledMessages(t *testing.T) {
 	}{
 		"current":           {2, current, []int{2, 4, 6}},
 		"released":          {2, releasedMetadata, []int{2, 4, 6}},
+		"stamped":           {2, stampedMetadata, []int{2, 4, 6}},
+		"stamped, raised":   {4, stampedMetadata, []int{4, 5, 6, 7, 8}},
 		"current, lowered":  {1, current, []int{1, 2, 3, 4, 5, 6, 7, 8}},
 		"released, lowered": {1, releasedMetadata, []int{1, 2, 3, 4, 5, 6, 7, 8}},
 		"current, raised":   {4, current, []int{4, 5, 6, 7, 8}},

@@ -1,0 +1,130 @@
+//go:build unix && servers
+
+package install_test
+
+import (
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The shop example and the scaffolds of the previous release are upgraded as the manual says.
+func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
+	t.Parallel()
+	checkout := previousCheckout(t)
+	m := userModule(t, checkout)
+	check(t, os.CopyFS(m.dir, os.DirFS(checkout+"/examples/shop")))
+	m.run(t, "find", ".", "-name", "*.go", "-exec",
+		"sed", "-i.old", "s#"+root+"/examples/shop#shop.example/shop#", "{}", "+")
+	writeScaffolds(t, m, generator(t, checkout))
+
+	// If the changelog asks these programs for further steps, take them here.
+	m.use(t, today)
+	m.run(t, "go", "generate", "./...")
+
+	m.checkCompiles(t, "./...")
+	out := m.run(t, "go", "test", "-count=1", "-vet=off", ".", "./example-sqlite")
+	if strings.Count(out, "ok  \t") != 2 || strings.Contains(out, "no tests to run") {
+		t.Errorf("want the tests of the shop and of the example to pass, got:\n%s", out)
+	}
+}
+
+// writeScaffolds writes the example and the relay programs of init, for each engine and driver.
+// The brokers' code is the same for all of those, so only PostgreSQL gets every broker.
+func writeScaffolds(t *testing.T, m shell, tool string) {
+	for project, flags := range map[string]string{
+		"postgresql": "--engine postgresql", "mysql": "--engine mysql", "sqlite": "--engine sqlite",
+		"databasesql": "--engine postgresql --driver database/sql",
+	} {
+		example := shell{m.dir + "/example-" + project, m.env}
+		check(t, os.Mkdir(example.dir, 0o700))
+		example.run(t, append([]string{tool, "init", "--example"}, strings.Fields(flags)...)...)
+
+		relay := shell{m.dir + "/relay-" + project, m.env}
+		relay.write(t, "outbox.yaml", catalogueFor(t, "released", project, ""))
+		relay.run(t, tool, "generate")
+		relay.run(t, tool, "init", "--relay", "cmd/single", "--broker", "nats")
+		relay.run(t, tool, "init", "--relay", "cmd/stores", "--broker", "nats", "--stores")
+	}
+
+	for _, broker := range previousBrokers {
+		relay := shell{m.dir + "/relay-postgresql", m.env}
+		if broker == "debezium" {
+			relay.dir = m.dir + "/relay-debezium"
+			relay.write(t, "outbox.yaml", debeziumCatalogue(t))
+			relay.run(t, tool, "generate")
+		}
+		relay.run(t, tool, "init", "--relay", "cmd/"+broker, "--broker", broker)
+	}
+}
+
+func TestServersUpgradeKeepsDocumentedNames(t *testing.T) {
+	t.Parallel()
+	lines := strings.Split(shell{}.read(t, "testdata/names/names.go"), "\n")
+	for _, name := range removedNames(t) {
+		pattern, before := patternOfUses(name), len(lines)
+		if lines = slices.DeleteFunc(lines, pattern.MatchString); len(lines) == before {
+			t.Errorf("removed.txt lists %s, which names.go does not use", name)
+		}
+	}
+
+	m := userModule(t, today)
+	m.write(t, "names.go", withoutUnusedImports(lines))
+	m.checkCompiles(t, "-gcflags=-e", ".")
+}
+
+func TestServersUpgradeHasAStepForEachRemovedName(t *testing.T) {
+	t.Parallel()
+	changelog := shell{dir: today}.read(t, "CHANGELOG.md")
+	newer, _, found := strings.Cut(changelog, "\n## "+previousVersion+"\n")
+	if !found {
+		t.Fatalf("CHANGELOG.md has no section for %s", previousVersion)
+	}
+	for _, name := range removedNames(t) {
+		last := path.Ext(name)[1:]
+		if !regexp.MustCompile("`([\\w./]+\\.)?" + last + "`").MatchString(newer) {
+			t.Errorf("CHANGELOG.md does not mention the removal of %s", name)
+		}
+	}
+}
+
+func removedNames(t *testing.T) (names []string) {
+	for line := range strings.Lines(shell{}.read(t, "testdata/names/removed.txt")) {
+		if name := strings.TrimSpace(line); name != "" && name[0] != '#' {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// patternOfUses matches the lines of names.go that use package.Name or package.Type.Member.
+func patternOfUses(name string) *regexp.Regexp {
+	pkg, rest, _ := strings.Cut(name, ".")
+	declared, member, isMember := strings.Cut(rest, ".")
+	pattern := `^func .*\b` + regexp.QuoteMeta(pkg+"."+declared) + `\b`
+	if isMember {
+		pattern += `.* v\.` + regexp.QuoteMeta(member) + `\b`
+	}
+	return regexp.MustCompile(pattern)
+}
+
+var importLine = regexp.MustCompile(`^\t.*/(\w+)"$`)
+
+// withoutUnusedImports joins the lines, leaving out the packages whose names are all removed.
+func withoutUnusedImports(lines []string) string {
+	text := strings.Join(lines, "\n")
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool {
+		imported := importLine.FindStringSubmatch(line)
+		return imported != nil && !regexp.MustCompile(`\b`+imported[1]+`\.[A-Z]`).MatchString(text)
+	}), "\n")
+}
+
+// checkCompiles compiles packages, which follow any build flags. Unlike go build, it does not link
+// the programs.
+func (s shell) checkCompiles(t *testing.T, args ...string) {
+	t.Helper()
+	s.run(t, append([]string{"go", "list", "-export"}, args...)...)
+}
