@@ -1,6 +1,9 @@
 // Package gen compiles a catalogue into a plan of files. It writes nothing itself; package output
 // carries out the plan.
 //
+// Only the outboxgen command uses this package and those below it. They are outside the
+// compatibility promise, and can change in any release.
+//
 // # The path of a catalogue
 //
 //  1. In cmd/outboxgen, runGenerate waits until no other run uses the catalogue's directory. Then

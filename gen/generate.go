@@ -3,6 +3,7 @@ package gen
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -85,7 +86,6 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 	}
 
 	// Errors in the catalogue are reported even if the lock cannot be read.
-	text.Legacy = lockErr == nil && old.IsLegacy()
 	c, result := in.parseCatalogue(text)
 	if c == nil || result.Diagnostics.HasErrors() {
 		result.keepOldHashes(old)
@@ -93,6 +93,10 @@ func Generate(ctx context.Context, in Input) (Result, error) {
 	}
 	if lockErr != nil {
 		return result, lockErr
+	}
+	if err := checkLegacyDefaults(c, old); err != nil {
+		result.keepOldHashes(old)
+		return result, fmt.Errorf("%s: %w", in.File, err)
 	}
 
 	g := newGenerator(in, text, c, old, &result)
@@ -203,13 +207,7 @@ func (g *generator) completeResult(err error) {
 	r.Diagnostics.Add(g.findOrphans()...)
 	r.Notes = append(r.Notes, g.startingPoints()...)
 	r.Review = append(r.Review, g.filesToReview()...)
-	if g.catalogue.Legacy && g.text.Legacy && !g.old.Legacy {
-		r.Notes = append(r.Notes, legacyNote)
-	}
 }
-
-const legacyNote = "this project keeps the defaults of release 0.2; record that with " +
-	"legacy_defaults: true, and read docs/reference/compatibility.md before you turn it off"
 
 // keepOldHashes lets check compare the disk with the files of the last run, when errors in the
 // catalogue prevent a new plan.
@@ -251,7 +249,6 @@ func (g *generator) planFiles(ctx context.Context, awaitGo func() ([]golang.File
 	g.recordError(g.addGo(awaitGo()))
 	g.recordError(g.addORMs())
 	g.recordError(g.addExports())
-	g.recordError(g.addDeprecated())
 	g.recordError(g.addHandlers())
 	g.recordError(g.checkEvents())
 
@@ -297,6 +294,7 @@ func (g *generator) addGo(files []golang.File, err error) error {
 			g.keepOldHashes(dir)
 		}
 		g.keepOldHashes(path.Join(g.catalogue.Go.Dir, adapterDir))
+		g.keepOldHashes(path.Join(g.catalogue.Go.Dir, adapterDir, "handshake"))
 		return err
 	}
 	for _, f := range files {

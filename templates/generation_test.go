@@ -17,8 +17,8 @@ var release = flag.Bool("release", false, "record the templates as released in "
 // released holds the generation of the last release, and the hash of its templates.
 const released = "released.txt"
 
-// TestChangedTemplatesRaiseTheGenerationOnce makes sure that the runtime can tell the stores of any
-// two releases apart. Each release runs it with -release.
+// TestChangedTemplatesRaiseTheGenerationOnce makes sure that generated code does not compile with
+// the runtime of another release. Each release runs it with -release.
 func TestChangedTemplatesRaiseTheGenerationOnce(t *testing.T) {
 	t.Parallel()
 	var want int
@@ -31,10 +31,8 @@ func TestChangedTemplatesRaiseTheGenerationOnce(t *testing.T) {
 		want++
 	}
 	for file, format := range map[string]string{
-		"store/store.go.tmpl":    "CodeGeneration() int { return %d }",
-		"package/outbox.go.tmpl": "outbox.SupportsGenerated%d",
-
-		"../runtime/internal/generation/generation.go": "const current = %d",
+		"handshake/handshake.go.tmpl": "outbox.SupportsGenerated%d",
+		"../runtime/outbox/event.go":  "const SupportsGenerated%d = true",
 	} {
 		if line := fmt.Sprintf(format, want); !strings.Contains(readFile(t, file), line+"\n") {
 			t.Errorf("the templates are of generation %d, so %s must have: %s", want, file, line)

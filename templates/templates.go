@@ -1,5 +1,6 @@
 // Package templates holds the text that outboxgen renders: SQL, prose, and the Go that is the same
-// for every catalogue of a database engine.
+// for every catalogue of a database engine. Only the generator reads it, so it is outside the
+// compatibility promise.
 //
 // # The store's Go files
 //
@@ -7,7 +8,8 @@
 // NAME.gen.go is store/NAME.go.tmpl, followed by portable/NAME.go.tmpl for SQLite and MySQL, and
 // then by ENGINE/NAME.go.tmpl. Any of the three may be absent. With database/sql on PostgreSQL, a
 // template in postgresql/databasesql replaces the engine's template of the same name. The folder
-// package has the files of the user's own package.
+// package has the files of the user's own package, and handshake has the check of the runtime's
+// version.
 //
 // These templates hold only declarations, because the generator adds the package clause and the
 // imports. A template that is named after a feature is skipped unless the catalogue uses it.
@@ -41,7 +43,7 @@
 //
 // # Other folders
 //
-// The folders scaffold, handlers, legacy and orm are rendered by package gen, which defines their
+// The folders scaffold, handlers and orm are rendered by package gen, which defines their
 // data and functions beside the code that uses them.
 package templates
 

@@ -17,7 +17,6 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/gomod"
-	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/migrate"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/remote"
@@ -135,13 +134,7 @@ func (s *session) read() (*catalogue.Text, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.file, err)
 	}
-	text := catalogue.Read(s.file, data, s.FS())
-	// Commands that need the lock report what is wrong with it.
-	locked, _ := fs.ReadFile(s.FS(), lock.Name)
-	if l, err := lock.Parse(locked); err == nil {
-		text.Legacy = l.IsLegacy()
-	}
-	return text, nil
+	return catalogue.Read(s.file, data, s.FS()), nil
 }
 
 // input returns the input of gen.Generate. If sqlc is run, it works in the directory that temp

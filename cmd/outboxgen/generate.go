@@ -96,6 +96,9 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 // write compiles the catalogue and writes the files that differ. update names the imports to fetch
 // again.
 func (s *session) write(ctx context.Context, update []string) (code int, err error) {
+	if err := s.checkModules(ctx); err != nil {
+		return exitFailed, err
+	}
 	if err := s.Clean(); err != nil {
 		return exitFailed, err
 	}

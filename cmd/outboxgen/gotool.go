@@ -13,6 +13,10 @@ import (
 // goTimeout limits a run of the go command, which may be waiting for the network.
 const goTimeout = time.Minute
 
+// offline keeps the go command from downloading. Replacing GOFLAGS drops any -mod=mod, with which
+// the go command could edit go.mod.
+var offline = []string{"GOPROXY=off", "GONOPROXY=none", "GOFLAGS=-buildvcs=false"}
+
 // runGo returns the output of the go command in dir, with further environment variables.
 func runGo(ctx context.Context, dir string, variables []string, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, goTimeout)
@@ -29,19 +33,8 @@ func runGo(ctx context.Context, dir string, variables []string, args ...string) 
 // findPackage returns the directory from which the module around dir imports a package. It returns
 // "" if that is unknown, as when the package has not been downloaded.
 func findPackage(ctx context.Context, dir, importPath string) string {
-	return listDir(ctx, dir, "-find", importPath)
-}
-
-// findModule is like findPackage for a module. It works while go.mod needs tidying, but does not
-// find a vendored module.
-func findModule(ctx context.Context, dir, module string) string {
-	return listDir(ctx, dir, "-m", module)
-}
-
-func listDir(ctx context.Context, dir, flag, name string) string {
-	// Replacing GOFLAGS drops any -mod=mod, with which the go command could edit go.mod.
-	offline := []string{"GOPROXY=off", "GONOPROXY=none", "GOFLAGS=-buildvcs=false"}
-	found, err := runGo(ctx, dir, offline, "list", "-e", flag, "-f", "{{.Dir}}", "--", name)
+	found, err := runGo(ctx, dir, offline,
+		"list", "-e", "-find", "-f", "{{.Dir}}", "--", importPath)
 	if err != nil || !filepath.IsAbs(found) {
 		return ""
 	}

@@ -72,7 +72,7 @@ func (c *compile) each(
 	}
 	var isSkipped map[string]bool
 	if c.generates {
-		isSkipped = c.findSkipped(ctx, files)
+		isSkipped = c.findSkipped(files)
 	}
 	if !c.comparesSkipped {
 		files = slices.DeleteFunc(files, func(file string) bool { return isSkipped[file] })

@@ -1,5 +1,7 @@
 // Package beside finds Go files that would not compile alongside generated ones, because they
 // belong to another package or redeclare a generated name.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package beside
 
 import (

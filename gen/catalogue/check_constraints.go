@@ -73,9 +73,9 @@ func (k *checker) constrain(r Ref, drafts []constraintDraft, into *Constraints) 
 }
 
 // encodings are the values of encode. The first is for integers, and the others for timestamps.
-var encodings = offered([]string{
+var encodings = []string{
 	"string", "unix_seconds", "unix_millis", "unix_micros", "unix_nanos", "zoneless",
-})
+}
 
 // resolveEncoding applies json.allow_zero and go.strict_types, and checks that encode suits the
 // field or its elements.

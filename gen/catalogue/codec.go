@@ -38,7 +38,7 @@ type registeredDraft struct {
 	references []SchemaReference
 }
 
-var codecs = offered([]string{"avro", "protobuf", "json_schema"})
+var codecs = []string{"avro", "protobuf", "json_schema"}
 
 var (
 	subjectPattern = regexp.MustCompile(`^[^\pC\pZ]+$`)

@@ -5,7 +5,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
-var relayModes = offered([]string{"poll", "debezium"})
+var relayModes = []string{"poll", "debezium"}
 
 func (d *decoder) relayMode(p source.Pair, r *Relay) {
 	var mode string

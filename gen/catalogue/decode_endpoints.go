@@ -17,8 +17,8 @@ const (
 )
 
 var (
-	scopes   = offered([]string{"caller", "none"})
-	keyForms = offered([]string{"uuid", "text"})
+	scopes   = []string{"caller", "none"}
+	keyForms = []string{"uuid", "text"}
 )
 
 type endpointDraft struct {

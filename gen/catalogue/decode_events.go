@@ -62,7 +62,7 @@ var eventTable = table[eventDraft]{what: "an event", keys: []key[eventDraft]{
 		}},
 	{"stability", kindText, false, "experimental: the event may change without a new version",
 		func(d *decoder, p source.Pair, e *eventDraft) {
-			d.choose(p, offered([]string{"experimental"}), &e.Stability)
+			d.choose(p, []string{"experimental"}, &e.Stability)
 		}},
 	{"previous_names", kindList, false,
 		"former names that consumers still accept, such as [order.created@1]",
@@ -87,7 +87,7 @@ const (
 	OrderingStrict = "strict"
 )
 
-var orderings = offered([]string{OrderingNone, OrderingKey, OrderingStrict})
+var orderings = []string{OrderingNone, OrderingKey, OrderingStrict}
 
 // maxPayload is the largest payload that every database stores.
 const maxPayload = 1 << 29
@@ -181,12 +181,12 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 	{"on_failure", kindText, false,
 		"the policy for a message that keeps failing: park (the default) or block",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
-			d.choose(p, offered([]string{"park", "block"}), &c.OnFailure)
+			d.choose(p, []string{"park", "block"}, &c.OnFailure)
 		}},
 	{"unknown", kindText, false,
 		"the policy for unknown versions: wait (the default), ignore or park",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
-			d.choose(p, offered([]string{"wait", "ignore", "park"}), &c.Unknown)
+			d.choose(p, []string{"wait", "ignore", "park"}, &c.Unknown)
 		}},
 	{"sources", kindList, false,
 		"the services whose events it accepts, such as [shop/orders]; default any",

@@ -22,8 +22,8 @@ var dottedPattern = regexp.MustCompile(
 	`^[a-z][a-z0-9]*(_[a-z0-9]+)*(\.[a-z][a-z0-9]*(_[a-z0-9]+)*)*$`)
 
 var (
-	priorities  = offered([]string{"high", "normal", "low"})
-	missedTicks = offered([]string{"last", "skip", "all"})
+	priorities  = []string{"high", "normal", "low"}
+	missedTicks = []string{"last", "skip", "all"}
 )
 
 type jobDraft struct {

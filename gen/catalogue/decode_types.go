@@ -175,7 +175,6 @@ var fieldTable = table[fieldDraft]{what: "a field", keys: append([]key[fieldDraf
 		func(_ *decoder, p source.Pair, f *fieldDraft) {
 			f.exampleNode = p.Value
 		}},
-	{name: "renamed_from", doc: "use previous_names, which takes a list"},
 }, constraintKeys(func(f *fieldDraft) *[]constraintDraft { return &f.constraintDrafts })...)}
 
 // flagKey returns a boolean key of a field. If the value is true, it stores the key and its

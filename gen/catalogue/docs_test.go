@@ -59,41 +59,24 @@ func TestTheReadmesMistakeIsReportedLikeThat(t *testing.T) {
 	}
 }
 
-// keyNames returns a table's keys: those that are compiled, or those that are not compiled yet.
-func keyNames[T any](t table[T], compiled bool) []string {
-	var names []string
-	for _, k := range t.keys {
-		if (k.kind != notYet) == compiled {
-			names = append(names, k.name)
-		}
-	}
-	return names
-}
-
-// names returns all that can be said, or all that cannot be said yet.
-func names(compiled bool) []string {
+// names returns all that can be said.
+func names() []string {
 	names := slices.Concat(
-		keyNames(catalogueTable, compiled), keyNames(goTable, compiled),
-		keyNames(databaseTable, compiled),
-		keyNames(migrationsTable, compiled), keyNames(relayTable, compiled),
-		keyNames(defaultsTable, compiled),
-		keyNames(jsonTable, compiled), keyNames(unionTable, compiled),
-		keyNames(typeTable, compiled), keyNames(fieldTable, compiled),
-		keyNames(eventTable, compiled), keyNames(consumerTable, compiled),
-		keyNames(queueTable, compiled), keyNames(jobTable, compiled),
-		keyNames(uniqueTable, compiled), keyNames(scheduleTable, compiled),
-		keyNames(endpointTable, compiled), keyNames(errorTable, compiled),
-		keyNames(finishTable, compiled), keyNames(reconcileTable, compiled),
+		catalogueTable.names(), goTable.names(),
+		databaseTable.names(),
+		migrationsTable.names(), relayTable.names(),
+		defaultsTable.names(),
+		jsonTable.names(), unionTable.names(),
+		typeTable.names(), fieldTable.names(),
+		eventTable.names(), consumerTable.names(),
+		queueTable.names(), jobTable.names(),
+		uniqueTable.names(), scheduleTable.names(),
+		endpointTable.names(), errorTable.names(),
+		finishTable.names(), reconcileTable.names(),
+		engines, migrationFormats,
 	)
-	for _, c := range slices.Concat(engines, migrationFormats) {
-		if c.notYet != compiled {
-			names = append(names, c.value)
-		}
-	}
-	if compiled {
-		for _, s := range Scalars {
-			names = append(names, string(s))
-		}
+	for _, s := range Scalars {
+		names = append(names, string(s))
 	}
 	return names
 }
@@ -114,25 +97,10 @@ const inBackquotes = "`[^`\n]+`"
 func TestTheReferenceNamesAllThatCanBeSaid(t *testing.T) {
 	t.Parallel()
 	doc := readDoc(t, "docs/reference/catalogue.md")
-	before, rest, found := strings.Cut(doc, "\n## Not supported yet\n")
-	refused, after, found2 := strings.Cut(rest, "\n## ")
-	if !found || !found2 {
-		t.Fatal("there is no section on what is not supported yet")
-	}
-	said, notYet := words(before+after, inBackquotes), words(refused, inBackquotes)
-	for _, name := range slices.Concat(names(true), methodNames, personalMethodNames) {
+	said := words(doc, inBackquotes)
+	for _, name := range slices.Concat(names(), methodNames, personalMethodNames) {
 		if !said[name] {
 			t.Errorf("docs/reference/catalogue.md does not name %q", name)
-		}
-	}
-	for _, name := range names(false) {
-		if !notYet[name] {
-			t.Errorf("docs/reference/catalogue.md does not say that %q is not supported yet", name)
-		}
-	}
-	for _, c := range slices.Concat(engines, migrationFormats) {
-		if !c.notYet && notYet[c.value] {
-			t.Errorf("docs/reference/catalogue.md says that %q is not supported yet", c.value)
 		}
 	}
 }
@@ -153,24 +121,10 @@ func TestTheGoldensSayAllThatCanBeSaidOfEvents(t *testing.T) {
 		all.Write(data)
 	}
 	said := words(all.String(), `(?m)^[^#\n]*`)
-	for _, name := range slices.Concat(keyNames(typeTable, true), keyNames(fieldTable, true),
-		keyNames(eventTable, true), keyNames(consumerTable, true)) {
+	for _, name := range slices.Concat(typeTable.names(), fieldTable.names(),
+		eventTable.names(), consumerTable.names()) {
 		if !said[name] {
 			t.Errorf("no catalogue of gen/golang/testdata says %q", name)
-		}
-	}
-}
-
-// An engine that is supported by now is not refused as well.
-func TestEveryChoiceIsOfferedOnce(t *testing.T) {
-	t.Parallel()
-	for _, choices := range [][]choice{engines, migrationFormats} {
-		seen := map[string]bool{}
-		for _, c := range choices {
-			if seen[c.value] {
-				t.Errorf("%s stands twice in %v", c.value, choices)
-			}
-			seen[c.value] = true
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/dialect"
 )
 
-var drivers = offered([]string{"pgx", "database/sql"})
+var drivers = []string{"pgx", "database/sql"}
 
 // driver checks that the engine has the chosen driver. If that is the engine's default, it sets
 // db.Driver to "".

@@ -14,7 +14,7 @@ import (
 
 const noFraming = "none"
 
-var framings = offered([]string{"confluent", noFraming})
+var framings = []string{"confluent", noFraming}
 
 // IsPlain reports whether the messages are Protobuf without a registry's framing.
 func (r Registered) IsPlain() bool { return r.Framing == noFraming }

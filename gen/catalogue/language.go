@@ -76,8 +76,11 @@ var catalogueTable = table[draft]{what: "a catalogue", keys: []key[draft]{
 			exportTable.decode(d, p.Value, p.Key.Pos, &c.Catalogue)
 		}},
 	{"legacy_defaults", kindBool, false,
-		"whether to keep the defaults of release 0.2; default: as in outboxgen.lock",
-		func(_ *decoder, p source.Pair, c *draft) { c.Legacy = p.Value.Text == "true" }},
+		"false, to confirm that a project has left the defaults of release 0.2",
+		func(_ *decoder, p source.Pair, c *draft) {
+			isLegacy := p.Value.Text == "true"
+			c.LegacyDefaults = &isLegacy
+		}},
 	{"include", kindList, false,
 		"additional files with declarations, such as [events/*.yaml]",
 		func(*decoder, source.Pair, *draft) {}}, // handled by Read
@@ -167,7 +170,7 @@ var databaseTable = table[Database]{what: "database", keys: []key[Database]{
 		func(*decoder, source.Pair, *Database) {}}, // decoded once the engine is known
 }}
 
-var engines = offered(dialect.Engines())
+var engines = dialect.Engines()
 
 var migrationsTable = table[Migrations]{what: "migrations", keys: []key[Migrations]{
 	{"dir", kindText, true, "the directory of the migrations, relative to the catalogue",
@@ -184,19 +187,16 @@ var migrationsTable = table[Migrations]{what: "migrations", keys: []key[Migratio
 		}},
 }}
 
-var sqlcChoices = offered([]string{"hide", "show"})
+var sqlcChoices = []string{"hide", "show"}
 
-var migrationFormats = []choice{
-	{value: "goose"}, {value: "golang-migrate"}, {value: "dbmate"}, {value: tern},
-	{value: "atlas"}, {value: "plain"},
-}
+var migrationFormats = []string{"goose", "golang-migrate", "dbmate", tern, "atlas", "plain"}
 
 // tern migrates PostgreSQL only.
 const tern = "tern"
 
 // Engines returns the supported database engines.
-func Engines() []string          { return choiceNames(engines) }
-func MigrationFormats() []string { return choiceNames(migrationFormats) }
+func Engines() []string          { return slices.Clone(engines) }
+func MigrationFormats() []string { return slices.Clone(migrationFormats) }
 
 var relayTable = table[Relay]{what: "relay", keys: []key[Relay]{
 	{"shards", kindInteger, false,
@@ -237,7 +237,7 @@ var jsonTable = table[draft]{what: "json", keys: []key[draft]{
 		func(_ *decoder, p source.Pair, c *draft) { c.allowZero = p.Value.Text == "true" }},
 }}
 
-var jsonCases = offered([]string{snakeCase, camelCase, pascalCase, kebabCase})
+var jsonCases = []string{snakeCase, camelCase, pascalCase, kebabCase}
 
 // catalogue decodes t into a draft. It returns nil if t is unreadable, empty, not a mapping, or in
 // another version of the language.
@@ -269,12 +269,8 @@ func (d *decoder) catalogue(t *Text) *draft {
 		d.contracts(c, t.customTypes)
 		return c
 	}
-	c.Legacy = t.Legacy
 	d.goSettings(root, c)
 	tableFor(t).decode(d, root, root.Pos, c)
-	if export := root.Get("export"); export == nil || export.Value.Get("full") == nil {
-		c.ExportFull = c.Legacy
-	}
 	d.contracts(c, c.customTypesOfImports())
 	return c
 }

@@ -37,28 +37,12 @@ var lints = []func(*linter){
 	(*linter).lintClosedEnums,
 	(*linter).lintDeprecatedEvents,
 	(*linter).lintSchemaNames,
-	(*linter).softenLaterLints,
 	(*linter).dropIgnoredLints,
 }
 
 type linter struct {
 	*draft
 	list *diag.List
-}
-
-// laterLints lists the warnings that were added after release 0.2.
-var laterLints = []string{
-	diag.LintIDPII, diag.LintSubject, diag.LintJobUnique, diag.LintJobSchedule,
-}
-
-// softenLaterLints turns later warnings into advice for a catalogue with legacy defaults, because
-// any warning makes the command lint fail.
-func (l *linter) softenLaterLints() {
-	for i, d := range *l.list {
-		if l.Legacy && slices.Contains(laterLints, d.Rule) {
-			(*l.list)[i].Severity = diag.Info
-		}
-	}
 }
 
 func (l *linter) lintEmptyCatalogue() {

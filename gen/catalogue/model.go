@@ -1,5 +1,7 @@
 // Package catalogue parses and checks event catalogues, and defines their resolved model.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // It chooses every name in the generated code, so a collision is reported with both positions
 // instead of as a Go compile error. Emitters only render the model.
 //
@@ -42,8 +44,9 @@ type Catalogue struct {
 	ExportPackage string
 	// Propagate lists the headers that pass from a context to events and jobs, and back.
 	Propagate []string
-	// Legacy keeps the defaults of release 0.2 where later releases have others.
-	Legacy bool
+	// LegacyDefaults is the value of legacy_defaults, or nil without that key. Package gen refuses
+	// true, but the catalogue of an earlier release must still parse, to be compared or imported.
+	LegacyDefaults *bool
 	// FormerEvents lists the names of removed events, sorted. They come from lock.Lock, not from
 	// the file.
 	FormerEvents []string

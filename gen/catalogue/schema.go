@@ -170,7 +170,7 @@ func named(pattern string, value schema) schema {
 		"additionalProperties": value}
 }
 
-func oneOf(choices []choice) schema { return schema{"enum": choiceNames(choices)} }
+func oneOf(choices []string) schema { return schema{"enum": choices} }
 
 // kindSchemas has the default schema for each kind of value. kindMapping has none, because each
 // mapping has its own keys.
@@ -191,9 +191,6 @@ var kindSchemas = map[kind]schema{
 func (t table[T]) schema(more map[string]schema) schema {
 	properties, required := schema{}, []string{}
 	for _, k := range t.keys {
-		if k.kind == notYet {
-			continue
-		}
 		property := schema{"description": k.doc}
 		from := more[k.name]
 		if from == nil {

@@ -21,7 +21,7 @@ type key[T any] struct {
 	name     string
 	kind     kind
 	required bool
-	doc      string // for help texts and editors; for a notYet key, what to use instead
+	doc      string // for help texts and editors
 	decode   func(d *decoder, p source.Pair, into *T)
 }
 
@@ -29,15 +29,14 @@ type key[T any] struct {
 type kind int
 
 const (
-	notYet           kind = iota // the key is reserved, but not supported yet
-	kindText                     // text that is a name, or prose
-	kindOptionalText             // text that may be ""
-	kindInteger                  // decimal digits
-	kindNumber                   // an integer or a decimal fraction
-	kindBool                     // true or false
-	kindSpan                     // a duration, such as 72h or 30d, or 0
-	kindDate                     // a day, such as 2026-11-30
-	kindTime                     // an RFC 3339 time, or a day
+	kindText         kind = iota + 1 // text that is a name, or prose
+	kindOptionalText                 // text that may be ""
+	kindInteger                      // decimal digits
+	kindNumber                       // an integer or a decimal fraction
+	kindBool                         // true or false
+	kindSpan                         // a duration, such as 72h or 30d, or 0
+	kindDate                         // a day, such as 2026-11-30
+	kindTime                         // an RFC 3339 time, or a day
 	kindList
 	kindTexts // a text, or a list of texts
 	kindMapping
@@ -65,9 +64,6 @@ func (t table[T]) decode(d *decoder, n *source.Node, pos diag.Pos, into *T) {
 		switch {
 		case k == nil:
 			d.unknownKey(p.Key, t.what, t.names())
-		case k.kind == notYet:
-			d.add(diag.New(diag.NotSupportedYet, p.Key.Pos, "key %q of %s is not supported yet",
-				k.name, t.what).WithHelp("%s", k.doc))
 		case k.required && saysNothing(p.Value):
 			d.add(diag.New(diag.ValueEmpty, p.Key.Pos, "key %q has no value", k.name).
 				WithHelp("it is %s", k.doc))
@@ -109,9 +105,7 @@ func (t table[T]) find(name string) *key[T] {
 func (t table[T]) names() []string {
 	var names []string
 	for _, k := range t.keys {
-		if k.kind != notYet {
-			names = append(names, k.name)
-		}
+		names = append(names, k.name)
 	}
 	return names
 }

@@ -18,8 +18,6 @@ type Text struct {
 	Included []string
 	// Imports lists the catalogues whose events or types this one uses.
 	Imports []*Import
-	// Legacy is the default of the key legacy_defaults. Callers take it from lock.Lock.IsLegacy.
-	Legacy bool
 
 	dir        fs.FS        // the catalogue's directory, or nil
 	root       *source.Node // nil if a file cannot be read

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -138,59 +139,26 @@ func parseSpan(s string) (time.Duration, error) {
 
 func formatDays(d time.Duration) string { return fmt.Sprintf("%dd", int(d.Hours()/24)) }
 
-// choice is one of the values that a key accepts. notYet marks a reserved, unsupported value.
-type choice struct {
-	value  string
-	notYet bool
-}
-
 // choose reads a value that must be one of choices.
-func (d *decoder) choose(p source.Pair, choices []choice, into *string) {
-	for _, c := range choices {
-		switch {
-		case c.value == p.Value.Text && c.notYet:
-			d.add(diag.New(diag.NotSupportedYet, p.Value.Pos, "%s %q is not supported yet",
-				p.Key.Text, c.value).
-				WithHelp("use %s", offeredNames(choices)))
-			return
-		case c.value == p.Value.Text:
-			*into = c.value
-			return
-		}
+func (d *decoder) choose(p source.Pair, choices []string, into *string) {
+	if slices.Contains(choices, p.Value.Text) {
+		*into = p.Value.Text
+		return
 	}
+
 	x := diag.New(diag.ValueUnknown, p.Value.Pos, "unknown %s %q", p.Key.Text, p.Value.Text)
-	if near := diag.Nearest(p.Value.Text, choiceNames(choices)); near != "" {
+	if near := diag.Nearest(p.Value.Text, choices); near != "" {
 		d.add(x.WithHelp("did you mean %q?", near))
 		return
 	}
-	d.add(x.WithHelp("use %s", offeredNames(choices)))
+	d.add(x.WithHelp("use %s", alternatives(choices)))
 }
 
-// offered returns the values as choices, all of them supported.
-func offered(values []string) []choice {
-	var choices []choice
-	for _, v := range values {
-		choices = append(choices, choice{value: v})
-	}
-	return choices
-}
-
-func choiceNames(choices []choice) []string {
-	var names []string
-	for _, c := range choices {
-		if !c.notYet {
-			names = append(names, c.value)
-		}
-	}
-	return names
-}
-
-// offeredNames lists the valid choices for a message, as in "a, b or c".
-func offeredNames(choices []choice) string {
-	names := choiceNames(choices)
-	last := len(names) - 1
+// alternatives lists choices for a message, as in "a, b or c".
+func alternatives(choices []string) string {
+	last := len(choices) - 1
 	if last < 1 {
-		return strings.Join(names, "")
+		return strings.Join(choices, "")
 	}
-	return strings.Join(names[:last], ", ") + " or " + names[last]
+	return strings.Join(choices[:last], ", ") + " or " + choices[last]
 }

@@ -31,7 +31,7 @@ const (
 	maxWireType   = 200
 )
 
-var envelopes = offered([]string{"binary", "structured", plainEnvelope})
+var envelopes = []string{"binary", "structured", plainEnvelope}
 
 type topicDraft struct {
 	Envelope

@@ -1,6 +1,8 @@
 // Package compat reports how a catalogue change affects deployed readers, stored events, code that
 // uses the generated package, and tables.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // It compares two normalised models, as stored in outboxgen.lock. Within one version of an event,
 // each release must be able to read the other's events.
 //

@@ -60,7 +60,6 @@ const (
 	LanguageVersion = "LANGUAGE_VERSION"
 	KeyUnknown      = "KEY_UNKNOWN"
 	KeyMissing      = "KEY_MISSING"
-	NotSupportedYet = "NOT_SUPPORTED_YET"
 	ValueEmpty      = "VALUE_EMPTY"
 	ValueKind       = "VALUE_KIND"
 	ValueRange      = "VALUE_RANGE"
@@ -267,8 +266,6 @@ var rules = []Rule{
 		"the language version must be one that this release supports"},
 	{KeyUnknown, CategoryLanguage, Error, "keys must be defined by the language"},
 	{KeyMissing, CategoryLanguage, Error, "required keys must be present"},
-	{NotSupportedYet, CategoryLanguage, Error,
-		"features reserved for a later release cannot be used"},
 	{ValueEmpty, CategoryLanguage, Error, "every key must have a value"},
 	{ValueKind, CategoryLanguage, Error, "a value must have the type that its key expects"},
 	{ValueRange, CategoryLanguage, Error, "numbers and durations must be in range"},

@@ -1,5 +1,7 @@
 // Package dialect describes each database engine to the compiler: naming limits, quoting and the
 // driver's Go types. All other differences are in the engine's templates.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package dialect
 
 import (

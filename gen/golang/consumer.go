@@ -162,9 +162,7 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	add(len(c.Sources) > 0, "Sources", func() jen.Code { return texts(c.Sources) })
 	add(c.Retention > 0, "Retention", func() jen.Code { return timeSpan(c.Retention) })
 	add(!c.Since.IsZero(), "Since", func() jen.Code { return instant(c.Since) })
-	level := g.isolation(c.Isolation)
-	add(level != "", "Isolation", func() jen.Code { return jen.Lit(level) })
-	add(g.catalogue.Legacy, "Legacy", func() jen.Code { return jen.True() })
+	add(c.Isolation != "", "Isolation", func() jen.Code { return jen.Lit(c.Isolation) })
 	add(c.Batch > 1, "Batch", number(c.Batch))
 	add(c.Set > 0, "Set", number(c.Set))
 	add(c.CancelSlowAfter > 0, "CancelSlowAfter",
@@ -390,13 +388,4 @@ func emit(c *catalogue.Consumer, cause string) jen.Code {
 				jen.Id("ctx"), selector("tx", "Tx"), jen.Id("versions"), jen.Id("opts"),
 			)),
 		)
-}
-
-// isolation returns the isolation level of a consumer's or endpoint's transactions, or "" for the
-// database's default. Jobs do not use it, because package jobs chooses a legacy job's level itself.
-func (g *generator) isolation(declared string) string {
-	if declared == "" && g.catalogue.Legacy {
-		return "read_committed"
-	}
-	return declared
 }

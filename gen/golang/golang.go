@@ -1,5 +1,7 @@
 // Package golang generates Go code from a catalogue.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // Each file handles one construct, such as events or consumers. The package only renders the model
 // and writes nothing to disk.
 package golang
@@ -35,9 +37,8 @@ func Emit(c *catalogue.Catalogue, importPath string) ([]File, error) {
 type Options struct {
 	// ImportPath returns the import path of the package in a directory.
 	ImportPath func(dir string) (string, error)
-	// Declared returns the names that a team's own files in a directory declare, with methods in
-	// the form Store.Migrate. An optional declaration is not generated if its name is among them.
-	// Declared may be nil.
+	// Declared returns the names that a team's own files in a directory declare. An enum's
+	// constant or list is not generated if its name is among them. Declared may be nil.
 	Declared func(dir string) []string
 }
 

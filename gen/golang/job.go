@@ -86,7 +86,6 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 		add(true, "OnDead", jen.True())
 		add(true, "DeadEmits", emitsList(h.Emits, h.Enqueues))
 	}
-	add(g.catalogue.Legacy, "Legacy", jen.True())
 	add(len(g.catalogue.Endpoints) > 0, "Answers", texts(g.answers(j)))
 	return jen.Var().Id("job" + j.GoName).Op("=").
 		Id("declareJob").Call(jobs("Type").Add(valueLines(fields...)))

@@ -24,6 +24,10 @@ import (
 // adapterDir holds the adapter, below the generated package.
 const adapterDir = "internal/outboxstore"
 
+// handshakeDir holds the check that the runtime belongs to the generator's release. The adapter
+// imports that package, so after an upgrade the compiler reports the check's line and nothing else.
+const handshakeDir = adapterDir + "/handshake"
+
 // storeFiles returns the files that come from templates. Those in the folder package, such as
 // outbox.gen.go, go into the generated package. Each NAME.gen.go of the adapter joins the templates
 // store/NAME, portable/NAME (for a portable engine) and ENGINE/NAME, any of which may be absent.
@@ -36,7 +40,7 @@ func (g *generator) storeFiles() ([]File, error) {
 
 	all := template.New("").Option("missingkey=error")
 	bodies := map[string][]byte{}
-	dirs := []string{"store", g.dialect.Engine, "package"}
+	dirs := []string{"store", g.dialect.Engine, "package", "handshake"}
 	if g.dialect.Portable {
 		dirs = slices.Insert(dirs, 1, "portable")
 	}
@@ -46,7 +50,9 @@ func (g *generator) storeFiles() ([]File, error) {
 			if !h.needs(name) {
 				continue
 			}
-			if dir != "package" {
+			if dir == "handshake" {
+				name = path.Join(handshakeDir, name)
+			} else if dir != "package" {
 				name = path.Join(adapterDir, name)
 			}
 			out := bytes.NewBuffer(append(bodies[name], '\n'))
@@ -95,6 +101,8 @@ func (g *generator) packageClause(file string) string {
 		return commentText("", doc) + "\npackage " + c.Go.Package
 	case path.Base(file):
 		return "package " + c.Go.Package
+	case handshakeDir + "/handshake":
+		return "// Package handshake checks the version of the runtime.\npackage handshake"
 	case adapterDir + "/store":
 		return "// Package outboxstore connects the runtime to sqlc's queries.\npackage outboxstore"
 	}
@@ -116,9 +124,13 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 			}
 		}
 	}
+	own := []string{
+		g.databasePath(), path.Join(g.importPath, adapterDir),
+		path.Join(g.importPath, handshakeDir),
+	}
 	var imports strings.Builder
 	for _, p := range slices.Concat(slices.Collect(maps.Keys(standard)), storeImports,
-		g.driver.Imports, []string{g.databasePath(), path.Join(g.importPath, adapterDir)}) {
+		g.driver.Imports, own) {
 		if used[packageName(p)] {
 			fmt.Fprintf(&imports, "%q\n", p)
 		}
@@ -132,7 +144,7 @@ var storeImports = []string{
 	runtimePath + "/adapter", runtimePath + "/adapter/pgsql", runtimePath + "/adapter/innodb",
 	runtimePath + "/adapter/pgxtx", runtimePath + "/adapter/overflow", idempotencyPath,
 	jobsPath, jobsPath + "/jobstore",
-	inboxPath,
+	inboxPath, inboxPath + "/inboxstore",
 	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
 	outboxPath + "/storage/autoinc",
 	reconcilePath, erasestorePath,
@@ -145,7 +157,6 @@ type templateData struct {
 	Tx, Pool                 string // the driver's types
 	DBTX                     string // the variable tx as an outboxdb.DBTX
 	Pgx                      bool   // the driver is pgx, without database/sql
-	Legacy                   bool   // see catalogue.Catalogue
 	JoinByPool               bool   // see catalogue.Go
 	Shards                   int
 	Retention, DeadRetention string              // Go expressions
@@ -167,13 +178,7 @@ type templateData struct {
 	Debezium   debezium.Names // zero without the feature
 
 	PayloadsApart bool // another package declares the events
-	declared      []string
 }
-
-// Lacks reports whether the team's own files do not declare a name, such as Store.Migrate.
-// Templates then declare it. In earlier releases such methods were only promoted from the embedded
-// adapter, so a team may have a method of the same name, which a generated one would clash with.
-func (h templateData) Lacks(name string) bool { return !slices.Contains(h.declared, name) }
 
 // Tables returns the quoted names of a PostgreSQL store's tables, as lines of Go literals.
 func (h templateData) Tables() ([]string, error) {
@@ -228,7 +233,6 @@ func (g *generator) templateData() (h templateData, err error) {
 	h = templateData{
 		Engine:        g.dialect.Name,
 		Service:       c.Service,
-		Legacy:        c.Legacy,
 		JoinByPool:    c.Go.JoinByPool,
 		Tx:            driverTypeText(g.driver.Tx),
 		Pool:          driverTypeText(g.driver.Pool),
@@ -246,7 +250,6 @@ func (g *generator) templateData() (h templateData, err error) {
 		Retains:       c.Database.Has(catalogue.FeatureRetention),
 		Reconciles:    slices.ContainsFunc(c.Events, isReconciled),
 		PayloadsApart: g.payloadsPath != "",
-		declared:      g.declared,
 	}
 	if c.Database.Has(catalogue.FeatureIdempotency) { // keys expire even if the endpoints are gone
 		h.Keys, h.Handlers = true, true

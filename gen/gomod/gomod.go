@@ -1,4 +1,6 @@
 // Package gomod reads what the compiler needs of a go.mod, and checks names in import paths.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package gomod
 
 import (
@@ -7,7 +9,6 @@ import (
 	"strings"
 
 	"golang.org/x/mod/modfile"
-	"golang.org/x/mod/semver"
 )
 
 // File is what a go.mod says.
@@ -17,6 +18,8 @@ type File struct {
 	Requires []string // the paths of the modules that it requires directly
 	// Versions has the version of each requirement, direct or indirect, by module path.
 	Versions map[string]string
+	// Replaced lists the modules whose required version a replace directive overrides.
+	Replaced []string
 }
 
 // Parse reads a go.mod. It skips unknown directives. For a malformed file it returns only the
@@ -26,7 +29,10 @@ func Parse(data []byte) File {
 	if err != nil {
 		return File{Module: modfile.ModulePath(data)}
 	}
-	f := File{Tools: tools(parsed.Syntax), Versions: map[string]string{}}
+	f := File{Versions: map[string]string{}}
+	for _, words := range directives(parsed.Syntax, "tool") {
+		f.Tools = append(f.Tools, words[0])
+	}
 	if parsed.Module != nil {
 		f.Module = parsed.Module.Mod.Path
 	}
@@ -36,22 +42,52 @@ func Parse(data []byte) File {
 			f.Requires = append(f.Requires, r.Mod.Path)
 		}
 	}
+
+	for _, words := range directives(parsed.Syntax, "replace") {
+		module := words[0]
+		if len(words) > 1 && (words[1] == "=>" || words[1] == f.Versions[module]) {
+			f.Replaced = append(f.Replaced, module)
+		}
+	}
 	return f
 }
 
-// RequiresOlder reports whether f requires a module, directly or not, at a version before this one.
-func (f File) RequiresOlder(module, version string) bool {
-	return f.Versions[module] != "" && semver.Compare(f.Versions[module], version) < 0
+// Workspace is what a go.work says.
+type Workspace struct {
+	Dirs     []string // of the modules that it uses, as they are written
+	Replaced []string // the paths of the modules that it replaces
 }
 
-// tools returns the packages of the tool directives, which ParseLax does not interpret.
-func tools(syntax *modfile.FileSyntax) []string {
-	var packages []string
-	add := func(tokens []string) {
-		if len(tokens) == 2 && tokens[0] == "tool" {
-			packages = append(packages, strings.Trim(tokens[1], "\"`"))
-		}
+// ParseWorkspace reads a go.work. A malformed file counts as empty.
+func ParseWorkspace(data []byte) (w Workspace) {
+	parsed, err := modfile.ParseWork("go.work", data, nil)
+	if err != nil {
+		return w
 	}
+	for _, use := range parsed.Use {
+		w.Dirs = append(w.Dirs, use.Path)
+	}
+	for _, r := range parsed.Replace {
+		w.Replaced = append(w.Replaced, r.Old.Path)
+	}
+	return w
+}
+
+// directives returns the arguments of each directive with a name that ParseLax does not interpret.
+// Each has at least one argument.
+func directives(syntax *modfile.FileSyntax, name string) [][]string {
+	var all [][]string
+	add := func(tokens []string) {
+		if len(tokens) < 2 || tokens[0] != name {
+			return
+		}
+		var words []string
+		for _, token := range tokens[1:] {
+			words = append(words, strings.Trim(token, "\"`"))
+		}
+		all = append(all, words)
+	}
+
 	for _, statement := range syntax.Stmt {
 		switch s := statement.(type) {
 		case *modfile.Line:
@@ -62,7 +98,7 @@ func tools(syntax *modfile.FileSyntax) []string {
 			}
 		}
 	}
-	return packages
+	return all
 }
 
 // unimportable are the names of directories that the go command refuses in import paths, and what

@@ -1,5 +1,7 @@
 // Package lock reads and writes outboxgen.lock, which records the last run's inputs and outputs.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // The lock is committed. It identifies files that are safe to remove, detects edited migrations,
 // and is the default baseline for breaking changes.
 package lock
@@ -70,7 +72,7 @@ type Migration struct {
 func New(name string, c *catalogue.Catalogue) *Lock {
 	return &Lock{
 		Comment: output.Marker, Format: format, Language: catalogue.LanguageVersion,
-		Catalogue: name, Model: Normalise(c), FormerEvents: c.FormerEvents, Legacy: c.Legacy,
+		Catalogue: name, Model: Normalise(c), FormerEvents: c.FormerEvents,
 		Files: map[string]string{}, layout: layoutOf(c), schemaNames: c.SchemaNames(),
 	}
 }

@@ -1,6 +1,8 @@
 // Package migrate finds the migrations that are missing, and renders them in the format of the
 // team's migration tool.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // The statements of a migration that was written never change, since a database may have run them.
 // The file may be moved, renamed, renumbered, commented, reformatted, written in another tool's
 // format, and squashed into a baseline.

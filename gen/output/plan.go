@@ -1,5 +1,7 @@
 // Package output writes generated files to disk, or reports how the disk differs from them.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // It never overwrites or removes hand-written files, which it recognises by the lack of a marker
 // comment. It checks that all changes are possible before making any, and replaces each file
 // atomically. If a run is killed, the next one completes it and removes its temporary files.

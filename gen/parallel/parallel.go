@@ -1,4 +1,6 @@
 // Package parallel runs functions concurrently.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package parallel
 
 import (

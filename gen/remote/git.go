@@ -1,4 +1,6 @@
 // Package remote reads catalogues from other directories, git commits and Go modules.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package remote
 
 import (

@@ -1,5 +1,7 @@
 // Package source parses a strict subset of YAML and records positions.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // It rejects constructs that are easy to misread: duplicate keys, anchors, aliases, merge keys,
 // tags, multiple documents, tab indentation and deceptive characters. Each plain scalar records how
 // YAML would interpret it, so callers can require quotes around strings.

@@ -1,5 +1,7 @@
 // Package sql renders a catalogue's tables and queries from the templates of its database engine.
 //
+// The package is part of the generator, and is outside the compatibility promise.
+//
 // The SQL depends only on the catalogue's database section, features and service, not its events.
 package sql
 

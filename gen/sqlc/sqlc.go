@@ -1,5 +1,7 @@
 // Package sqlc runs sqlc as a child process. Used as a library, sqlc exits on errors and requires
 // several hundred megabytes of modules.
+//
+// The package is part of the generator, and is outside the compatibility promise.
 package sqlc
 
 import (

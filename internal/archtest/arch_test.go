@@ -66,7 +66,7 @@ var imports = []struct {
 		root + "/runtime/internal/scrub", root + "/runtime/internal/env",
 		root + "/runtime/internal/optional", root + "/runtime/internal/handlertx",
 		root + "/runtime/internal/enclosing", root + "/runtime/internal/census",
-		root + "/runtime/internal/generation", root + "/runtime/internal/partitions",
+		root + "/runtime/internal/partitions",
 		root + "/runtime/internal/waits", root + "/runtime/internal/propagation",
 		root + "/runtime/internal/wake", root + "/runtime/health", root + "/runtime/tracing"}},
 	{"runtime/inbox/pgsession", []string{root + "/runtime/internal/handlertx",
@@ -103,7 +103,7 @@ var imports = []struct {
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
 	{"gen/diag", []string{root + "/internal/escape"}},
-	{"gen/gomod", []string{"golang.org/x/mod/modfile", "golang.org/x/mod/semver"}},
+	{"gen/gomod", []string{"golang.org/x/mod/modfile"}},
 	{"gen/dialect", nil},
 	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/",
@@ -128,6 +128,8 @@ var imports = []struct {
 		root + "/internal/importer", root + "/cmd/outboxgen/internal/",
 		"golang.org/x/mod/semver"}},
 	{"internal/escape", nil},
+	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
+		root + "/internal/testutil/"}},
 	{"internal/testutil/servicetest", []string{root + "/runtime/", root + "/internal/testutil/"}},
 	{"internal/testutil/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }

@@ -75,12 +75,12 @@ func TestFailuresPageCitesExistingTests(t *testing.T) {
 	}
 
 	var tests []string
-	for line := range strings.Lines(readFiles(t, `_test\.go$|/outboxtest/.*\.go$`)) {
+	for line := range strings.Lines(readFiles(t, `_test\.go$|/(outboxtest|storesuite)/.*\.go$`)) {
 		tests = append(tests, captures(declaredTest, line)...)
 	}
 	check(citedTest, func(name string) bool { return slices.Contains(tests, name) })
 
-	suites := readFiles(t, `/outboxtest/conformance/.*\.go$`)
+	suites := readFiles(t, `/(outboxtest/conformance|storesuite)/.*\.go$`)
 	check(citedCase, func(name string) bool { return strings.Contains(suites, `"`+name+`"`) })
 
 	scripts := strings.Join(findFiles(t, `\.txtar$`), "\n")

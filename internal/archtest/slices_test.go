@@ -13,7 +13,7 @@ import (
 // testsMoreWithServers matches a test file that the tag servers enables, or that has cases which
 // run only with that tag.
 var testsMoreWithServers = regexp.MustCompile(
-	`(?m)^//go:build .*\bservers\b|\btier\.Servers\(|\bconformance\.TestStore`)
+	`(?m)^//go:build .*\bservers\b|\btier\.Servers\(|\bstoresuite\.TestStore`)
 
 func TestEachPackageIsInTheGateOrInOneSlice(t *testing.T) {
 	slow := regexp.MustCompile(`(?m)^SLOW_TO_COMPILE := (.*)`).

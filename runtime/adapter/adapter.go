@@ -1,5 +1,7 @@
 // Package adapter holds the logic that generated stores share, so that generated code only converts
 // values and calls queries. Applications do not need it.
+//
+// The package serves generated code, and is outside the compatibility promise.
 package adapter
 
 import (

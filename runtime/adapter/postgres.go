@@ -211,16 +211,14 @@ func receive(ctx context.Context, l Listener, probe string, deliver func(string)
 	}
 }
 
-// deliverTo returns a function that passes wake-ups to p. A named one is followed, in the same
-// transaction, by an empty one for earlier releases, which is dropped.
+// deliverTo returns a function that passes wake-ups to p.
 func deliverTo(p storage.ListenParams) func(message string) {
-	named := false
 	return func(message string) {
-		if message == "" && !named {
-			p.Ring()
-		}
-		if named = p.Named != nil && wake.IsMessage(message); named {
+		switch isNamed := wake.IsMessage(message); {
+		case isNamed && p.Named != nil:
 			p.Named(message)
+		case isNamed, message == "":
+			p.Ring()
 		}
 	}
 }

@@ -1,6 +1,8 @@
 // Package binding lists a catalogue's consumers, queues and endpoints with their handlers. The
 // generated Handlers.Bind returns a [Set], and package service runs it.
 //
+// The names that only generated code calls are outside the compatibility promise.
+//
 // Every generated package imports binding, so it imports nothing that a producer does not need.
 package binding
 

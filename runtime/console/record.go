@@ -3,13 +3,13 @@ package console
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -119,12 +119,9 @@ func (r *request) readMessages(
 	if waiting {
 		s.MessageState = inbox.StateWaiting
 	}
-	page, err := operation.ListMessages(ctx, r.store, inbox.ListDeadMessagesParams{
+	page, err := operation.ListMessages(ctx, r.store, inboxstore.ListDeadMessagesParams{
 		Filter: s.Messages(), After: w.after.Seq, Limit: w.limit, Payloads: w.payloads,
 	})
-	if errors.Is(err, storage.ErrUnsupported) { // an older store has no such messages
-		return nil, nil
-	}
 	for _, m := range page.Messages {
 		v := r.message(&m.Message, w.payloads)
 		v.State = r.reader.MessageState(&m)
@@ -133,8 +130,6 @@ func (r *request) readMessages(
 		v.Facts = append(v.Facts, fact{"Topic", m.Topic}, fact{"Source", r.source(&m.Message)})
 		v.Actions = l.Actions
 		switch {
-		case waiting && !m.Waiting(): // an older store, which ignores the state
-			continue
 		case waiting && m.Error == "":
 			v.Blocking, v.Actions = false, l.Actions[1:]
 		case waiting:

@@ -71,12 +71,12 @@ func (h *Handler) explain(err error) (p problem) {
 		p.Text = "The database did not answer in time, so the result is incomplete. " +
 			history.LockAdvice
 	}
-	if errors.Is(err, storage.ErrUnusable) || errors.Is(err, storage.ErrUnsupported) {
+	if errors.Is(err, storage.ErrUnusable) {
 		command := "the verify command"
 		if h.name != "" {
 			command = "verify --store " + h.name
 		}
-		p.Text += " Run " + command + ": a migration or regeneration may be missing."
+		p.Text += " Run " + command + ": a migration may be missing."
 	}
 	return p
 }

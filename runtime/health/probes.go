@@ -74,7 +74,7 @@ func checkDatabase(ctx context.Context, store storage.Operator) error {
 	ctx, cancel := context.WithTimeout(ctx, databaseTimeout)
 	defer cancel()
 	switch _, err := store.Inspect(ctx, storage.InspectParams{}); {
-	case err == nil, errors.Is(err, storage.ErrUnsupported):
+	case err == nil:
 		return nil
 	case errors.Is(err, storage.ErrUnusable):
 		return errors.New("the tables do not match this release; run verify")

@@ -1,6 +1,8 @@
 // Package idempotency applies a request once, however often it arrives. The idempotency key, the
 // handler's writes and the response commit in one transaction, and retries get the stored response.
 //
+// The names that only generated code calls are outside the compatibility promise.
+//
 // An application uses the code that is generated for a catalogue's endpoints, which has typed forms
 // of these functions:
 //

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
@@ -18,7 +17,7 @@ import (
 // FinishHandler is like [Handler] for an endpoint with "finish". handle returns the arguments of a
 // job, which is enqueued in its transaction. The job's result is the response, and the key's
 // ttl starts when the job is done. If the job is a duplicate, the request fails with
-// [ErrDuplicateJob]; with legacy defaults, it gets the result of the existing job instead.
+// [ErrDuplicateJob].
 func FinishHandler[Tx, In, Args any](
 	store Store[Tx], e *Endpoint, scope func(*http.Request) string,
 	handle func(context.Context, Tx, In) (Args, error),
@@ -66,7 +65,6 @@ type finisher[Tx, Args any] struct {
 	*settings
 	enqueue   func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error)
 	retention time.Duration // of the job
-	legacy    bool
 }
 
 func newFinisher[Tx, Args any](
@@ -74,19 +72,16 @@ func newFinisher[Tx, Args any](
 	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error),
 ) finisher[Tx, Args] {
 	s.OptionalKey = false // a client needs its key to fetch the result
-	queue, hasJobs := store.(jobs.Store)
-	legacy := hasJobs && generation.LegacyJobs(queue.JobStore().Editor())
 	if _, ok := store.(holder); !ok {
 		s.log(context.Background(), slog.LevelWarn,
-			"keys can expire before their jobs are done; run outboxgen generate")
+			"keys can expire before their jobs are done; pass the generated store")
 	}
 	// The margin keeps the result for longer than the key.
 	retention := s.TTL + s.Timeout + databaseTimeout
 	if args, ok := any(new(Args)).(jobs.Args); ok {
-		job := args.OutboxJob().Type
-		retention, legacy = max(retention, job.Retention), legacy || job.Legacy
+		retention = max(retention, args.OutboxJob().Type.Retention)
 	}
-	return finisher[Tx, Args]{s, enqueue, retention, legacy}
+	return finisher[Tx, Args]{s, enqueue, retention}
 }
 
 // forRequest returns settings that link one request's key to a new job id.
@@ -101,19 +96,11 @@ func (f finisher[Tx, Args]) start(
 ) (answer, error) {
 	ref, err := f.enqueue(ctx, tx, args,
 		jobs.ForRequest(), jobs.WithID(id), jobs.Retain(f.retention))
-	switch {
-	case err != nil || !ref.Duplicate:
-	case f.legacy:
-		f.log(ctx, slog.LevelWarn, "the request gets the result of an existing job; "+
-			"generate with legacy_defaults set to false to refuse it", "job", ref.ID)
-	default:
+	if err == nil && ref.Duplicate {
 		err = ErrDuplicateJob
 	}
 	return answer{job: ref.ID.String()}, err
 }
-
-// hasFinish also recognises the generated code of releases that do not set Finish.
-func (e *Endpoint) hasFinish() bool { return e.Finish || e.FinishWait > 0 || e.NewResponse != nil }
 
 // warnOfFinish reports a layer whose handler returns a response instead of a job. The request is
 // not refused, because that handler may do all the work by itself.

@@ -26,7 +26,7 @@ func Middleware[Tx any](
 ) func(http.Handler) http.Handler {
 	s, warning := configure(e, opts), new(sync.Once)
 	s.once = true // routers keep their progress in the request
-	if s.hasFinish() {
+	if s.Finish {
 		s.warnOfFinish(context.Background(), "the middleware")
 	}
 	return func(next http.Handler) http.Handler {

@@ -2,15 +2,14 @@ package inbox
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"sync"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A crash during several counted attempts does not show which message caused it. Each of them
@@ -22,27 +21,28 @@ const overlapped = "overlapped:"
 type attempts struct {
 	mu      sync.Mutex
 	running map[*attempt]bool
-	owed    map[EndAttemptParams]bool
+	owed    map[inboxstore.EndAttemptParams]bool
 
 	repaying longlock.Mutex
 }
 
 type attempt struct {
-	mark     BeginAttemptParams
+	mark     inboxstore.BeginAttemptParams
 	once     longlock.Once // writes the mark, or rules that out
 	isMarked bool
 }
 
-func markOf(p BeginAttemptParams) BeginAttemptParams {
-	return BeginAttemptParams{Consumer: overlapped + p.Consumer, Event: p.Event, Version: p.Version}
+func markOf(p inboxstore.BeginAttemptParams) inboxstore.BeginAttemptParams {
+	return inboxstore.BeginAttemptParams{Consumer: overlapped + p.Consumer, Event: p.Event,
+		Version: p.Version}
 }
 
-func endOf(p BeginAttemptParams) EndAttemptParams {
-	return EndAttemptParams{Consumer: p.Consumer, Event: p.Event, Version: p.Version}
+func endOf(p inboxstore.BeginAttemptParams) inboxstore.EndAttemptParams {
+	return inboxstore.EndAttemptParams{Consumer: p.Consumer, Event: p.Event, Version: p.Version}
 }
 
 // enter registers an attempt before it is counted, and marks the attempts that now overlap.
-func (i *Inbox[Tx]) enter(ctx context.Context, p BeginAttemptParams) *attempt {
+func (i *Inbox[Tx]) enter(ctx context.Context, p inboxstore.BeginAttemptParams) *attempt {
 	a := &attempt{mark: markOf(p)}
 	for _, b := range i.attempts.add(a) {
 		b.once.Do(func() {
@@ -72,7 +72,7 @@ func (all *attempts) add(a *attempt) []*attempt {
 }
 
 // leave unregisters an attempt. The first call returns its mark, if any, for the caller to refund.
-func (all *attempts) leave(a *attempt) []EndAttemptParams {
+func (all *attempts) leave(a *attempt) []inboxstore.EndAttemptParams {
 	all.mu.Lock()
 	delete(all.running, a)
 	all.mu.Unlock()
@@ -80,12 +80,12 @@ func (all *attempts) leave(a *attempt) []EndAttemptParams {
 		return nil
 	}
 	a.isMarked = false
-	return []EndAttemptParams{endOf(a.mark)}
+	return []inboxstore.EndAttemptParams{endOf(a.mark)}
 }
 
-// refundOverlapped refunds an unfinished attempt if it has a mark. Older stores can test for a mark
-// only by trying to write it.
-func (i *Inbox[Tx]) refundOverlapped(ctx context.Context, p BeginAttemptParams) error {
+// refundOverlapped refunds an unfinished attempt if it has a mark. It tests for a mark by trying
+// to write it.
+func (i *Inbox[Tx]) refundOverlapped(ctx context.Context, p inboxstore.BeginAttemptParams) error {
 	r, err := i.beginAttempt(ctx, markOf(p))
 	switch {
 	case err != nil:
@@ -101,13 +101,13 @@ func (i *Inbox[Tx]) refundOverlapped(ctx context.Context, p BeginAttemptParams) 
 const maxOwed = 10_000
 
 // refund takes back an attempt that was counted before it began. If that fails, repay tries again.
-func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
+func (i *Inbox[Tx]) refund(ctx context.Context, all ...inboxstore.EndAttemptParams) error {
 	if len(all) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), dbcall.Timeout)
 	defer cancel()
-	_, err := i.store.InTx(ctx, InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err := i.store.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 		for _, p := range all {
 			if _, err := i.store.EndAttempt(ctx, tx, p); err != nil {
 				return err
@@ -121,14 +121,14 @@ func (i *Inbox[Tx]) refund(ctx context.Context, all ...EndAttemptParams) error {
 
 // owe remembers attempts that err may have left counted. Unless they are refunded, their messages
 // look as if they had crashed the process.
-func (all *attempts) owe(err error, refunds ...EndAttemptParams) {
-	if err == nil || handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
+func (all *attempts) owe(err error, refunds ...inboxstore.EndAttemptParams) {
+	if err == nil || handlertx.IsDenied(err) {
 		return
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	if all.owed == nil {
-		all.owed = map[EndAttemptParams]bool{}
+		all.owed = map[inboxstore.EndAttemptParams]bool{}
 	}
 	for _, p := range refunds[:min(len(refunds), maxOwed-len(all.owed))] {
 		all.owed[p] = true

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -167,8 +168,8 @@ func (i *Inbox[Tx]) claimAndCallEach(
 	began, least := time.Now(), i.leastSlowTimeout(batch[0].ctx)
 	progressed, done := i.batches.slowTimeout.watch(least, len(batch), giveUp)
 	defer done()
-	p := BeginBatchParams{Settings: i.settings, Consumer: i.consumer}
-	claims := make([]ClaimParams, len(batch))
+	p := inboxstore.BeginBatchParams{Settings: i.settings, Consumer: i.consumer}
+	claims := make([]inboxstore.ClaimParams, len(batch))
 	for n, d := range batch {
 		p.Events = append(p.Events, d.message.ID)
 		claims[n] = i.stored.ClaimOf(d.ctx, d.message)
@@ -262,7 +263,7 @@ func admit(n int) int {
 // None waits for a batch to fill: messages gather while others are being handled.
 type batches struct {
 	size        int          // of a batch, at most
-	unlimited   atomic.Bool  // see BeginBatchResult.Unlimited
+	unlimited   atomic.Bool  // see inboxstore.BeginBatchResult.Unlimited
 	connecting  atomic.Int64 // batches that have no transaction yet
 	slowTimeout slowTimeout
 

@@ -83,17 +83,17 @@ func (i *Inbox[Tx]) callRoute(
 		err = waiting.Clean(ctx, m, err)
 	}()
 	ctx = outbox.ContextWithTraceparent(ctx, m.Headers[outbox.HeaderTraceparent])
-	route, seen := i.routes[m.TypeName()], i.forHandler(m)
+	route := i.routes[m.TypeName()]
 	if s == nil { // otherwise callSet has opened it
 		tx.Open(tx.raw)
 		defer func() { err = tx.Finish(ctx, err) }()
 	}
-	ctx = withSeat(i.handlerContext(ctx, tx, seen.ID), s)
+	ctx = withSeat(i.handlerContext(ctx, tx, m.ID), s)
 	if deadline, ok := ctx.Deadline(); ok {
 		defer health.Watch(ctx, "consumer "+i.consumer, max(0, time.Until(deadline))).Done()
 	}
 	next := func(ctx context.Context) error {
-		err := route(ctx, tx.raw, seen)
+		err := route(ctx, tx.raw, m)
 		if err == nil && s != nil && !s.taken { // an ordinary handler, which needs isolation
 			return errSetChanged
 		}
@@ -101,7 +101,7 @@ func (i *Inbox[Tx]) callRoute(
 	}
 	for _, outer := range slices.Backward(i.middleware) {
 		inner := next
-		next = func(ctx context.Context) error { return outer(ctx, seen, watch.below(ctx, inner)) }
+		next = func(ctx context.Context) error { return outer(ctx, m, watch.below(ctx, inner)) }
 	}
 	if err := next(ctx); err != nil {
 		return err

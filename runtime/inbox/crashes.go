@@ -6,13 +6,13 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ErrInterrupted indicates that the handler was not called, because the process has repeatedly died
@@ -46,7 +46,8 @@ func (i *Inbox[Tx]) isSuspect(ctx context.Context, m *outbox.Message) bool {
 func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Outcome, error) {
 	// A handler may give another message to an inbox, which would wait for this one.
 	ctx = withRedelivery(ctx, false)
-	p := BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
+	p := inboxstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
+		Version: m.Version}
 	if err := i.repay(ctx); err != nil {
 		return OutcomeFailed, i.failure(m, false, err)
 	}
@@ -72,8 +73,6 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 	}
 
 	switch {
-	case errors.Is(err, storage.ErrUnsupported): // the store cannot count attempts in advance
-		return i.applyOrRecordFailure(ctx, m, i.callHandler)
 	case err != nil:
 		return OutcomeFailed, i.failure(m, false, err)
 	case !begun.Begun:
@@ -123,10 +122,10 @@ func (i *Inbox[Tx]) failInterrupted(ctx context.Context, m *outbox.Message) (Out
 // beginAttempt outlasts ctx by a second. An attempt that the database counted but did not confirm
 // would look like a crash.
 func (i *Inbox[Tx]) beginAttempt(
-	ctx context.Context, p BeginAttemptParams,
-) (BeginAttemptResult, error) {
+	ctx context.Context, p inboxstore.BeginAttemptParams,
+) (inboxstore.BeginAttemptResult, error) {
 	if err := ctx.Err(); err != nil {
-		return BeginAttemptResult{}, err
+		return inboxstore.BeginAttemptResult{}, err
 	}
 	longer, cancel := waits.Linger(ctx, time.Second)
 	defer cancel()
@@ -137,11 +136,11 @@ func (i *Inbox[Tx]) beginAttempt(
 
 // isInFlight reports whether another delivery of the event is being handled.
 func (i *Inbox[Tx]) isInFlight(ctx context.Context, m *outbox.Message) (bool, error) {
-	claim, err := i.stored.Probe(ctx, func(tx Tx) (Claim, error) {
+	claim, err := i.stored.Probe(ctx, func(tx Tx) (inboxstore.Claim, error) {
 		claimed, err := i.claim(ctx, tx, m)
 		return claimed.Claim, err
 	})
-	return claim == ClaimInFlight, err
+	return claim == inboxstore.ClaimInFlight, err
 }
 
 // The rest of this file serves consumers without Config.MaxAttempts. For them, counting every
@@ -182,6 +181,8 @@ func (w *crashWatch) wants(m *outbox.Message, isStored bool) bool {
 
 // mayHaveCrashed reports whether m is a redelivery whose handler this process has not yet survived.
 // Package waiting counts the crashes of replays.
+//
+// The names that only generated code calls are outside the compatibility promise.
 func (i *Inbox[Tx]) mayHaveCrashed(ctx context.Context, m *outbox.Message) bool {
 	info := delivery.From(ctx)
 	if !info.Redelivered || info.Nested || i.routes[m.TypeName()] == nil {
@@ -196,7 +197,8 @@ func (i *Inbox[Tx]) mayHaveCrashed(ctx context.Context, m *outbox.Message) bool 
 func (i *Inbox[Tx]) sampleAndAttempt(
 	ctx context.Context, m *outbox.Message, at *place,
 ) (Outcome, error) {
-	p := BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(), Version: m.Version}
+	p := inboxstore.BeginAttemptParams{Consumer: i.consumer, Event: m.RecordID(),
+		Version: m.Version}
 	switch counted, crashed := i.sampleAttempt(ctx, m, p); {
 	case crashed && at.follows():
 		return OutcomeFailed, i.failure(m, false, errHeldBack)
@@ -211,7 +213,7 @@ func (i *Inbox[Tx]) sampleAndAttempt(
 // sampleAttempt counts the attempt if m is in the sample or a crash is known, unless m already has
 // an unfinished attempt. After an error m runs uncounted, so the consumer needs no further grant.
 func (i *Inbox[Tx]) sampleAttempt(
-	ctx context.Context, m *outbox.Message, p BeginAttemptParams,
+	ctx context.Context, m *outbox.Message, p inboxstore.BeginAttemptParams,
 ) (counted, crashed bool) {
 	w, row := &i.crashes, i.stored.PassOf(ctx, m).Row
 	select {
@@ -227,7 +229,7 @@ func (i *Inbox[Tx]) sampleAttempt(
 	}
 	counted, crashed, err := i.countUnlessApplied(ctx, p)
 	switch now := time.Now(); {
-	case presence.IsUnavailable(err):
+	case handlertx.IsDenied(err):
 		w.pausedUntil, w.countAllUntil = now.Add(time.Hour), now
 	case err != nil:
 		w.pausedUntil, w.countAllUntil = now.Add(dbcall.Timeout), now
@@ -244,11 +246,12 @@ func (i *Inbox[Tx]) sampleAttempt(
 
 // countUnlessApplied skips duplicates, because they would fill the sample after a crash.
 func (i *Inbox[Tx]) countUnlessApplied(
-	ctx context.Context, p BeginAttemptParams,
+	ctx context.Context, p inboxstore.BeginAttemptParams,
 ) (counted, crashed bool, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
-	known, err := i.store.Handled(ctx, HandledParams{Consumer: p.Consumer, Event: p.Event})
+	known,
+		err := i.store.Handled(ctx, inboxstore.HandledParams{Consumer: p.Consumer, Event: p.Event})
 	if err != nil || known.Handled {
 		return false, false, err
 	}
@@ -262,7 +265,7 @@ func (i *Inbox[Tx]) countUnlessApplied(
 // isolateAndAttempt applies a message with an unfinished attempt in isolation. If that has already
 // ended in a crash, the message fails once, so that it waits like any other failing message.
 func (i *Inbox[Tx]) isolateAndAttempt(
-	ctx context.Context, m *outbox.Message, p BeginAttemptParams,
+	ctx context.Context, m *outbox.Message, p inboxstore.BeginAttemptParams,
 ) (Outcome, error) {
 	ctx = withRedelivery(ctx, false) // as in countAndAttempt
 	release, err := i.isolate(ctx, m)

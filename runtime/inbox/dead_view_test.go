@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -20,11 +21,11 @@ type slowListing struct {
 }
 
 func (s *slowListing) ListDeadMessages(
-	context.Context, inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
+	context.Context, inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
 	s.calls.Add(1)
 	time.Sleep(100 * time.Millisecond)
-	return inbox.ListDeadMessagesResult{}, nil
+	return inboxstore.ListDeadMessagesResult{}, nil
 }
 
 func TestOnlyOneDeliveryWaitsForTheNextViewOfDeadMessages(t *testing.T) {

@@ -8,8 +8,9 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A broker delivers a message twice, and its effect happens once. With generated code, write
@@ -50,37 +51,27 @@ type warehouse struct {
 
 // warehouseStore stands in for a generated store. It runs one transaction at a time.
 type warehouseStore struct {
-	inbox.BaseStore[*warehouse]
+	meminbox.Store[*warehouse]
 	committed warehouse
-	bell      storage.Doorbell
 }
 
-func (s *warehouseStore) Doorbell() *storage.Doorbell { return &s.bell }
-
 func (s *warehouseStore) InTx(
-	_ context.Context, p inbox.InTxParams[*warehouse],
-) (inbox.InTxResult, error) {
+	_ context.Context, p inboxstore.InTxParams[*warehouse],
+) (inboxstore.InTxResult, error) {
 	tx := warehouse{s.committed.reserved, maps.Clone(s.committed.handled)}
 	err := p.Run(&tx)
 	if err == nil {
 		s.committed = tx
 	}
-	return inbox.InTxResult{}, err
+	return inboxstore.InTxResult{}, err
 }
 
 func (*warehouseStore) Claim(
-	_ context.Context, tx *warehouse, p inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	_ context.Context, tx *warehouse, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	if tx.handled[p.Event] {
-		return inbox.ClaimResult{Claim: inbox.ClaimDuplicate}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
 	}
 	tx.handled[p.Event] = true
-	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
-}
-
-// Redispatch has nothing to do, because the handler enqueues no events.
-func (*warehouseStore) Redispatch(
-	context.Context, *warehouse, inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
-	return inbox.RedispatchResult{}, nil
+	return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -54,25 +55,25 @@ func (i *Inbox[Tx]) HandleUnreadable(
 // A third record therefore marks the former id as migrated, after which only ID decides.
 func (i *Inbox[Tx]) claimWithFormerID(
 	ctx context.Context, tx Tx, m *outbox.Message,
-) (Claim, error) {
+) (inboxstore.Claim, error) {
 	var seen [3]bool
-	p, unseen := i.stored.ClaimOf(ctx, m), ClaimFresh
+	p, unseen := i.stored.ClaimOf(ctx, m), inboxstore.ClaimFresh
 	for n, id := range []outbox.ID{m.ID, m.FormerID, uuid.NewSHA1(m.FormerID, []byte("migrated"))} {
 		p.Event = id
 		c, err := i.store.Claim(ctx, tx, p)
-		if err != nil || c.Claim == ClaimInFlight {
-			return ClaimInFlight, err
+		if err != nil || c.Claim == inboxstore.ClaimInFlight {
+			return inboxstore.ClaimInFlight, err
 		}
-		seen[n] = c.Claim == ClaimDuplicate
-		if c.Claim == ClaimHeld {
-			unseen = ClaimHeld
+		seen[n] = c.Claim == inboxstore.ClaimDuplicate
+		if c.Claim == inboxstore.ClaimHeld {
+			unseen = inboxstore.ClaimHeld
 		}
 	}
 	switch current, former, migrated := seen[0], seen[1], seen[2]; {
 	case former && !migrated && sharesFormerID(m):
-		return ClaimDuplicate, errFormerDuplicate
+		return inboxstore.ClaimDuplicate, errFormerDuplicate
 	case current || former && !migrated:
-		return ClaimDuplicate, nil
+		return inboxstore.ClaimDuplicate, nil
 	}
 	return unseen, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -34,8 +35,8 @@ func (s *distant) add(n int) {
 }
 
 func (s *distant) InTx(
-	ctx context.Context, p inbox.InTxParams[*memTx],
-) (inbox.InTxResult, error) {
+	ctx context.Context, p inboxstore.InTxParams[*memTx],
+) (inboxstore.InTxResult, error) {
 	isBatch := !p.Options.Repeatable
 	if isBatch {
 		s.add(1)
@@ -94,9 +95,11 @@ type scattered struct {
 	chunks  int
 }
 
-func (s *scattered) Forget(context.Context, inbox.ForgetParams) (inbox.ForgetResult, error) {
+func (s *scattered) Forget(
+	context.Context, inboxstore.ForgetParams,
+) (inboxstore.ForgetResult, error) {
 	s.chunks++
-	return inbox.ForgetResult{Forgotten: s.expired[s.chunks-1], Next: uuid.New()}, nil
+	return inboxstore.ForgetResult{Forgotten: s.expired[s.chunks-1], Next: uuid.New()}, nil
 }
 
 func TestCleanUpStopsWhenFewRecordsHaveExpired(t *testing.T) {
@@ -114,9 +117,11 @@ type paged struct {
 	starts []byte
 }
 
-func (s *paged) Forget(_ context.Context, p inbox.ForgetParams) (inbox.ForgetResult, error) {
+func (s *paged) Forget(
+	_ context.Context, p inboxstore.ForgetParams,
+) (inboxstore.ForgetResult, error) {
 	s.starts = append(s.starts, p.After[0])
-	return inbox.ForgetResult{Next: outbox.ID{p.After[0] + 1}, Random: outbox.ID{70}}, nil
+	return inboxstore.ForgetResult{Next: outbox.ID{p.After[0] + 1}, Random: outbox.ID{70}}, nil
 }
 
 func TestCleanUpOfANewProcessContinuesAtARandomChunk(t *testing.T) {

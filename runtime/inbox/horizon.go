@@ -6,10 +6,10 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var errForgotten = errors.New("the message is older than the inbox's retention and may have " +
@@ -52,11 +52,11 @@ func (i *Inbox[Tx]) refreshHorizon(ctx context.Context) error {
 	}
 	now := horizonReading{at: time.Now()}
 	err := dbcall.InBriefTx(ctx, i.store, func(tx Tx) error {
-		r, err := i.store.ReadHorizon(ctx, tx, ReadHorizonParams{Consumer: i.consumer})
+		r, err := i.store.ReadHorizon(ctx, tx, inboxstore.ReadHorizonParams{Consumer: i.consumer})
 		now.handledAt, now.readable = r.HandledAt, err == nil
 		return err
 	})
-	if err != nil && !handlertx.IsDenied(err) && !errors.Is(err, storage.ErrUnsupported) {
+	if err != nil && !handlertx.IsDenied(err) {
 		return err
 	}
 	i.horizon.Store(&now)
@@ -73,7 +73,7 @@ func (i *Inbox[Tx]) checkHorizon(ctx context.Context, tx Tx) error {
 	}
 	handledAt := last.handledAt // recent enough for an operator's purge
 	if retention := i.config.Retention; retention > 0 && time.Since(published) > retention {
-		r, err := i.store.ReadHorizon(ctx, tx, ReadHorizonParams{Consumer: i.consumer})
+		r, err := i.store.ReadHorizon(ctx, tx, inboxstore.ReadHorizonParams{Consumer: i.consumer})
 		if err != nil {
 			return err
 		}

@@ -196,7 +196,7 @@ func TestAPayloadThatCannotBeDecodedIsNotQuoted(t *testing.T) {
 func TestADuplicateRepairs(t *testing.T) {
 	t.Parallel()
 	s := newMemStore()
-	rings, stop := s.bell.Wait()
+	rings, stop := s.Doorbell().Wait()
 	defer stop()
 	i := newInbox(s, record)
 	m := message("o1")
@@ -263,29 +263,6 @@ func TestAnUnknownVersionIsHandedBack(t *testing.T) {
 	}
 }
 
-// forgetful is a store that has BaseStore's Handled.
-type forgetful struct{ *memStore }
-
-func (s forgetful) Handled(
-	ctx context.Context, p inbox.HandledParams,
-) (inbox.HandledResult, error) {
-	return s.BaseStore.Handled(ctx, p)
-}
-
-func TestAStoreThatCannotRecallHandsBackToo(t *testing.T) {
-	t.Parallel()
-	s := newMemStore()
-	plain := inbox.New("stock", inbox.Store[*memTx](forgetful{s}),
-		map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)})
-	m := message("o1")
-	expect(t, plain, m, inbox.OutcomeApplied)
-	m.Version = 2
-	if outcome, err := plain.Handle(t.Context(), m); outcome != inbox.OutcomeFailed ||
-		!errors.Is(err, inbox.ErrUnknownVersion) {
-		t.Errorf("got %v, %v, want ErrUnknownVersion", outcome, err)
-	}
-}
-
 func TestAnUnknownVersionWithinAHandlerIsAFailureOfThisEvent(t *testing.T) {
 	t.Parallel()
 	other := newInbox(newMemStore(), record)
@@ -322,7 +299,7 @@ func TestAFailedCommitIsAFailure(t *testing.T) {
 	t.Parallel()
 	s := newMemStore()
 	s.commitErr = errors.New("connection lost")
-	rings, stop := s.bell.Wait()
+	rings, stop := s.Doorbell().Wait()
 	defer stop()
 	i := newInbox(s, record)
 	m := message("o1")

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type claimKey struct {
@@ -18,8 +18,7 @@ type claimKey struct {
 // memStore is an inbox.Store in memory, beside it the effects of handlers, which commit and roll
 // back with it.
 type memStore struct {
-	inbox.BaseStore[*memTx]
-	bell      storage.Doorbell
+	meminbox.Store[*memTx]
 	commitErr error // what a commit fails with; nothing is kept then
 
 	mu      sync.Mutex
@@ -28,9 +27,6 @@ type memStore struct {
 	effects []string
 	pending map[outbox.ID]int // events that wait, by what caused them
 }
-
-// Doorbell implements inbox.Store.
-func (s *memStore) Doorbell() *storage.Doorbell { return &s.bell }
 
 func newMemStore() *memStore {
 	return &memStore{handled: map[claimKey]bool{}, locks: map[claimKey]*memTx{},
@@ -46,12 +42,12 @@ type memTx struct {
 func (tx *memTx) effect(s string) { tx.effects = append(tx.effects, s) }
 
 func (s *memStore) InTx(
-	ctx context.Context, p inbox.InTxParams[*memTx],
-) (inbox.InTxResult, error) {
+	ctx context.Context, p inboxstore.InTxParams[*memTx],
+) (inboxstore.InTxResult, error) {
 	tx := &memTx{}
 	defer s.unlock(tx)
 	if err := errors.Join(p.Run(tx), ctx.Err(), s.commitErr); err != nil {
-		return inbox.InTxResult{}, err
+		return inboxstore.InTxResult{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -62,7 +58,7 @@ func (s *memStore) InTx(
 		delete(s.pending, cause)
 	}
 	s.effects = append(s.effects, tx.effects...)
-	return inbox.InTxResult{}, nil
+	return inboxstore.InTxResult{}, nil
 }
 
 func (s *memStore) unlock(tx *memTx) {
@@ -76,47 +72,47 @@ func (s *memStore) unlock(tx *memTx) {
 }
 
 func (s *memStore) Claim(
-	_ context.Context, tx *memTx, p inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	_ context.Context, tx *memTx, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := claimKey{p.Consumer, p.Event}
 	if s.locks[key] != nil {
-		return inbox.ClaimResult{Claim: inbox.ClaimInFlight}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
 	}
 	s.locks[key] = tx
 	if s.handled[key] {
-		return inbox.ClaimResult{Claim: inbox.ClaimDuplicate}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
 	}
 	tx.claims = append(tx.claims, key)
-	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
+	return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
 }
 
 func (s *memStore) BeginBatch(
-	_ context.Context, tx *memTx, _ inbox.BeginBatchParams,
-) (inbox.BeginBatchResult, error) {
-	next := func(ctx context.Context, p inbox.ClaimParams) (bool, error) {
+	_ context.Context, tx *memTx, _ inboxstore.BeginBatchParams,
+) (inboxstore.BeginBatchResult, error) {
+	next := func(ctx context.Context, p inboxstore.ClaimParams) (bool, error) {
 		r, err := s.Claim(ctx, tx, p)
-		return r.Claim == inbox.ClaimFresh, err
+		return r.Claim == inboxstore.ClaimFresh, err
 	}
-	return inbox.BeginBatchResult{Next: next}, nil
+	return inboxstore.BeginBatchResult{Next: next}, nil
 }
 
 func (s *memStore) Handled(
-	_ context.Context, p inbox.HandledParams,
-) (inbox.HandledResult, error) {
+	_ context.Context, p inboxstore.HandledParams,
+) (inboxstore.HandledResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return inbox.HandledResult{Handled: s.handled[claimKey{p.Consumer, p.Event}]}, nil
+	return inboxstore.HandledResult{Handled: s.handled[claimKey{p.Consumer, p.Event}]}, nil
 }
 
 func (s *memStore) Redispatch(
-	_ context.Context, tx *memTx, p inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
+	_ context.Context, tx *memTx, p inboxstore.RedispatchParams,
+) (inboxstore.RedispatchResult, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	tx.redispatched = append(tx.redispatched, p.Causation)
-	return inbox.RedispatchResult{Due: s.pending[p.Causation]}, nil
+	return inboxstore.RedispatchResult{Due: s.pending[p.Causation]}, nil
 }
 
 func (s *memStore) applied() []string {

@@ -8,36 +8,17 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-// freshStore grants every claim.
-type freshStore struct {
-	Store[int]
-	bell storage.Doorbell
-}
-
-func (s *freshStore) Doorbell() *storage.Doorbell { return &s.bell }
-
-func (*freshStore) InTx(_ context.Context, p InTxParams[int]) (InTxResult, error) {
-	return InTxResult{}, p.Run(0)
-}
-
-func (*freshStore) Claim(context.Context, int, ClaimParams) (ClaimResult, error) {
-	return ClaimResult{Claim: ClaimFresh}, nil
-}
-
-func (*freshStore) BeginAttempt(context.Context, BeginAttemptParams) (BeginAttemptResult, error) {
-	return BeginAttemptResult{}, storage.ErrUnsupported
-}
 
 func inboxCalling(consumer string, c Config, handle func(context.Context)) *Inbox[int] {
 	route := func(ctx context.Context, _ int, _ *outbox.Message) error {
 		handle(ctx)
 		return nil
 	}
-	return New(consumer, new(freshStore), map[string]Route[int]{"paid@1": route}).Configure(c)
+	return New(consumer, new(meminbox.Store[int]),
+		map[string]Route[int]{"paid@1": route}).Configure(c)
 }
 
 func TestHandlerCanPassItsContextToAnotherInbox(t *testing.T) {

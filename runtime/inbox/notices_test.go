@@ -7,13 +7,15 @@ import (
 	"testing/synctest"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Earlier releases read these rows during a rolling deploy.
 func TestNoticesKeepTheirStoredForm(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		ctx, s := t.Context(), countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
+		ctx, s := t.Context(),
+			countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		routes := map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)}
 		i := inbox.New("books", s, routes).Configure(inbox.Config{
 			Catalogue: inbox.Catalogue{Service: "orders", Former: []string{"order.paid"}},

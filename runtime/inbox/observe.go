@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
@@ -89,17 +90,22 @@ func outcomeLabel(outcome Outcome, err error) string {
 // maxDeadCount is the number of dead messages beyond which they are counted less often.
 const maxDeadCount = 10_000
 
-func (i *Inbox[Tx]) countStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
+func (i *Inbox[Tx]) countStored(
+	ctx context.Context, f Filter,
+) (inboxstore.CountDeadMessagesResult, error) {
 	i.census.ContinueDuring(ctx)
 	return dbcall.Do(ctx, i.countAllStored, f)
 }
 
-func (i *Inbox[Tx]) countAllStored(ctx context.Context, f Filter) (CountDeadMessagesResult, error) {
+func (i *Inbox[Tx]) countAllStored(
+	ctx context.Context, f Filter,
+) (inboxstore.CountDeadMessagesResult, error) {
 	return census.Count(ctx, &i.census, fmt.Sprint("messages ", f.Consumer, " ", f.State),
 		maxDeadCount,
-		func(ctx context.Context, limit int) (r CountDeadMessagesResult, rows int, err error) {
+		func(ctx context.Context, limit int) (r inboxstore.CountDeadMessagesResult, rows int,
+			err error) {
 			r, err = i.store.CountDeadMessages(ctx,
-				CountDeadMessagesParams{Filter: f, Limit: limit})
+				inboxstore.CountDeadMessagesParams{Filter: f, Limit: limit})
 			for _, c := range r.Counts {
 				rows += c.Messages
 			}

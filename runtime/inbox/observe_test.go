@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -52,8 +53,8 @@ func TestWhatConsumersMeasure(t *testing.T) {
 type uncountable struct{ inbox.Store[*memTx] }
 
 func (uncountable) CountDeadMessages(
-	_ context.Context, p inbox.CountDeadMessagesParams,
-) (r inbox.CountDeadMessagesResult, _ error) {
+	_ context.Context, p inboxstore.CountDeadMessagesParams,
+) (r inboxstore.CountDeadMessagesResult, _ error) {
 	if p.Limit == math.MaxInt32 {
 		return r, context.DeadlineExceeded
 	}

@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestKeepSlowSetsSparesBatchesAndSets(t *testing.T) {
@@ -27,26 +27,6 @@ func TestKeepSlowSetsSparesBatchesAndSets(t *testing.T) {
 			s.running.Go(func() { _, _ = s.Handle(ctx, m) })
 			synctest.Wait()
 		}
-		s.running.Wait()
-		if got := s.cancelled.Load(); got != 0 {
-			s.t.Errorf("%d calls were cancelled, want none", got)
-		}
-	})
-}
-
-// storeOfRelease03 has the methods of a generated store, without the optional ones of release 0.4.
-type storeOfRelease03 struct {
-	inbox.Store[*memTx]
-	outboxMethods
-}
-
-type outboxMethods struct{ storage.Store }
-
-func TestCodeOfRelease03KeepsItsSlowBatchesAndSets(t *testing.T) {
-	eachSharing(t, func(string) time.Duration { return 6 * time.Second }, func(s *sharing) {
-		var store inbox.Store[*memTx] = storeOfRelease03{Store: newMemStore()}
-		s.Inbox = inbox.New("books", store, s.routes).Configure(s.Config())
-		s.deliver(strings.Fields("a b c d e f g h i j k l")...)
 		s.running.Wait()
 		if got := s.cancelled.Load(); got != 0 {
 			s.t.Errorf("%d calls were cancelled, want none", got)
@@ -89,10 +69,10 @@ type samplingStore struct {
 }
 
 func (s *samplingStore) BeginAttempt(
-	context.Context, inbox.BeginAttemptParams,
-) (inbox.BeginAttemptResult, error) {
+	context.Context, inboxstore.BeginAttemptParams,
+) (inboxstore.BeginAttemptResult, error) {
 	s.begun.Add(1)
-	return inbox.BeginAttemptResult{Begun: true}, nil
+	return inboxstore.BeginAttemptResult{Begun: true}, nil
 }
 
 func TestOrdinaryRedeliveriesKeepTheirSetsAndFewAreCounted(t *testing.T) {

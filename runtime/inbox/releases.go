@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -69,7 +70,7 @@ func (i *Inbox[Tx]) ignoreUnlessWanted(ctx context.Context, m *outbox.Message) (
 		return OutcomeIgnored, nil
 	}
 	switch wanted, err := i.isWanted(ctx, m); {
-	case presence.IsUnavailable(err): // no replica can leave notices
+	case handlertx.IsDenied(err): // no replica can leave notices
 		if i.isNew(m) {
 			return i.applyOrRecordFailure(ctx, m, i.callHandler)
 		}
@@ -86,7 +87,7 @@ var errUnhandled = errors.New("no running release handles the event; " +
 
 // isWanted reports whether a release that handles m is running, or may be about to start. It
 // returns errUnhandled if none has started within newEventGrace, or if m is waiting for one that
-// has been rolled back. Older generated code waits without that limit.
+// has been rolled back.
 func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, error) {
 	switch running, age, err := i.notices.Wanted(ctx, i.announcedName(m.Type, m.Topic)); {
 	case err != nil || running:
@@ -99,8 +100,6 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 	switch {
 	case i.config.Unknown == PolicyPark: // which delays no key
 		return i.isNew(m) || isNewImport, nil
-	case i.isOlder && isNewImport:
-		return i.notices.IgnoreAfter(ctx, m.Type, importGrace)
 	case !i.isNew(m):
 		if m.Source == i.config.Catalogue.Service && i.catalogue[m.Type] {
 			i.notices.AnnounceIgnored(ctx, m.Type)
@@ -110,7 +109,7 @@ func (i *Inbox[Tx]) isWanted(ctx context.Context, m *outbox.Message) (bool, erro
 	switch ignored, err := i.notices.Ignored(ctx, m.Type); {
 	case err != nil || ignored:
 		return false, err
-	case i.isOlder, i.notices.SinceFirstAsked(m.Type) < newEventGrace:
+	case i.notices.SinceFirstAsked(m.Type) < newEventGrace:
 		return true, nil
 	default:
 		return false, errUnhandled

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -16,26 +17,26 @@ import (
 // countingStore keeps counts that never age, as after its clock was set back.
 type countingStore struct {
 	*memStore
-	counts map[inbox.ReadAttemptsParams]int32
+	counts map[inboxstore.ReadAttemptsParams]int32
 }
 
 func (s countingStore) CountFailure(
-	_ context.Context, _ *memTx, p inbox.CountFailureParams,
-) (inbox.CountFailureResult, error) {
-	s.counts[inbox.ReadAttemptsParams(p)]++
-	return inbox.CountFailureResult{Attempts: s.counts[inbox.ReadAttemptsParams(p)]}, nil
+	_ context.Context, _ *memTx, p inboxstore.CountFailureParams,
+) (inboxstore.CountFailureResult, error) {
+	s.counts[inboxstore.ReadAttemptsParams(p)]++
+	return inboxstore.CountFailureResult{Attempts: s.counts[inboxstore.ReadAttemptsParams(p)]}, nil
 }
 
 func (s countingStore) ReadAttempts(
-	_ context.Context, p inbox.ReadAttemptsParams,
-) (inbox.ReadAttemptsResult, error) {
-	return inbox.ReadAttemptsResult{Attempts: s.counts[p]}, nil
+	_ context.Context, p inboxstore.ReadAttemptsParams,
+) (inboxstore.ReadAttemptsResult, error) {
+	return inboxstore.ReadAttemptsResult{Attempts: s.counts[p]}, nil
 }
 
 func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		s := countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
+		s := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {
 			routes := map[string]inbox.Route[*memTx]{handles: inbox.RouteTo(record)}
 			return inbox.New("books", s, routes).Configure(inbox.Config{
@@ -75,7 +76,7 @@ func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limits := &shared.Resources{PollInterval: func() time.Duration { return time.Second }}
 		ctx := env.With(t.Context(), env.Env{Shared: limits})
-		s := countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
+		s := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {
 			routes := map[string]inbox.Route[*memTx]{handles: inbox.RouteTo(record)}
 			return inbox.New("books", s, routes).Configure(
@@ -114,16 +115,16 @@ type parkingStore struct {
 }
 
 func (s parkingStore) AddDeadMessage(
-	context.Context, *memTx, inbox.AddDeadMessageParams,
-) (inbox.AddDeadMessageResult, error) {
+	context.Context, *memTx, inboxstore.AddDeadMessageParams,
+) (inboxstore.AddDeadMessageResult, error) {
 	*s.parked++
-	return inbox.AddDeadMessageResult{}, nil
+	return inboxstore.AddDeadMessageResult{}, nil
 }
 
 func TestEventOfARolledBackReleaseFreesItsKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		counts := countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
+		counts := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		s := parkingStore{counts, new(int)}
 		start := func(knows ...string) inbox.Handler {
 			routes := map[string]inbox.Route[*memTx]{"order.placed@1": inbox.RouteTo(record)}
@@ -153,8 +154,8 @@ type slowStore struct {
 }
 
 func (s slowStore) CountFailure(
-	ctx context.Context, tx *memTx, p inbox.CountFailureParams,
-) (inbox.CountFailureResult, error) {
+	ctx context.Context, tx *memTx, p inboxstore.CountFailureParams,
+) (inboxstore.CountFailureResult, error) {
 	<-s.release
 	return s.countingStore.CountFailure(ctx, tx, p)
 }
@@ -162,7 +163,7 @@ func (s slowStore) CountFailure(
 func TestReplicaHandlesNothingBeforeItsFirstNotice(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		counts := countingStore{newMemStore(), map[inbox.ReadAttemptsParams]int32{}}
+		counts := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		s := slowStore{counts, make(chan struct{})}
 		notices := -1
 		i := inbox.New("books", s, map[string]inbox.Route[*memTx]{

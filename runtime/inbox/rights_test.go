@@ -9,15 +9,16 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 type withoutGrant struct{ *memStore }
 
 func (withoutGrant) CountFailure(
-	context.Context, *memTx, inbox.CountFailureParams,
-) (inbox.CountFailureResult, error) {
-	return inbox.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
+	context.Context, *memTx, inboxstore.CountFailureParams,
+) (inboxstore.CountFailureResult, error) {
+	return inboxstore.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
 }
 
 // The test is not parallel, because it reads the default logger.

@@ -26,18 +26,8 @@ func RouteTo[Tx, E any](
 		if err := decode(m, &e); err != nil {
 			return err
 		}
-		return hideDeliveryErrors(handle(context.WithValue(ctx, messageKey{}, m), tx, m, e))
+		return hideDeliveryErrors(handle(ctx, tx, m, e))
 	}
-}
-
-type messageKey struct{}
-
-// MessageFrom returns the message that is being handled.
-//
-// Deprecated: Use the Message field of the consumer's generated Tx type.
-func MessageFrom(ctx context.Context) (*outbox.Message, bool) {
-	m, ok := ctx.Value(messageKey{}).(*outbox.Message)
-	return m, ok
 }
 
 // decode and hideDeliveryErrors are separate from RouteTo, because the Go compiler compiles generic

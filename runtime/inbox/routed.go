@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/presence"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -112,7 +112,7 @@ func (i *Inbox[Tx]) Ignores(ctx context.Context, m *outbox.Message) bool {
 		return true
 	}
 	wanted, err := i.isWanted(ctx, m)
-	if presence.IsUnavailable(err) {
+	if handlertx.IsDenied(err) {
 		return !i.isNew(m)
 	}
 	return err == nil && !wanted

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
@@ -25,12 +26,12 @@ type pooledStore struct {
 }
 
 func (s pooledStore) InTx(
-	ctx context.Context, p inbox.InTxParams[*memTx],
-) (inbox.InTxResult, error) {
+	ctx context.Context, p inboxstore.InTxParams[*memTx],
+) (inboxstore.InTxResult, error) {
 	s.slots.Reveal(p.Options)
 	owner := handlertx.SlotOwner(p.Options)
 	if err := s.slots.Take(ctx, owner); err != nil {
-		return inbox.InTxResult{}, err
+		return inboxstore.InTxResult{}, err
 	}
 	defer s.slots.Release(owner)
 	return s.Store.InTx(ctx, p)

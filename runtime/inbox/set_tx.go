@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
@@ -114,13 +115,14 @@ func rowsOf(members []*member) (rows []*DeadMessage) {
 }
 
 // claimAll returns each member's claim, or zero if it was not tried. It redispatches duplicates.
-func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
-	params := make([]ClaimParams, len(t.members))
+func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]inboxstore.Claim, error) {
+	params := make([]inboxstore.ClaimParams, len(t.members))
 	for n, d := range t.members {
 		params[n] = t.stored.ClaimOf(d.ctx, d.message)
 	}
-	r, err := t.store.ClaimSet(ctx, tx, ClaimSetParams{Consumer: t.consumer, Events: params})
-	claims, bulk := make([]Claim, len(params)), !errors.Is(err, storage.ErrUnsupported)
+	r, err := t.store.ClaimSet(ctx, tx,
+		inboxstore.ClaimSetParams{Consumer: t.consumer, Events: params})
+	claims, bulk := make([]inboxstore.Claim, len(params)), !errors.Is(err, storage.ErrUnsupported)
 	t.due = r.Due
 	if bulk {
 		for n, p := range params {
@@ -134,9 +136,10 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
 		}
 		c, err := t.store.Claim(ctx, tx, params[n])
 		claims[n] = c.Claim
-		if err == nil && c.Claim == ClaimDuplicate {
-			var r RedispatchResult
-			r, err = t.store.Redispatch(ctx, tx, RedispatchParams{Causation: d.message.ID})
+		if err == nil && c.Claim == inboxstore.ClaimDuplicate {
+			var r inboxstore.RedispatchResult
+			r, err = t.store.Redispatch(ctx, tx,
+				inboxstore.RedispatchParams{Causation: d.message.ID})
 			t.due += r.Due
 		}
 		if err != nil {
@@ -146,13 +149,15 @@ func (t *setTx[Tx]) claimAll(ctx context.Context, tx Tx) ([]Claim, error) {
 	return claims, nil
 }
 
-func isAdmissible(c Claim) bool { return c == ClaimFresh || c == ClaimDuplicate }
+func isAdmissible(c inboxstore.Claim) bool {
+	return c == inboxstore.ClaimFresh || c == inboxstore.ClaimDuplicate
+}
 
 // admit chooses the fresh and duplicate members that follow no excluded one.
-func (t *setTx[Tx]) admit(tx Tx, claims []Claim) (excluded error) {
+func (t *setTx[Tx]) admit(tx Tx, claims []inboxstore.Claim) (excluded error) {
 	for n, d := range t.members {
 		ok := isAdmissible(claims[n]) && d.mayFollow(t.admitted)
-		if ok && claims[n] == ClaimFresh {
+		if ok && claims[n] == inboxstore.ClaimFresh {
 			err := t.checkHorizon(d.ctx, tx)
 			ok = err == nil
 			if !ok && err != errForgotten {
@@ -160,11 +165,12 @@ func (t *setTx[Tx]) admit(tx Tx, claims []Claim) (excluded error) {
 			}
 		}
 		switch {
-		case ok && claims[n] == ClaimFresh:
+		case ok && claims[n] == inboxstore.ClaimFresh:
 			t.admitted, t.fresh = append(t.admitted, d), append(t.fresh, d)
 		case ok:
 			t.admitted, t.duplicates = append(t.admitted, d), append(t.duplicates, d)
-		case claims[n] == ClaimFresh, claims[n] == ClaimHeld: // its record has been written
+		case claims[n] == inboxstore.ClaimFresh,
+			claims[n] == inboxstore.ClaimHeld: // its record has been written
 			excluded = errExcluded
 		}
 	}

@@ -29,7 +29,7 @@ type slowTimeout struct {
 
 // leastSlowTimeout returns the limit with which a batch or set starts.
 func (i *Inbox[Tx]) leastSlowTimeout(ctx context.Context) time.Duration {
-	if env.From(ctx).KeepSlowSets || i.config.CancelSlowAfter == 0 && i.generation.KeepsSlowSets {
+	if env.From(ctx).KeepSlowSets {
 		return noSlowTimeout
 	}
 	return max(minSlowTimeout, i.config.CancelSlowAfter)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -127,10 +128,10 @@ func TestShortTimeoutCostsAHealthyMessageAtMostOneDelivery(t *testing.T) {
 type lockedStore struct{ *memStore }
 
 func (lockedStore) Claim(
-	ctx context.Context, _ *memTx, _ inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	ctx context.Context, _ *memTx, _ inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	<-ctx.Done()
-	return inbox.ClaimResult{}, ctx.Err()
+	return inboxstore.ClaimResult{}, ctx.Err()
 }
 
 func TestTimeoutInTheDatabaseIsNotBlamedOnOtherMessages(t *testing.T) {

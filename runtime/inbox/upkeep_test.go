@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // ailing is an inbox whose upkeep fails until a time.
@@ -49,12 +50,14 @@ type unforgetting struct {
 	calls int
 }
 
-func (s *unforgetting) Forget(context.Context, inbox.ForgetParams) (inbox.ForgetResult, error) {
+func (s *unforgetting) Forget(
+	context.Context, inboxstore.ForgetParams,
+) (inboxstore.ForgetResult, error) {
 	s.calls++
 	if s.calls == 1 {
-		return inbox.ForgetResult{}, errors.New("no database")
+		return inboxstore.ForgetResult{}, errors.New("no database")
 	}
-	return inbox.ForgetResult{}, nil
+	return inboxstore.ForgetResult{}, nil
 }
 
 func TestNextUpkeepRepeatsFailedPruning(t *testing.T) {

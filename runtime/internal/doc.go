@@ -17,7 +17,7 @@
 //
 // # Generated stores and their tables
 //
-//   - generation decides which release generated a store.
+//   - meminbox is an inbox store in memory, for tests.
 //   - features finds the optional methods of a store.
 //   - refusal distinguishes the reasons for which a store refuses its database.
 //   - advice has the errors that recommend the migrate command.

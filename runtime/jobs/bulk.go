@@ -47,7 +47,7 @@ func EnqueueMany[A Args](
 	defer c.wrote(queues...)
 	refs := make([]Ref, len(args))
 	for i, n := 0, 0; i < len(refs); i += n {
-		if n = bulkSize(drafts[i:]); n > 1 && c.Editor() != nil {
+		if n = bulkSize(drafts[i:]); n > 1 {
 			err = c.insertMany(ctx, drafts[i:i+n], refs[i:])
 		} else {
 			n = 1

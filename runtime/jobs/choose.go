@@ -43,7 +43,7 @@ func (c *choice) choose(ctx context.Context) (seqs []int64, blocked bool, err er
 	key, err := c.readOn(ctx, &c.after)
 	if key == "" {
 		c.cursors = cursors{after: c.after}
-	} else if c.s.Seeker() != nil {
+	} else {
 		err = c.readBeyond(ctx, key)
 	}
 	if err != nil {

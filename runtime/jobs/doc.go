@@ -1,5 +1,7 @@
 // Package jobs runs the background jobs that a catalogue declares.
 //
+// The names that only generated code calls are outside the compatibility promise.
+//
 // A job exists only if the transaction that enqueued it committed, and it runs at least once.
 // Writes in the transaction that completes it happen exactly once.
 //
@@ -106,9 +108,7 @@ package jobs
 // the index of due jobs finds it, and no runner claims it. Before each claim, a runner merges
 // standbys into their holder or admits them; a finishing job merges its own. The duplicate of a
 // pending job leaves an unlisted standby, a shadow, which runs if the holder started before it
-// committed. rule.covers decides for both enqueuers and runners. Older runners ignore standbys, so
-// a runner also admits them as it stops. So does a store with a spare connection, every 5 s for a
-// minute after enqueueing one outside a handler.
+// committed. rule.covers decides for both enqueuers and runners.
 //
 // Above READ COMMITTED, an enqueue checks on a spare connection of the store's pool. Without one,
 // and in a handler's Enqueue methods, it cannot tell whether an unfinished twin still counts, so it

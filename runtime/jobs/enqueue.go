@@ -81,7 +81,7 @@ func At(t time.Time) Option {
 }
 
 // WithID sets the job's id. While a job with that id is stored, the new one is a duplicate. It is
-// an error if that job has another name, unless the catalogue has legacy defaults.
+// an error if that job has another name.
 func WithID(id outbox.ID) Option { return func(o *options) { o.job.ID = id } }
 
 // Retain keeps the job and its result for at least d after it is done. For a duplicate it applies
@@ -89,7 +89,7 @@ func WithID(id outbox.ID) Option { return func(o *options) { o.job.ID = id } }
 func Retain(d time.Duration) Option { return func(o *options) { o.retain = d } }
 
 // KeepTwinTime drops a duplicate of a unique job without bringing its twin forward, even if the
-// duplicate is due first. Code that release 0.3 or earlier generated always does so.
+// duplicate is due first.
 func KeepTwinTime() Option { return func(o *options) { o.headers.KeepTwinTime = true } }
 
 // WithPriority replaces the catalogue's priority with "high", "normal" or "low".
@@ -263,10 +263,7 @@ func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 		if err != nil {
 			return err
 		}
-		due = now // a legacy job belongs to the window in which it is enqueued
-		if !d.spec.Type.isLegacy(s.Editor()) {
-			due, d.headers.DropArgs = d.intended(now), d.keptForWindowOnly()
-		}
+		due, d.headers.DropArgs = d.intended(now), d.keptForWindowOnly()
 		remaining := due.Truncate(period).Add(period).Sub(now)
 		if remaining <= 0 {
 			remaining = period

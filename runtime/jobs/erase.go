@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Erase is for package erase, which applications call instead. It removes the data of the job with
@@ -70,7 +72,8 @@ func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, er
 func (r *record) erase(ctx context.Context, s jobstore.Statements) error {
 	clearer, ok := s.(jobstore.Clearer)
 	if !ok {
-		return errRegenerate
+		return fmt.Errorf("jobs: erasure needs a catalogue with a subject: %w",
+			storage.ErrUnsupported)
 	}
 	found, err := s.Get(ctx, []outbox.ID{r.ID}, true)
 	if len(found) == 0 || found[0].State != r.State {

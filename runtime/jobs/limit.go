@@ -48,7 +48,7 @@ func (q *queue) withinLimit(ctx context.Context, s jobstore.Statements, n int) (
 		*t = tally{updated: now, full: now}
 		err = setControlTime(ctx, s, leasePrefix+q.Name+":"+q.r.config.Lease.String(), now)
 		// A single writer sees no finished jobs, whatever snapshots are open.
-		if err == nil && s.Seeker() != nil && !q.r.db.SingleWriter() {
+		if err == nil && !q.r.db.SingleWriter() {
 			err = t.countAndMeasure(ctx, s, scan)
 			return min(n, q.Limit-len(t.seqs)), err
 		}

@@ -71,8 +71,7 @@ func (f Filter) eachPage(
 		_, err := f.visitIDs(ctx, db, f.IDs, visit)
 		return err
 	}
-	finder, isIndexed := db.(jobstore.Finder)
-	isIndexed = isIndexed && (p.Key != "" || f.storedStates() != nil)
+	isIndexed := p.Key != "" || f.storedStates() != nil
 	for {
 		if isIndexed {
 			p.Through = p.After + 2*int64(p.Limit)
@@ -83,7 +82,7 @@ func (f Filter) eachPage(
 		}
 		if len(page) < p.Limit {
 			p.After = p.Through
-			if page, err = f.find(ctx, db, finder, p); err != nil {
+			if page, err = f.find(ctx, db, p); err != nil {
 				return err
 			}
 			for some := range slices.Chunk(page, p.Limit) {
@@ -136,9 +135,7 @@ func (f Filter) storedStates() []string {
 }
 
 // find searches the index of keys if p has a key, and otherwise the index of queues and states.
-func (f Filter) find(
-	ctx context.Context, db jobstore.DB, finder jobstore.Finder, p jobstore.Page,
-) ([]jobstore.Job, error) {
+func (f Filter) find(ctx context.Context, db jobstore.DB, p jobstore.Page) ([]jobstore.Job, error) {
 	var queues []string
 	for queue := ""; p.Key == ""; {
 		var err error
@@ -151,7 +148,7 @@ func (f Filter) find(
 		}
 	}
 	p.Limit = findLimit
-	return finder.Find(ctx, p, queues, f.storedStates())
+	return db.Find(ctx, p, queues, f.storedStates())
 }
 
 func (f Filter) visitIDs(

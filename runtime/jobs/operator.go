@@ -22,9 +22,6 @@ const operatorIdle = 10 * time.Second
 // job's context ends at the next renewal; the job is done if it succeeds first, and dead otherwise.
 func Cancel(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
 	db := store.JobStore()
-	if db.Editor() == nil {
-		return flagAndEnd(ctx, db, ids)
-	}
 	found, err := db.Get(ctx, ids, false)
 	if err != nil {
 		return 0, err
@@ -40,33 +37,6 @@ func Cancel(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
 	if err == nil {
 		_, err = finalised(ctx, db, ids)
 	}
-	return n, err
-}
-
-// flagAndEnd is Cancel for a store without an Editor.
-func flagAndEnd(ctx context.Context, db jobstore.DB, ids []outbox.ID) (int, error) {
-	n, err := db.Cancel(ctx, ids)
-	if err != nil {
-		return 0, err
-	}
-	found, err := db.Get(ctx, ids, false)
-	if err != nil {
-		return n, err
-	}
-	groups := map[jobstore.Move][]jobstore.Ref{}
-	for _, j := range found {
-		if j.Cancel && (j.State == StateReady || j.State == StateBlocked) {
-			m := ending(j.Ref, j.State, StateDead)
-			m.Error = ErrCancelled.Error()
-			groups[m] = append(groups[m], j.Ref)
-		}
-	}
-	for m, jobs := range groups { // a job that this skips is ended by its next claim
-		if _, err := db.Move(ctx, jobs, m); err != nil {
-			return n, err
-		}
-	}
-	_, err = finalised(ctx, db, ids)
 	return n, err
 }
 

@@ -19,11 +19,6 @@ import (
 func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err error) {
 	defer wakeRunners(ctx, store)
 	db := store.JobStore()
-	if db.Editor() == nil {
-		return changeDead(ctx, db, ids, func(jobs []jobstore.Ref) ([]int64, error) {
-			return db.Move(ctx, jobs, jobstore.Move{From: StateDead, To: StateReady, Reset: true})
-		})
-	}
 	found, err := finalised(ctx, db, ids)
 	if err == nil {
 		err = untrackDead(ctx, db.Editor(), found)

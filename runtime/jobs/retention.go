@@ -3,13 +3,11 @@ package jobs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // sweepDead deletes the dead and cancelled jobs whose retention has passed, unless their hook has
@@ -30,7 +28,7 @@ func (q *queue) sweepDead(ctx context.Context) (int, error) {
 		return 0, err
 	}
 
-	failed, err := q.failedAmong(ctx, jobs)
+	failed, err := q.expiredFailures(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -42,20 +40,12 @@ func (q *queue) sweepDead(ctx context.Context) (int, error) {
 	return len(deleted), err
 }
 
-// failedAmong returns those of the expired jobs that were not cancelled. The stores of earlier
-// releases cannot tell, so all of their jobs count.
-func (q *queue) failedAmong(ctx context.Context, expired []jobstore.Ref) ([]jobstore.Ref, error) {
-	e := q.r.db.Editor()
+// expiredFailures returns a batch of the expired jobs that were not cancelled.
+func (q *queue) expiredFailures(ctx context.Context) ([]jobstore.Ref, error) {
 	if q.DeadRetention == 0 {
 		return nil, nil
-	} else if e == nil {
-		return expired, nil
 	}
-	failed, err := e.Expired(ctx, q.olderThan(q.DeadRetention, batchSize), false)
-	if errors.Is(err, storage.ErrUnsupported) {
-		return expired, nil
-	}
-	return failed, err
+	return q.r.db.Editor().Expired(ctx, q.olderThan(q.DeadRetention, batchSize), false)
 }
 
 // shortestRetention returns the age from which a dead or cancelled job may be deleted, or 0 if both
@@ -76,9 +66,6 @@ func (q *queue) pastRetention(ctx context.Context) ([]jobstore.Ref, error) {
 	}
 	e, began := q.r.db.Editor(), time.Now()
 	jobs, err := e.Expired(ctx, q.olderThan(q.CancelledRetention, batchSize), true)
-	if errors.Is(err, storage.ErrUnsupported) {
-		return nil, errRegenerate
-	}
 	if err == nil && q.DeadRetention > 0 {
 		var dead []jobstore.Ref
 		dead, err = e.Expired(ctx, q.olderThan(q.DeadRetention, batchSize-len(jobs)), false)

@@ -20,9 +20,6 @@ type selection struct {
 }
 
 func (c caller) resolve(ctx context.Context, t Target) (selection, error) {
-	if c.Editor() == nil {
-		return selection{}, errRegenerate
-	}
 	if t.args == nil {
 		return selection{id: t.id}, nil
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math"
 	"reflect"
 	"sync"
@@ -36,17 +35,18 @@ type offer struct {
 }
 
 // insertUnlessDuplicate stores a job unless it is a duplicate. A duplicate locks the existing job
-// only if it has legacy defaults or must change that job.
+// only if it must change that job.
 func (c caller) insertUnlessDuplicate(ctx context.Context, d *draft) (Ref, error) {
-	if c.Editor() == nil || d.job.Unique == uuid.Nil && !d.chosenID {
-		return c.insertOrLock(ctx, d)
-	}
-	o := offer{caller: c, draft: d}
-	if d.spec.Type.Legacy && !d.headers.Replace {
-		if ref, settled, err := o.tryLegacy(ctx); settled || err != nil {
-			return ref, err
+	if d.job.Unique == uuid.Nil && !d.chosenID {
+		if inserted, err := c.Insert(ctx, d.job); err != nil {
+			return Ref{}, err
+		} else if inserted {
+			return Ref{ID: d.job.ID}, nil
 		}
+		d.chosenID = true // a request's id was not fresh after all
 	}
+
+	o := offer{caller: c, draft: d}
 	for began, conflicts := time.Now(), 0; conflicts < 2; {
 		inserted, err := o.try(ctx, conflicts > 0)
 		switch {
@@ -116,24 +116,6 @@ func (o *offer) guardIsUnrelated(ctx context.Context, began time.Time) (bool, er
 	}
 	n, err := o.Editor().GuardsHeld(ctx, guardOf(o.job.Unique))
 	return n >= manyGuards, err
-}
-
-// tryLegacy inserts a legacy job, or finds that it is a duplicate. It leaves the job unsettled if
-// the holder of its value will not do its work, for example because the holder was cancelled.
-func (o *offer) tryLegacy(ctx context.Context) (ref Ref, settled bool, err error) {
-	ref, err = o.insertOrLock(ctx, o.draft)
-	if err != nil || ref.ID == o.job.ID {
-		return ref, true, err
-	}
-	holder, err := recordOf(o.Editor().Inspect(ctx, ref.ID))
-	if err != nil || holder == nil { // the holder is newer than the caller's snapshot
-		return ref, true, err
-	}
-	if err = o.choose(ctx, o.Editor(), holder); err != nil || o.twin == nil {
-		return ref, false, err
-	}
-	settled, err = o.bringTwinForward(ctx)
-	return ref, settled, err
 }
 
 // try inserts the job as the holder of its value, or else searches for a twin. After a conflict it
@@ -210,7 +192,7 @@ func (o *offer) choose(ctx context.Context, e jobstore.Editor, twins ...*record)
 	}}
 	// A runner can finish a long search, unless the job must not become a standby.
 	u := newRule(e)
-	u.bounded = !o.headers.Request && !o.spec.Type.Legacy
+	u.bounded = !o.headers.Request
 	previous := o.twin
 	o.twin = nil
 	for _, twin := range twins {
@@ -305,7 +287,6 @@ func (o *offer) standBy(ctx context.Context) (Ref, error) {
 	if j.Unique != uuid.Nil {
 		h.Priority = j.Priority
 		j.Priority, j.Unique, j.Headers = standbyPriority(j.Unique), uuid.Nil, h.encode()
-		o.admitLater(j.Queue)
 	}
 	insert := o.Insert // which reports the serialisation failures that Offer hides
 	if o.guard.ConflictLocks {
@@ -331,30 +312,4 @@ func (d *draft) idTaken(other string) error {
 	return &outbox.EventError{Type: d.spec.Type.String(), Err: fmt.Errorf(
 		"the id belongs to a %s job; give each job its own, for example with outbox.DerivedID",
 		other)}
-}
-
-// insertOrLock serves jobs that cannot be duplicates, and legacy jobs. For the latter it locks a
-// pending twin, which then cannot start before it can see the caller's writes. It stores no
-// standby, so runners of release 0.2 can start every job that it inserts.
-func (c caller) insertOrLock(ctx context.Context, d *draft) (Ref, error) {
-	for range 100 { // the twin may release its value between the two statements
-		if inserted, err := c.Insert(ctx, d.job); err != nil {
-			return Ref{}, err
-		} else if inserted {
-			return Ref{ID: d.job.ID}, nil
-		}
-		id, err := c.Duplicate(ctx, d.job, d.job.UniqueWhile == whilePending || d.retain > 0)
-		if id == d.job.ID {
-			var same []jobstore.Job
-			same, err = c.Get(ctx, []outbox.ID{id}, false)
-			if len(same) > 0 && same[0].Type != d.job.Type {
-				slog.WarnContext(ctx, "jobs: a job was dropped as a duplicate",
-					"error", d.idTaken(same[0].Type))
-			}
-		}
-		if err != nil || id != uuid.Nil {
-			return Ref{ID: id, Duplicate: err == nil}, err
-		}
-	}
-	return Ref{}, errHiddenDuplicate
 }

@@ -12,16 +12,10 @@ import (
 // Duplicates would otherwise use up the twin's attempts. A job's row does not show why the job is
 // delayed, so runners note the end of each backoff in job_tracked.
 
-// movesTwin reports whether a duplicate with these headers may bring its twin forward. Programs of
-// release 0.3, whose stores have no Seeker, rely on the twin keeping its time.
-func (h headers) movesTwin(s jobstore.Statements) bool {
-	return !h.KeepTwinTime && s.Seeker() != nil
-}
-
 // bringForward gives a locked job the due time of its duplicate, if that is earlier.
 func (r *record) bringForward(ctx context.Context, s jobstore.Statements, duplicate *record) error {
 	e, due := s.Editor(), duplicate.AvailableAt
-	if !r.dueAfter(due) || !duplicate.meta.movesTwin(s) {
+	if !r.dueAfter(due) || duplicate.meta.KeepTwinTime {
 		return nil
 	}
 	if backoff, err := r.inBackoff(ctx, e); backoff || err != nil {
@@ -67,7 +61,7 @@ func (t *tracker) noteBackoffs(
 		holdsValue := a.route.Type.Unique != "" && !releasesAtStart(a.route)
 		// If the lease may have been lost, the note of a later attempt must not be replaced.
 		mayBeLost := context.Cause(a.ctx) == ErrLeaseLost
-		if !failed || !holdsValue || dying || mayBeLost || !t.usable(s) {
+		if !failed || !holdsValue || dying || mayBeLost || t.off.Load() {
 			continue
 		}
 		note := jobstore.Note{Fence: a.job.Fence}
@@ -82,7 +76,7 @@ func (t *tracker) noteBackoffs(
 // without waiting or risking a serialisation failure. A runner does it then, as it merges the two.
 func (o *offer) bringTwinForward(ctx context.Context) (inTime bool, _ error) {
 	if o.twin.ID == o.job.ID || !o.twin.dueAfter(o.due(o.twin.Now)) || o.twinInBackoff ||
-		!o.headers.movesTwin(o.Statements) {
+		o.headers.KeepTwinTime {
 		return true, nil
 	}
 	if o.guard.Snapshot && !o.guard.ConflictLocks {

@@ -40,7 +40,7 @@ func refuseOrWarn(ctx context.Context, cause error) error {
 	}
 	snapshotLog().WarnContext(ctx,
 		"jobs: without a second connection, this change can miss a job that is newer than the "+
-			"transaction's snapshot; regenerate the store, or allow another connection",
+			"transaction's snapshot; allow another connection",
 		"error", cause)
 	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // At most one job holds each unique value. A job that cannot take its value without waiting is
@@ -69,9 +67,6 @@ var warnOfDeniedLocks = sync.OnceFunc(func() {
 	slog.Warn("jobs: unique jobs can wait for each other's transactions; " +
 		"grant SELECT and UPDATE on job_lock")
 })
-
-var errRegenerate = fmt.Errorf("jobs: run outboxgen generate to use this feature: %w",
-	storage.ErrUnsupported)
 
 // record is a stored job with its headers decoded.
 type record struct {

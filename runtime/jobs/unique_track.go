@@ -12,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // tracker maintains the table job_tracked for a runner. See "Tracked jobs" in doc.go.
@@ -25,13 +24,11 @@ type tracker struct {
 	nextPrune, nextAdopt time.Time
 }
 
-func (t *tracker) usable(s jobstore.Statements) bool { return !t.off.Load() && s.Editor() != nil }
-
 // track records jobs in the transaction of s.
 func (t *tracker) track(
 	ctx context.Context, s jobstore.Statements, seqs []int64, postponed bool,
 ) error {
-	if len(seqs) == 0 || !t.usable(s) {
+	if len(seqs) == 0 || t.off.Load() {
 		return nil
 	}
 	t.added.Add(int64(len(seqs)))
@@ -46,14 +43,14 @@ func (t *tracker) track(
 	return nil
 }
 
-// cannotTrack reports whether err shows that the store lacks the queries or the rights for
-// job_tracked. Jobs still run then, as they did before the table existed.
+// cannotTrack reports whether err shows that the role lacks the rights on job_tracked. Jobs
+// still run then.
 func cannotTrack(err error) bool {
 	if handlertx.IsDenied(err) {
 		warnOfDeniedTracking()
 		return true
 	}
-	return errors.Is(err, storage.ErrUnsupported)
+	return false
 }
 
 var warnOfDeniedTracking = sync.OnceFunc(func() {
@@ -81,18 +78,15 @@ func readTracked[P, R any](
 	return result, err
 }
 
-// readNote returns the last note about a job. The editor may be nil.
+// readNote returns the last note about a job.
 func readNote(ctx context.Context, e jobstore.Editor, seq int64) (jobstore.Note, error) {
-	if e == nil {
-		return jobstore.Note{}, nil
-	}
 	return readTracked(ctx, e, e.Note, seq)
 }
 
 // saveNote records the attempt's job with a note, if the store can.
 func (a *Attempt) saveNote(ctx context.Context, s jobstore.Statements, n jobstore.Note) error {
 	t := &a.k.r.tracker
-	if err := t.track(ctx, s, []int64{a.job.Seq}, false); err != nil || !t.usable(s) {
+	if err := t.track(ctx, s, []int64{a.job.Seq}, false); err != nil || t.off.Load() {
 		return err
 	}
 	n.Fence = a.job.Fence
@@ -175,8 +169,7 @@ func untrackDead(ctx context.Context, e jobstore.Editor, jobs []jobstore.Job) er
 // It starts once a minute, or sooner if the runner has recorded many jobs.
 func (r *Runner) pruneTracked(ctx context.Context) (more bool, err error) {
 	t, e := &r.tracker, r.db.Editor()
-	if e == nil || t.pruneAfter == 0 && t.added.Load() < batchSize &&
-		time.Now().Before(t.nextPrune) {
+	if t.pruneAfter == 0 && t.added.Load() < batchSize && time.Now().Before(t.nextPrune) {
 		return false, nil
 	}
 	t.added.Store(0)
@@ -204,7 +197,7 @@ func (r *Runner) pruneTracked(ctx context.Context) (more bool, err error) {
 // jobs. The search reads whole queues, so it gets at most a thousandth of the runner's time.
 func (r *Runner) adoptUntracked(ctx context.Context) (err error) {
 	t, began := &r.tracker, time.Now()
-	if r.db.Editor() == nil || t.off.Load() || began.Before(t.nextAdopt) {
+	if t.off.Load() || began.Before(t.nextAdopt) {
 		return nil
 	}
 	mayRelease := func(r Route) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
@@ -113,7 +114,7 @@ func (c *call) warnOfDeadCorrections(ctx context.Context, o inbox.Operator, f in
 	if err != nil || len(some.Events) == 0 {
 		return err
 	}
-	p := inbox.ListDeadMessagesParams{Filter: f, Limit: pageSize}
+	p := inboxstore.ListDeadMessagesParams{Filter: f, Limit: pageSize}
 	for {
 		page, err := o.ListDeadMessages(ctx, p)
 		if err != nil || len(page.Messages) == 0 {

@@ -16,13 +16,11 @@
 //
 // Commands that edit, replay or delete data require --write, and log the operator and the reason.
 //
-// An application needs only these names:
+// The package has these names:
 //
 //   - [Main] runs the command that the program's arguments name, such as run, status or verify.
 //   - [Config] describes the program. Set its fields Service and Migrate.
 //   - [Run] and [Process] run a command without exiting, for a test or another command line.
-//
-// The other names are for programs that connect their publisher and subscribers by hand.
 // docs/operations/operating.md is the guide, and docs/reference/cli.md lists the commands.
 package operate
 
@@ -151,14 +149,3 @@ package operate
 //
 // While a relay paces its reads (by default above about 33 transactions a second), it also combines
 // its records of published events. A crash then repeats up to 256 more events, or 500 ms of them.
-//
-// # Programs wired by hand
-//
-// A program that sets Config.Publisher, Consumers, Setup or Queues gets only a warning for a
-// missing queue or consumer, and the latter only with regenerated code. Its subscribers get their
-// options from SubscriberConfig. Readiness waits for a subscriber that has a Joined method, or is a
-// slice of such subscribers.
-//
-// The verify command checks its consumers only with --consumers, which calls the functions in
-// Config.Consumers and so may create or update subscriptions. Their findings are warnings, unless
-// --strict is given. A webhook receiver's consumers are checked at start-up instead.

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -84,7 +85,7 @@ func (r *replay) warnOfParked(ctx context.Context, events []retained) {
 	}
 	f := inbox.Filter{Consumer: r.consumer, Filter: storage.Filter{Key: r.filter.Key}}
 	page, _ := store.ListDeadMessages(ctx,
-		inbox.ListDeadMessagesParams{Filter: f, Limit: survey.Limit})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: survey.Limit})
 	isParked := map[outbox.ID]bool{}
 	for _, d := range page.Messages {
 		isParked[d.ID] = true

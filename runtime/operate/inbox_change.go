@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 )
 
@@ -61,7 +62,7 @@ func runInboxChange(ctx context.Context, c *call) error {
 // applied the messages meanwhile.
 func (c *call) explainUnparked(ctx context.Context, f inbox.Filter) {
 	page, _ := operation.ListMessages(ctx, c.Store,
-		inbox.ListDeadMessagesParams{Filter: f, Limit: pageSize})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: pageSize})
 	blocksKey := func(m inbox.DeadMessage) bool { return m.Blocking && !m.Waiting() }
 	if slices.ContainsFunc(page.Messages, blocksKey) {
 		fmt.Fprintln(c.Stderr, "A message that blocks its key cannot be parked while its broker "+
@@ -73,7 +74,7 @@ func (c *call) explainUnparked(ctx context.Context, f inbox.Filter) {
 func countMessages(
 	ctx context.Context, o inbox.Operator, f inbox.Filter,
 ) (dead, waiting int, _ error) {
-	r, err := o.CountDeadMessages(ctx, inbox.CountDeadMessagesParams{Filter: f})
+	r, err := o.CountDeadMessages(ctx, inboxstore.CountDeadMessagesParams{Filter: f})
 	for _, group := range r.Counts {
 		dead, waiting = dead+group.Messages-group.Waiting, waiting+group.Waiting
 	}
@@ -99,7 +100,7 @@ var stateAdvice = map[string]string{
 func (c *call) otherStates(ctx context.Context, f inbox.Filter) string {
 	f.State = inbox.StateAny
 	page, _ := operation.ListMessages(ctx, c.Store,
-		inbox.ListDeadMessagesParams{Filter: f, Limit: pageSize})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: pageSize})
 	if len(page.Messages) == 0 {
 		return ""
 	}

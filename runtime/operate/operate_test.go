@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -75,7 +76,7 @@ func (w *world) enqueue(events ...outbox.Event) []outbox.ID {
 func (w *world) run(want int, line string, args ...string) (stdout, stderr string) {
 	w.Helper()
 	var out, errs strings.Builder
-	code := operate.Run(w.Context(), operate.Config{Store: w.store, Types: w.types},
+	code := operate.Run(w.Context(), servicetest.OnStore(w.store, w.types...),
 		operate.Process{
 			Args: append(strings.Fields(line), args...), Stdin: strings.NewReader(""),
 			Stdout: &out, Stderr: &errs, User: "ada",
@@ -144,7 +145,7 @@ func TestWhatDiesAgainIsNotReplayedForEver(t *testing.T) {
 		w.kill(outboxtest.Event{Entity: "a", N: n})
 	}
 	stubborn := stubbornStore{MemStore: w.store, again: func() { w.kill() }}
-	code := operate.Run(t.Context(), operate.Config{Store: stubborn}, operate.Process{
+	code := operate.Run(t.Context(), servicetest.OnStore(stubborn), operate.Process{
 		Args:   strings.Fields("dead replay --all --rate 40 --write --reason test"),
 		Stdout: t.Output(), Stderr: t.Output(), User: "ada",
 	})
@@ -200,7 +201,7 @@ func TestAnInterruptedReplaySaysHowFarItCame(t *testing.T) {
 	w.kill(outboxtest.Event{Entity: "a", N: 1}, outboxtest.Event{Entity: "b", N: 2})
 	ctx, cancel := context.WithCancel(t.Context())
 	var errs strings.Builder
-	code := operate.Run(ctx, operate.Config{Store: interrupting{w.store, cancel}}, operate.Process{
+	code := operate.Run(ctx, servicetest.OnStore(interrupting{w.store, cancel}), operate.Process{
 		Args:   strings.Fields("dead replay --all --rate 4 --write --reason test"),
 		Stdout: t.Output(), Stderr: &errs, User: "ada",
 	})
@@ -216,7 +217,7 @@ func TestAReplayThatIsInterruptedAfterItsLastBatchSucceeds(t *testing.T) {
 	w := newWorld(t)
 	w.kill(outboxtest.Event{Entity: "a", N: 1})
 	ctx, cancel := context.WithCancel(t.Context())
-	code := operate.Run(ctx, operate.Config{Store: interrupting{w.store, cancel}}, operate.Process{
+	code := operate.Run(ctx, servicetest.OnStore(interrupting{w.store, cancel}), operate.Process{
 		Args:   strings.Fields("dead replay --all --rate 1 --write --reason test"),
 		Stdout: t.Output(), Stderr: t.Output(), User: "ada",
 	})
@@ -352,10 +353,9 @@ func TestVerifyAsksTheBrokerForEveryTopicAndItsLimit(t *testing.T) {
 			"PROBLEM  broker: events of door.painted@1 may have 1001 bytes"},
 	} {
 		var out strings.Builder
-		code := operate.Run(t.Context(), operate.Config{
-			Store: w.store, Types: test.types,
-			Publisher: func(context.Context) (outbox.Publisher, error) { return &checking{}, nil },
-		}, operate.Process{Args: []string{"verify"}, Stdout: &out, Stderr: t.Output()})
+		c := servicetest.OnBroker(w.store, servicetest.Publishing(&checking{}), test.types)
+		code := operate.Run(t.Context(), c,
+			operate.Process{Args: []string{"verify"}, Stdout: &out, Stderr: t.Output()})
 		if code != test.code {
 			t.Errorf("got exit code %d, want %d", code, test.code)
 		}

@@ -46,7 +46,7 @@ var zeroDefaults = map[string]string{
 // defineOptions defines the flags of the long-running commands. They write to the configuration, so
 // an option that is not given keeps the program's value.
 func (c *call) defineOptions() {
-	c.Health = cmp.Or(c.Health, new(health.Monitor))
+	c.Service.Health = cmp.Or(c.Service.Health, new(health.Monitor))
 	f, subscriber := c.flags, &c.Service.Subscriber
 	f.StringVar(&c.Service.Listen, "listen", c.Service.Listen,
 		"serve /healthz, /readyz and /metrics on this `address`, or off")
@@ -55,26 +55,28 @@ func (c *call) defineOptions() {
 	f.StringVar(&c.args.logFormat, "log-format", "", "log in this `format`: text or json")
 	f.StringVar(&c.args.logLevel, "log-level", "",
 		"lowest `level` to log: debug, info, warn or error")
-	f.BoolVar(&c.Relay.WaitForSchema, "wait-for-schema", c.Relay.WaitForSchema,
+	f.BoolVar(&c.Service.Relay.WaitForSchema, "wait-for-schema", c.Service.Relay.WaitForSchema,
 		"wait for a missing migration instead of exiting; not needed with CheckMigrations")
-	f.BoolVar(&c.Relay.PauseMaintenance, "pause-maintenance", c.Relay.PauseMaintenance,
+	f.BoolVar(&c.Service.Relay.PauseMaintenance, "pause-maintenance",
+		c.Service.Relay.PauseMaintenance,
 		"do not create or drop partitions, or delete expired events")
 	f.BoolFunc("direct-connection", directUsage, func(text string) error {
 		direct, err := strconv.ParseBool(text)
-		c.Relay.DirectConnection, c.Jobs.DirectConnection = direct, direct
+		c.Service.Relay.DirectConnection, c.Service.Jobs.DirectConnection = direct, direct
 		return err
 	})
 	f.BoolVar(&c.args.once, "once", false,
 		"do the due work and exit, with code 1 if work remains; serves no endpoints")
 	c.durationFlag("time-limit", "after which --once takes no more work (default 5m)",
 		&c.args.timeLimit)
-	f.IntVar(&c.Relay.Concurrency, "publish-concurrency", c.Relay.Concurrency,
+	f.IntVar(&c.Service.Relay.Concurrency, "publish-concurrency", c.Service.Relay.Concurrency,
 		"maximum number of concurrent publishes")
-	f.IntVar(&c.Relay.MaxInFlight, "max-in-flight", c.Relay.MaxInFlight,
+	f.IntVar(&c.Service.Relay.MaxInFlight, "max-in-flight", c.Service.Relay.MaxInFlight,
 		"maximum number of events in the relay's memory")
-	f.IntVar(&c.Relay.MaxAttempts, "max-attempts", c.Relay.MaxAttempts,
+	f.IntVar(&c.Service.Relay.MaxAttempts, "max-attempts", c.Service.Relay.MaxAttempts,
 		"rejections before an event becomes a dead letter; -1 for no limit")
-	f.DurationVar(&c.Relay.MinReadInterval, "min-read-interval", c.Relay.MinReadInterval,
+	f.DurationVar(&c.Service.Relay.MinReadInterval, "min-read-interval",
+		c.Service.Relay.MinReadInterval,
 		"time between the relay's reads under load; longer saves CPU, negative turns pacing off")
 	f.IntVar(&subscriber.Concurrency, "consumer-concurrency", subscriber.Concurrency,
 		"maximum number of concurrent handlers per subscriber")
@@ -87,17 +89,19 @@ func (c *call) defineOptions() {
 	f.BoolVar(&c.Service.KeepSlowSets, "keep-slow-sets", c.Service.KeepSlowSets,
 		"let a slow set or batch run until its timeout, instead of splitting it")
 	f.IntVar(&c.Service.Workers, "workers", c.Service.Workers, "number of workers per job queue")
-	c.durationFlag("lease", "of the relay's and the jobs' leases", &c.Relay.Lease, &c.Jobs.Lease)
+	c.durationFlag("lease", "of the relay's and the jobs' leases", &c.Service.Relay.Lease,
+		&c.Service.Jobs.Lease)
 	c.durationFlag("poll-interval", "between idle polls",
-		&c.Relay.PollInterval, &c.Jobs.PollInterval)
-	c.durationFlag("publish-timeout", "allowed for one publish", &c.Relay.PublishTimeout)
+		&c.Service.Relay.PollInterval, &c.Service.Jobs.PollInterval)
+	c.durationFlag("publish-timeout", "allowed for one publish", &c.Service.Relay.PublishTimeout)
 	c.durationFlag("handle-timeout", "allowed for a consumer's handler", &subscriber.HandleTimeout)
-	c.durationFlag("job-timeout", "allowed for a job whose type sets no timeout", &c.Jobs.Timeout)
+	c.durationFlag("job-timeout", "allowed for a job whose type sets no timeout",
+		&c.Service.Jobs.Timeout)
 	c.durationFlag("drain-timeout", "allowed for running work at shutdown",
-		&c.Relay.DrainTimeout, &subscriber.DrainTimeout, &c.Jobs.DrainTimeout,
+		&c.Service.Relay.DrainTimeout, &subscriber.DrainTimeout, &c.Service.Jobs.DrainTimeout,
 		&c.Service.API.DrainTimeout)
 	c.durationFlag("stuck-after", "by which work must overrun its timeout to fail /healthz",
-		&c.Health.Grace)
+		&c.Service.Health.Grace)
 }
 
 // defineSelection defines the flags that only the run command has.
@@ -211,7 +215,7 @@ func (c *call) configureLog() error {
 	default:
 		return fmt.Errorf("unknown log format %q; use text or json", c.args.logFormat)
 	}
-	c.Relay.Logger, c.Jobs.Logger = slog.Default(), slog.Default()
+	c.Service.Relay.Logger, c.Service.Jobs.Logger = slog.Default(), slog.Default()
 	c.Service.Logger, c.Service.Subscriber.Logger = slog.Default(), slog.Default()
 	return nil
 }

@@ -2,15 +2,17 @@ package operate
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"net"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/runtime/service"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 func TestFlagsOverrideEnvironmentWhichOverridesConfig(t *testing.T) {
@@ -18,12 +20,13 @@ func TestFlagsOverrideEnvironmentWhichOverridesConfig(t *testing.T) {
 	t.Setenv("OUTBOXGEN_MIN_READ_INTERVAL", "20ms")
 	t.Setenv("OUTBOXGEN_MAX_ATTEMPTS", "")
 	s := &call{flags: flag.NewFlagSet("run", flag.ContinueOnError)}
-	s.Relay = outbox.Config{Lease: time.Hour, MinReadInterval: time.Second, MaxAttempts: 3}
+	s.Service.Relay = outbox.Config{Lease: time.Hour, MinReadInterval: time.Second, MaxAttempts: 3}
 	s.Args = []string{"--lease=9s"}
 	err := s.parseOptions()
-	if err != nil || s.Relay.Lease != 9*time.Second || s.Jobs.Lease != 9*time.Second ||
-		s.Relay.MinReadInterval != 20*time.Millisecond || s.Relay.MaxAttempts != 3 {
-		t.Errorf("got %+v, %+v, %v", s.Relay, s.Jobs, err)
+	relay, runner := s.Service.Relay, s.Service.Jobs
+	if err != nil || relay.Lease != 9*time.Second || runner.Lease != 9*time.Second ||
+		relay.MinReadInterval != 20*time.Millisecond || relay.MaxAttempts != 3 {
+		t.Errorf("got %+v, %+v, %v", relay, runner, err)
 	}
 }
 
@@ -33,12 +36,10 @@ func TestRunRejectsInvalidOptions(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer taken.Close()
-	c := Config{
-		Store: outboxtest.NewMemStore(1),
-		Publisher: func(context.Context) (outbox.Publisher, error) {
-			return new(outboxtest.RecordingPublisher), nil
-		},
-	}
+	c := Config{Service: service.Config{
+		Store: outboxtest.NewMemStore(1), Handlers: binding.Set{Service: "shop"},
+		Transport: publishing{},
+	}}
 	for _, test := range [][3]string{
 		{"LEASE", "30", `"30" for OUTBOXGEN_LEASE: use a positive duration`},
 		{"MAX_IN_FLIGHT", "1", "at least 64"},
@@ -62,20 +63,9 @@ func TestRunRejectsInvalidOptions(t *testing.T) {
 	}
 }
 
-func TestRunStopsTheRelayWhenAConsumerFails(t *testing.T) {
-	setups := 0
-	var out strings.Builder
-	code := Run(t.Context(), Config{
-		Store: outboxtest.NewMemStore(1),
-		Setup: func(context.Context) error { setups++; return nil },
-		Publisher: func(context.Context) (outbox.Publisher, error) {
-			return new(outboxtest.RecordingPublisher), nil
-		},
-		Consumers: map[string]func(context.Context) (Subscriber, error){
-			"stock": func(context.Context) (Subscriber, error) { return nil, errors.New("denied") },
-		},
-	}, Process{Args: []string{"run", "--listen=off"}, Stderr: &out})
-	if code != ExitFailed || setups != 1 || out.String() != "consumer stock: denied\n" {
-		t.Errorf("got exit code %d, %d setups and %q", code, setups, &out)
-	}
+// publishing is a broker that accepts every event.
+type publishing struct{ transport.Base }
+
+func (publishing) Publisher(context.Context, transport.Topology) (outbox.Publisher, error) {
+	return new(outboxtest.RecordingPublisher), nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 func TestTableAlignsRowsWhoseLastCellIsEmpty(t *testing.T) {
@@ -26,7 +27,8 @@ func (fullDisk) Write([]byte) (int, error) { return 0, errors.New("the disk is f
 
 func TestFailedJSONOutputFailsTheCommand(t *testing.T) {
 	var stderr strings.Builder
-	code := Run(t.Context(), Config{Store: outboxtest.NewMemStore(1)},
+	c := Config{Service: service.Config{Store: outboxtest.NewMemStore(1)}}
+	code := Run(t.Context(), c,
 		Process{Args: []string{"status", "--json"}, Stdout: fullDisk{}, Stderr: &stderr})
 	if code != ExitFailed || stderr.String() != "the disk is full\n" {
 		t.Errorf("got exit code %d and %q, want the failure of the write", code, &stderr)

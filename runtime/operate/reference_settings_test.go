@@ -133,8 +133,6 @@ func fieldsSetBy(t *testing.T, name string) map[string]string {
 			}
 		}
 	}
-	// With generated handlers, serviceConfig derives no fields from others.
-	before.Service.Handlers.Service, after.Service.Handlers.Service = "shop", "shop"
 	compare("", reflect.ValueOf(before.serviceConfig()), reflect.ValueOf(after.serviceConfig()))
 	return fields
 }

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -25,11 +25,11 @@ func TestRelayStoreIsWokenByEnqueuesOnTheMainStore(t *testing.T) {
 		var broker outboxtest.RecordingPublisher
 		ctx, stop := context.WithCancel(t.Context())
 		ended := make(chan int)
+		c := servicetest.OnBroker(w.store, servicetest.Publishing(&broker), nil)
+		c.Service.RelayStore = &secondStore{MemStore: w.store}
 		go func() {
-			ended <- operate.Run(ctx, operate.Config{
-				Store: w.store, RelayStore: &secondStore{MemStore: w.store},
-				Publisher: func(context.Context) (outbox.Publisher, error) { return &broker, nil },
-			}, operate.Process{Args: []string{"relay", "--poll-interval=1h"}, Stderr: t.Output()})
+			ended <- operate.Run(ctx, c,
+				operate.Process{Args: []string{"relay", "--poll-interval=1h"}, Stderr: t.Output()})
 		}()
 		time.Sleep(5*time.Minute + 3*time.Second) // until polls are far apart
 		w.enqueue(outboxtest.Event{})

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -25,47 +26,42 @@ func TestTheRelayPublishesUntilItIsToldToEnd(t *testing.T) {
 		cancel()
 		return nil
 	})
-	code := operate.Run(ctx, operate.Config{
-		Store:     w.store,
-		Publisher: func(context.Context) (outbox.Publisher, error) { return published, nil },
-	}, operate.Process{Args: []string{"relay"}, Stdout: t.Output(), Stderr: t.Output()})
+	code := operate.Run(ctx, servicetest.OnBroker(w.store, servicetest.Publishing(published), nil),
+		operate.Process{Args: []string{"relay"}, Stdout: t.Output(), Stderr: t.Output()})
 	if code != operate.ExitOK || len(w.store.Pending()) > 0 {
 		t.Errorf("got exit code %d, and %d pending events", code, len(w.store.Pending()))
 	}
 	refused := errors.New("no broker")
 	var errs strings.Builder
-	code = operate.Run(t.Context(), operate.Config{
-		Store:     w.store,
-		Publisher: func(context.Context) (outbox.Publisher, error) { return nil, refused },
-	}, operate.Process{Args: []string{"relay"}, Stdout: t.Output(), Stderr: &errs})
+	broker := &servicetest.Transport{
+		Connect: func(context.Context) (outbox.Publisher, error) { return nil, refused },
+	}
+	code = operate.Run(t.Context(), servicetest.OnBroker(w.store, broker, nil),
+		operate.Process{Args: []string{"relay"}, Stdout: t.Output(), Stderr: &errs})
 	if code != operate.ExitFailed || !strings.Contains(errs.String(), refused.Error()) {
 		t.Errorf("got exit code %d and %s", code, &errs)
 	}
 }
 
-type subscriberFunc func(context.Context) error
-
-func (f subscriberFunc) Run(ctx context.Context) error { return f(ctx) }
+type subscriberFunc = func(context.Context) error
 
 // consume runs the command consume in a program of two consumers.
 func consume(
 	ctx context.Context, billing, stock subscriberFunc, names ...string,
 ) (code int, stderr string) {
-	connect := func(s subscriberFunc) func(context.Context) (operate.Subscriber, error) {
-		return func(context.Context) (operate.Subscriber, error) {
-			if s == nil {
-				return nil, errors.New("no broker")
-			}
-			return s, nil
+	subscribe := func(name string) (subscriberFunc, error) {
+		run := map[string]subscriberFunc{"billing": billing, "stock": stock}[name]
+		if run == nil {
+			return nil, errors.New("no broker")
 		}
+		return run, nil
 	}
+	c := servicetest.OnBroker(outboxtest.NewMemStore(1),
+		&servicetest.Transport{Subscribe: subscribe}, nil, "billing", "stock")
+
 	var errs strings.Builder
-	code = operate.Run(ctx, operate.Config{
-		Store: outboxtest.NewMemStore(1),
-		Consumers: map[string]func(context.Context) (operate.Subscriber, error){
-			"billing": connect(billing), "stock": connect(stock),
-		},
-	}, operate.Process{Args: append([]string{"consume"}, names...), Stderr: &errs})
+	code = operate.Run(ctx, c,
+		operate.Process{Args: append([]string{"consume"}, names...), Stderr: &errs})
 	return code, errs.String()
 }
 
@@ -114,5 +110,20 @@ func TestIfOneConsumerEndsSoDoTheOthers(t *testing.T) {
 	if code, errs = consume(t.Context(), waits, waits, "stok"); code != operate.ExitFailed ||
 		!strings.Contains(errs, `"stok"; choose from billing, stock`) {
 		t.Errorf("got exit code %d and %q", code, errs)
+	}
+}
+
+func TestRunStopsTheRelayWhenAConsumerFails(t *testing.T) {
+	setups := 0
+	broker := servicetest.Publishing(new(outboxtest.RecordingPublisher))
+	broker.Setup = func(context.Context) error { setups++; return nil }
+	broker.Subscribe = func(string) (subscriberFunc, error) { return nil, errors.New("denied") }
+	c := servicetest.OnBroker(outboxtest.NewMemStore(1), broker, nil, "stock")
+
+	var out strings.Builder
+	code := operate.Run(t.Context(), c,
+		operate.Process{Args: []string{"run", "--listen=off"}, Stderr: &out})
+	if code != operate.ExitFailed || setups != 1 || out.String() != "consumer stock: denied\n" {
+		t.Errorf("got exit code %d, %d setups and %q", code, setups, &out)
 	}
 }

@@ -3,7 +3,6 @@ package operate_test
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -141,41 +141,15 @@ func TestPurgeWaitsForLockedRowsOrFails(t *testing.T) {
 		w := &world{T: t, store: outboxtest.NewMemStore(4)}
 		w.kill(outboxtest.Event{Entity: "a"})
 		time.Sleep(time.Hour)
-		c := operate.Config{Store: lockedStore{w.store, time.Now().Add(15 * time.Second)}}
+		c := servicetest.OnStore(lockedStore{w.store, time.Now().Add(15 * time.Second)})
 		const purge = "purge --dead 1m --write --reason old"
 		w.contains(w.runWith(c, operate.ExitFailed, purge), "cannot delete 1")
 		w.contains(w.runWith(c, operate.ExitOK, purge), "1 dead letter was deleted")
 	})
 }
 
-// unordered is a subscriber that does not protect key order, and panics if it is run.
-type unordered struct{ operate.Subscriber }
-
-func (unordered) CheckOrder(context.Context) error { return errors.New("order is not protected") }
-
 func (w *world) withConsumer() operate.Config {
-	return operate.Config{
-		Store: w.store, Consumers: map[string]func(context.Context) (operate.Subscriber, error){
-			"stock": func(context.Context) (operate.Subscriber, error) { return unordered{}, nil },
-		},
-	}
-}
-
-func TestVerifyWarnsOfUnprotectedOrder(t *testing.T) {
-	w := newWorld(t)
-	run := func(line string) string { return w.runWith(w.withConsumer(), operate.ExitOK, line) }
-	w.contains(run("verify --consumers"), "WARNING  consumers: consumer stock: order is not")
-	w.contains(run("verify --consumers --json"), `"warning":"consumer stock: order`)
-}
-
-func TestVerifyConnectsNoConsumerByDefault(t *testing.T) {
-	w := newWorld(t)
-	config := w.withConsumer()
-	config.Consumers["stock"] = func(context.Context) (operate.Subscriber, error) {
-		t.Error("the consumer was connected")
-		return unordered{}, nil
-	}
-	w.contains(w.runWith(config, operate.ExitOK, "verify"), "key order was not checked")
+	return servicetest.OnBroker(w.store, nil, nil, "stock")
 }
 
 func TestEventsReplayReportsAnUncheckedConsumer(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 )
 
 func (c Config) log() *slog.Logger {
-	return cmp.Or(c.Service.Logger, c.Relay.Logger, slog.Default())
+	return cmp.Or(c.Service.Logger, c.Service.Relay.Logger, slog.Default())
 }
 
 func parseRun(c *call) error {
@@ -52,9 +52,6 @@ const defaultTimeLimit = 5 * time.Minute
 var errLogged = errors.New("the command failed")
 
 func runService(ctx context.Context, c *call) error {
-	for _, warning := range c.unwired() {
-		c.log().WarnContext(ctx, warning)
-	}
 	run := service.Run
 	if c.args.once {
 		limited, cancel := context.WithCancel(ctx) // a deadline would pass for a handler's timeout
@@ -115,7 +112,7 @@ func (c *call) checkServer(ctx context.Context) error {
 // runSetup prepares the broker ahead of a deploy, possibly with an administrator's credentials.
 func runSetup(ctx context.Context, c *call) error {
 	s := c.serviceConfig()
-	if s.Transport == nil || !c.isBound() && c.Setup == nil {
+	if s.Transport == nil {
 		return errors.New("setup: this program has no broker; set service.Config.Transport")
 	}
 	defer func() { _ = s.Transport.Close() }() // nothing was published

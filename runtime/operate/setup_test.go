@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -21,8 +22,7 @@ func TestSetupIsRetriedOnlyWhileTheBrokerIsUnreachable(t *testing.T) {
 		} {
 			ctx, cancel := context.WithCancel(t.Context())
 			var stderr strings.Builder
-			code := operate.Run(ctx, operate.Config{
-				Store: outboxtest.NewMemStore(1),
+			broker := &servicetest.Transport{
 				Setup: func(context.Context) (err error) {
 					if len(results) == 0 {
 						cancel()
@@ -31,15 +31,13 @@ func TestSetupIsRetriedOnlyWhileTheBrokerIsUnreachable(t *testing.T) {
 					err, results = results[0], results[1:]
 					return err
 				},
-				Publisher: func(context.Context) (outbox.Publisher, error) {
+				Connect: func(context.Context) (outbox.Publisher, error) {
 					return nil, connecting
 				},
-				Consumers: map[string]func(context.Context) (operate.Subscriber, error){
-					"a": func(context.Context) (operate.Subscriber, error) {
-						return nil, connecting
-					},
-				},
-			}, operate.Process{Args: []string{command}, Stderr: &stderr})
+				Subscribe: func(string) (subscriberFunc, error) { return nil, connecting },
+			}
+			c := servicetest.OnBroker(outboxtest.NewMemStore(1), broker, nil, "a")
+			code := operate.Run(ctx, c, operate.Process{Args: []string{command}, Stderr: &stderr})
 			cancel()
 			if len(results) > 0 || !strings.Contains(stderr.String(), want) ||
 				(code == operate.ExitOK) != (want == "") {

@@ -12,8 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -34,15 +36,15 @@ func TestStatusMatchesItsGoldenFile(t *testing.T) {
 	const file = "testdata/status.golden"
 	var got strings.Builder
 	synctest.Test(t, func(t *testing.T) {
-		busy := operate.Config{Store: newBusyStore()}
+		busy := servicetest.OnStore(newBusyStore())
 		for _, c := range []struct {
 			name, line string
 			config     operate.Config
 		}{
 			{"a busy store", "status", busy},
 			{"a busy store", "status --shards --all", busy},
-			{"an empty store", "status", operate.Config{Store: outboxtest.NewMemStore(2)}},
-			{"an empty store", "status --shards", operate.Config{Store: outboxtest.NewMemStore(2)}},
+			{"an empty store", "status", servicetest.OnStore(outboxtest.NewMemStore(2))},
+			{"an empty store", "status --shards", servicetest.OnStore(outboxtest.NewMemStore(2))},
 			{"several stores", "status", withStores("north", "down")},
 			{"no stores", "status", withStores()},
 		} {
@@ -142,8 +144,8 @@ func (busyStore) InspectCapture(
 }
 
 func (busyStore) CountDeadMessages(
-	_ context.Context, p inbox.CountDeadMessagesParams,
-) (inbox.CountDeadMessagesResult, error) {
+	_ context.Context, p inboxstore.CountDeadMessagesParams,
+) (inboxstore.CountDeadMessagesResult, error) {
 	count := inbox.DeadMessageCount{
 		Consumer: "stock", Type: "order.placed", Version: 1, Messages: 3, Blocking: 1,
 		Oldest: ago(2 * time.Hour),
@@ -151,13 +153,13 @@ func (busyStore) CountDeadMessages(
 	if p.Filter.State == inbox.StateWaiting {
 		count.Waiting, count.Retrying = 3, 1
 	}
-	return inbox.CountDeadMessagesResult{Counts: []inbox.DeadMessageCount{count}}, nil
+	return inboxstore.CountDeadMessagesResult{Counts: []inbox.DeadMessageCount{count}}, nil
 }
 
 func (busyStore) ListDeadMessages(
-	context.Context, inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
-	return inbox.ListDeadMessagesResult{}, nil
+	context.Context, inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
+	return inboxstore.ListDeadMessagesResult{}, nil
 }
 
 func (busyStore) SaveProcess(context.Context, storage.Process) error { return nil }
@@ -195,9 +197,24 @@ type noArgs struct{}
 
 func (noArgs) OutboxJob() jobs.Spec { return jobs.Spec{} }
 
+// noRecords finds no job that is suspected or postponed.
+type noRecords struct{ jobstore.Editor }
+
+func (noRecords) Ranked(context.Context, jobstore.Range) ([]*jobstore.Record, error) {
+	return nil, nil
+}
+
+func (noRecords) Postponed(context.Context, string) (int64, time.Duration, error) {
+	return 0, 0, nil
+}
+
 type busyJobs struct{ jobstore.DB }
 
-func (busyJobs) Editor() jobstore.Editor                { return nil }
+func (busyJobs) CountRetrying(context.Context, jobstore.Scan) (jobstore.Retrying, error) {
+	return jobstore.Retrying{}, nil
+}
+
+func (busyJobs) Editor() jobstore.Editor                { return noRecords{} }
 func (busyJobs) Now(context.Context) (time.Time, error) { return time.Now(), nil }
 
 func (busyJobs) List(context.Context, jobstore.Page) ([]jobstore.Job, error) { return nil, nil }

@@ -48,13 +48,13 @@ func runUI(ctx context.Context, c *call) error {
 	if err != nil {
 		return err
 	}
-	config.Logger = cmp.Or(config.Logger, c.Relay.Logger)
+	config.Logger = cmp.Or(config.Logger, c.Service.Relay.Logger)
 	config.Consumers = slices.Concat(config.Consumers, c.consumerNames())
 	var ui *console.Handler
 	if c.Service.Stores != nil {
-		ui, err = console.NewForStores(*c.Service.Stores, c.Types, config)
+		ui, err = console.NewForStores(*c.Service.Stores, c.Service.Handlers.Types, config)
 	} else {
-		ui, err = console.New(c.Store, c.Types, config)
+		ui, err = console.New(c.Store, c.Service.Handlers.Types, config)
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
@@ -29,7 +30,7 @@ func TestUIAllowsChangesOnlyThroughItsLink(t *testing.T) {
 		code := make(chan int, 1)
 		go func() {
 			defer func() { _ = in.Close() }()
-			code <- operate.Run(t.Context(), operate.Config{Store: w.store}, operate.Process{
+			code <- operate.Run(t.Context(), servicetest.OnStore(w.store), operate.Process{
 				Args:   strings.Fields("ui --json --listen 127.0.0.1:0 " + flags),
 				Stdout: in, Stderr: t.Output(), User: "on-call",
 			})

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
-	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -27,8 +26,7 @@ const lockTimeout = 10 * time.Second
 // verification collects what command verify has found.
 type verification struct {
 	*call
-	problems    int
-	extraTopics []string // checked beside those of the events
+	problems int
 }
 
 // findingJSON is how --json prints a result of verify.
@@ -67,25 +65,19 @@ func (v *verification) warn(check string, warnings ...string) {
 }
 
 type verifyArguments struct {
-	sample  int
-	connect bool // whether to call Config.Consumers
-	strict  bool // implies connect, and lets their findings be problems
-	direct  bool
+	sample int
+	direct bool
 }
 
 func verifyFlags(c *call) {
 	direct, err := strconv.ParseBool(os.Getenv("OUTBOXGEN_DIRECT_CONNECTION"))
 	if err != nil {
-		direct = c.Relay.DirectConnection
+		direct = c.Service.Relay.DirectConnection
 	}
 	c.flags.BoolVar(&c.args.verify.direct, "direct-connection", direct,
 		directUsage+" [$OUTBOXGEN_DIRECT_CONNECTION]")
 	c.flags.IntVar(&c.args.verify.sample, "sample", 1000,
 		"maximum number of `payloads` to check per type and state; 0 for all")
-	c.flags.BoolVar(&c.args.verify.connect, "consumers", false,
-		"also connect and check consumers that are wired by hand; this may create them")
-	c.flags.BoolVar(&c.args.verify.strict, "strict", false,
-		"like --consumers, but fail if such a consumer cannot connect or can lose events")
 }
 
 func runVerify(ctx context.Context, c *call) error {
@@ -104,9 +96,6 @@ func runVerify(ctx context.Context, c *call) error {
 		v.program()
 	}
 	v.migrations(ctx)
-	if warning := generation.Warning(c.Store); warning != "" {
-		v.warn("generated code", warning)
-	}
 	if err := v.database(ctx); err != nil {
 		return err
 	}

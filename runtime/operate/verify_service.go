@@ -28,7 +28,6 @@ func (v *verification) program() {
 		s.Variables = append(s.Variables, s.Codec.Variables()...)
 	}
 	v.warn("environment", environ.Unknown(s.Variables)...)
-	v.warn("handlers", v.unwired()...)
 	if v.isBound() {
 		v.report("handlers", handlerProblems(s)...)
 	}
@@ -71,17 +70,6 @@ func handlerProblems(s service.Config) (problems []string) {
 func (v *verification) broker(ctx context.Context) {
 	if v.Service.Transport != nil {
 		v.checker().Transport(ctx, v.serviceConfig())
-		return
-	}
-	if v.Publisher != nil {
-		v.checker().ReportFindings("broker", v.checkWiredPublisher(ctx))
-	}
-	switch {
-	case len(v.Consumers) == 0:
-	case v.args.verify.connect || v.args.verify.strict:
-		v.checker().ReportFindings("consumers", v.checkWiredConsumers(ctx))
-	case v.Publisher == nil:
-		v.warn("consumers", "key order was not checked; pass --consumers")
 	}
 }
 
@@ -93,12 +81,20 @@ func (v *verification) checker() verify.Checker {
 // because the consumers may use another database role than this command.
 func (v *verification) rights(ctx context.Context) {
 	reader := survey.NewReader(v.Store, nil)
-	_, receives := v.Service.Transport.(broker.Receiving)
-	for n, name := range reader.ConsumerNames() {
-		announces := n == 0 && (receives || v.sharesReceiver())
+	hasAnnouncer := false
+	for _, name := range reader.ConsumerNames() {
+		c := v.Service.Handlers.Consumer(name)
+		var topics []string
+		if c != nil && c.Inbox != nil {
+			topics = c.Inbox.Config().Topics
+		}
+		_, receives := broker.DeliveryOf(v.Service.Transport, topics)
+		announces := receives && !hasAnnouncer
+		hasAnnouncer = hasAnnouncer || receives
+
 		rights := presence.NewRights(reader.Pauser(name), announces)
 		// The program may have given the consumer its own connection.
-		if c := v.Service.Handlers.Consumer(name); c != nil && c.Handled && v.member == nil {
+		if c != nil && c.Handled && v.member == nil {
 			rights = cmp.Or(presence.NewRights(c.Inbox, announces), rights)
 		}
 		if rights == nil {

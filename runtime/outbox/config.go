@@ -45,8 +45,6 @@ type Config struct {
 	// with an upper bound that starts at MinRetryDelay and doubles up to MaxRetryDelay. They
 	// default to 1 s and 15 min.
 	MinRetryDelay, MaxRetryDelay time.Duration
-	// Deprecated: Use MinRetryDelay and MaxRetryDelay, which take precedence.
-	BackoffMin, BackoffMax time.Duration
 	// DrainTimeout is how long Run waits, after its context is done, for running publishes to
 	// finish and be recorded. It then cancels them, and unrecorded events are published again
 	// later. Defaults to PublishTimeout + max(PublishTimeout, Lease/3).
@@ -92,8 +90,6 @@ func (c Config) withDefaults(publisher Publisher) Config {
 	setDefault(&c.MinReadInterval, 15*time.Millisecond)
 	c.MinReadInterval = min(c.MinReadInterval, c.PollInterval)
 	setDefault(&c.MaxAttempts, 12)
-	setDefault(&c.MinRetryDelay, c.BackoffMin)
-	setDefault(&c.MaxRetryDelay, c.BackoffMax)
 	setDefault(&c.MinRetryDelay, time.Second)
 	setDefault(&c.MaxRetryDelay, max(c.MinRetryDelay, 15*time.Minute))
 	setDefault(&c.DrainTimeout, c.PublishTimeout+c.grace())

@@ -18,12 +18,8 @@ const inOrder = " inorder"
 // copyStore is implemented by the generated stores of catalogues with consumers.
 type copyStore interface {
 	storage.Operator
-	InsertCopies(ctx context.Context, rows []Row) error
-}
-
-// checkingCopyStore copies only an event that is still in the outbox, so that a copy cannot restore
-// erased data. Stores that earlier releases generated lack this method.
-type checkingCopyStore interface {
+	// CopyEvent copies only an event that is still in the outbox, so that a copy cannot restore
+	// erased data.
 	CopyEvent(ctx context.Context, of *storage.Item, rows []Row) error
 }
 
@@ -35,7 +31,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 	store := p.copier
 	if store == nil {
 		return Unreachable(errors.New("outbox: independent consumers need the unwrapped store " +
-			"of a catalogue with consumers; run outboxgen generate"))
+			"of a catalogue with consumers"))
 	}
 	m := messageOf(p.item)
 	text, err := json.Marshal(relayed.NewOrigin(m))
@@ -65,10 +61,7 @@ func (p publication) Copy(ctx context.Context, consumers []string) error {
 		}
 	}
 	defer p.store.Doorbell().Ring()
-	if checking, ok := store.(checkingCopyStore); ok {
-		return Unreachable(checking.CopyEvent(ctx, p.item, rows))
-	}
-	return Unreachable(store.InsertCopies(ctx, rows))
+	return Unreachable(store.CopyEvent(ctx, p.item, rows))
 }
 
 // messageOf returns the message to publish for a row. For a copy, that is the original event,

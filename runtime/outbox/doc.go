@@ -1,6 +1,10 @@
 // Package outbox implements a transactional outbox. Generated code enqueues events in a database
 // transaction, and a relay publishes them to a broker.
 //
+// The names that only generated code calls are outside the compatibility promise. The exception is
+// those that a go.payloads package uses, because another module may import that package and cannot
+// regenerate it.
+//
 // An application enqueues through its generated Store, and needs only these names:
 //
 //   - [After], [At], [HoldingKey], [WithHeader] and [WithID] are the options of an enqueue.
@@ -62,7 +66,7 @@ package outbox
 // On PostgreSQL, a read appends a status row every 100 ms, and while the watermark is moving. The
 // row has the read's snapshot, a mark for the watermark, the check for database failures, and flags
 // for due retries and delayed events, which are read only when flagged. The relay checks the status
-// before it accepts the events. Other engines and older stores use a statement for each. So does a
+// before it accepts the events. Other engines use a statement for each. So does a
 // relay for 10 s after a failed read, in case the status caused the failure.
 //
 // A read that finds events is followed by the statement of a replication.Barrier. If that read was
@@ -115,7 +119,7 @@ package outbox
 //   - An enqueue in the caller's transaction wakes it before the commit, with one event id per
 //     shard. It reads after 1 ms and at doubling intervals, until it sees the ids or PollInterval
 //     has passed.
-//   - A wake-up from an older store or Doorbell.Ring names nothing. The relay reads up to eight
+//   - A wake-up from Doorbell.Ring names nothing. The relay reads up to eight
 //     times without pausing, since Go cannot sleep for under 1 ms, then backs off to PollInterval.
 //
 // After finding events, a relay also polls at doubling intervals, unless it is listening on
@@ -127,8 +131,7 @@ package outbox
 // ForwardWakeups sends a NOTIFY for queues, and for shards that no relay of the same store owns. It
 // does so outside the business transaction, where it would take a server-wide lock, and at most
 // every 20 ms. After half a second of continuous enqueues, the interval grows to 80 ms and the
-// message tells relays to keep polling; a final one follows the last enqueue. Earlier releases
-// ignore named notifications, so each is followed by an empty one, which current listeners drop.
+// message tells relays to keep polling; a final one follows the last enqueue.
 //
 // # Query plans on PostgreSQL
 //

@@ -25,10 +25,6 @@ const MaxKeyBytes = 1024
 // ContentType is the content type of the payloads that Encode produces.
 const ContentType = "application/json"
 
-// CopyThreshold is the number of rows from which the generated code of earlier releases uses COPY.
-// Current code uses INSERT, because PostgreSQL refuses COPY under row-level security.
-const CopyThreshold = 16
-
 // Row is an event ready to be inserted.
 type Row struct {
 	Shard       int32

@@ -6,40 +6,10 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// SupportsGenerated1 marks support for the first generation of generated code. Generated code
-// refers to the constant for its generation, so it fails to compile against an older runtime, at a
-// line that explains the fix. These constants are never removed.
-const SupportsGenerated1 = true
-
-// SupportsGenerated2 marks support for generated stores that count relays and read several shards
-// together.
-const SupportsGenerated2 = true
-
-// SupportsGenerated3 marks support for generated code with event policies, delayed events,
-// per-topic backlogs, ListEnqueued, operator commands and the dead inbox.
-const SupportsGenerated3 = true
-
-// SupportsGenerated4 marks support for generated stores that use package adapter.
-const SupportsGenerated4 = true
-
-// SupportsGenerated5 marks support for generated Handlers, job controls, waiting messages and named
-// wake-ups.
-const SupportsGenerated5 = true
-
-// SupportsGenerated6 marks support for unsigned integers, custom types without methods, and stores
-// that report their generation.
-const SupportsGenerated6 = true
-
-// SupportsGenerated7 marks support for stores that select jobs themselves, and whose polls start at
-// the oldest due event.
-const SupportsGenerated7 = true
-
-// SupportsGenerated8 marks support for stores that wait for a synchronous standby before they act
-// on what they have read.
-const SupportsGenerated8 = true
-
-// SupportsGenerated9 marks support for stores that mark the events that they have validated.
-const SupportsGenerated9 = true
+// SupportsGenerated10 ties generated code to the runtime of its own release. Generated code refers
+// to the constant at one line, whose comment says to regenerate. Each release that changes the
+// templates renames the constant, so that the code of any other release fails to compile there.
+const SupportsGenerated10 = true
 
 // Ordering specifies the order in which events with the same key are published.
 type Ordering uint8

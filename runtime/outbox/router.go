@@ -4,16 +4,14 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // NewRouter returns a Publisher that routes messages by topic. Messages for unlisted topics go to
 // others, or become dead letters if others is nil. The router is a BatchPublisher if all of its
-// publishers are.
+// publishers are. A service uses transport.NewRouter instead.
 func NewRouter(byTopic map[string]Publisher, others Publisher) Publisher {
 	r := router{byTopic: maps.Clone(byTopic), others: others}
 	_, batches := others.(BatchPublisher)
@@ -51,36 +49,6 @@ func (r router) MaxPayload(ctx context.Context, topic string) (int, error) {
 		return l.MaxPayload(ctx, topic)
 	}
 	return 0, nil
-}
-
-// CheckTopic returns an error if no publisher has the topic, or if the topic's publisher does.
-func (r router) CheckTopic(ctx context.Context, topic string) error {
-	p := r.of(topic)
-	if p == nil {
-		return unrouted(topic)
-	}
-	if c, ok := p.(interface {
-		CheckTopic(ctx context.Context, topic string) error
-	}); ok {
-		return c.CheckTopic(ctx, topic)
-	}
-	return nil
-}
-
-// OrderWarnings collects the warnings of the publishers that have this method.
-func (r router) OrderWarnings(ctx context.Context, topics, consumers []string) ([]string, error) {
-	var all []string
-	for _, topic := range topics {
-		if c, ok := r.of(topic).(optional.OrderChecker); ok {
-			warnings, err := c.OrderWarnings(ctx, []string{topic}, consumers)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, warnings...)
-		}
-	}
-	slices.Sort(all)
-	return slices.Compact(all), nil
 }
 
 func (r router) of(topic string) Publisher {

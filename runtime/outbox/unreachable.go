@@ -38,9 +38,6 @@ func (u *unreachable) report(ctx context.Context) {
 		_, err := u.store.ReportUnreachable(ctx, p)
 		return err
 	})
-	if errors.Is(err, storage.ErrUnsupported) {
-		err = nil
-	}
 	if err == nil {
 		u.reported = names
 	}

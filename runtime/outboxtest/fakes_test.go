@@ -8,7 +8,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -55,8 +56,8 @@ type database struct {
 	table   []string
 }
 
-// inboxBase has a name that the embedded base of MemStore has not.
-type inboxBase struct{ inbox.BaseStore[*MemTx] }
+// inboxBase embeds the inbox's methods one level deeper, so that the MemStore's Doorbell is used.
+type inboxBase struct{ meminbox.Store[*MemTx] }
 
 func newDatabase() *database {
 	return &database{
@@ -66,8 +67,8 @@ func newDatabase() *database {
 
 // InTx implements inbox.Store.
 func (d *database) InTx(
-	_ context.Context, p inbox.InTxParams[*MemTx],
-) (r inbox.InTxResult, err error) {
+	_ context.Context, p inboxstore.InTxParams[*MemTx],
+) (r inboxstore.InTxResult, err error) {
 	tx := d.Begin()
 	committed := false
 	defer func() {
@@ -94,27 +95,20 @@ func (d *database) InTx(
 
 // Claim implements inbox.Store.
 func (d *database) Claim(
-	_ context.Context, tx *MemTx, p inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	_ context.Context, tx *MemTx, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	by, found := d.claimed[p.Event]
 	switch {
 	case !found:
 		d.claimed[p.Event] = tx
-		return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, nil
 	case by == nil:
-		return inbox.ClaimResult{Claim: inbox.ClaimDuplicate}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimDuplicate}, nil
 	default:
-		return inbox.ClaimResult{Claim: inbox.ClaimInFlight}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
 	}
-}
-
-// Redispatch implements inbox.Store.
-func (d *database) Redispatch(
-	context.Context, *MemTx, inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
-	return inbox.RedispatchResult{}, nil
 }
 
 // insert adds a row as part of tx, or at once if tx is nil.

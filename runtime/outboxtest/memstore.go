@@ -31,7 +31,7 @@ import (
 // visible on commit. It uses the process's clock, so it works in a testing/synctest bubble. It is
 // safe for concurrent use.
 type MemStore struct {
-	storage.BaseStore
+	storage.Defaults
 	doorbell storage.Doorbell
 
 	mu     sync.Mutex
@@ -437,4 +437,9 @@ func (s *MemStore) EnqueueDue(
 		result.Enqueued++
 	}
 	return result, nil
+}
+
+// Maintain implements storage.Store. Nothing in a MemStore expires.
+func (*MemStore) Maintain(context.Context, storage.MaintainParams) (storage.MaintainResult, error) {
+	return storage.MaintainResult{}, nil
 }

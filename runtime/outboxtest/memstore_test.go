@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 type memTx struct{ *outboxtest.MemTx }
@@ -14,16 +14,16 @@ func (tx memTx) Commit(context.Context) error   { return tx.MemTx.Commit() }
 func (tx memTx) Rollback(context.Context) error { return tx.MemTx.Rollback() }
 
 func TestMemStore(t *testing.T) {
-	conformance.TestStore(t, openMemStore)
-	conformance.TestStorePolicies(t, openMemStore)
-	conformance.TestOperator(t, openMemStore)
-	conformance.TestStoreOverlap(t, openMemStore)
+	storesuite.TestStore(t, openMemStore)
+	storesuite.TestStorePolicies(t, openMemStore)
+	storesuite.TestOperator(t, openMemStore)
+	storesuite.TestStoreOverlap(t, openMemStore)
 }
 
-func openMemStore(*testing.T) conformance.Harness {
-	store := outboxtest.NewMemStore(conformance.Shards)
-	return conformance.Harness{
+func openMemStore(*testing.T) storesuite.Harness {
+	store := outboxtest.NewMemStore(storesuite.Shards)
+	return storesuite.Harness{
 		Store: store,
-		Begin: func(context.Context) (conformance.Tx, error) { return memTx{store.Begin()}, nil },
+		Begin: func(context.Context) (storesuite.Tx, error) { return memTx{store.Begin()}, nil },
 	}
 }

@@ -1,5 +1,9 @@
 // Package payload encodes and decodes generated structs as JSON.
 //
+// The names that only generated code calls are outside the compatibility promise. The exception is
+// those that a go.payloads package uses, because another module may import that package and cannot
+// regenerate it.
+//
 // Marshal and Unmarshal accept the same values, including unknown values of open enums, so that a
 // consumer can forward any event it receives. The exceptions are the zero UUID and the zero time,
 // which Marshal rejects because the field was probably left unset. Both check constraints with the

@@ -10,7 +10,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // monitor sets the gauges of all topics, consumers, queues and schedules, so that they do not
@@ -45,9 +44,6 @@ func (m *monitor) measure(ctx context.Context) error {
 		now, err = operation.NowInService(ctx, m.store, func(error) {})
 		return err
 	})
-	if errors.Is(err, storage.ErrUnsupported) {
-		return nil
-	}
 	if m.gauges.observer.Observe(metrics.MonitorUp.With(oneIf(err == nil))); err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -30,8 +30,7 @@ func (b *backlog) add(subject string, due, failed bool) {
 }
 
 func (b *backlog) addError(err error) {
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) &&
-		!errors.Is(err, storage.ErrUnsupported) {
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		b.due = append(b.due, err.Error())
 	}
 }
@@ -122,14 +121,14 @@ func (b *backlog) addQueues(s *survey.Survey) {
 
 // holdLister is a store with waiting messages.
 type holdLister interface {
-	ListHolds(context.Context, inbox.ListHoldsParams) (inbox.ListHoldsResult, error)
+	ListHolds(context.Context, inboxstore.ListHoldsParams) (inboxstore.ListHoldsResult, error)
 }
 
 func (b *backlog) addConsumer(ctx context.Context, store Store, c survey.Consumer) {
 	due := slices.ContainsFunc(c.Replays,
 		func(r survey.PendingReplay) bool { return r.Cause == nil })
 	if lister, ok := store.(holdLister); ok && c.Waiting.Count > 0 {
-		first, err := lister.ListHolds(ctx, inbox.ListHoldsParams{Consumer: c.Name, Limit: 1})
+		first, err := lister.ListHolds(ctx, inboxstore.ListHoldsParams{Consumer: c.Name, Limit: 1})
 		b.addError(err)
 		due = due || len(first.Holds) > 0 && first.Holds[0].Due
 	}

@@ -27,7 +27,7 @@ func (s *Service) Probes() http.Handler {
 	mux.HandleFunc("GET /healthz", s.serveLiveness)
 	mux.Handle("GET /readyz", s.config.Health.Readiness(store))
 	awaited := ""
-	if _, direct := s.config.Transport.(broker.Brokerless); s.runs("serve") && !direct {
+	if s.runs("serve") && !s.isBrokerless() {
 		awaited = "serve"
 	}
 	mux.Handle("GET /readyz/serve", s.config.Health.ReadinessOf(awaited, store))
@@ -35,6 +35,16 @@ func (s *Service) Probes() http.Handler {
 		mux.Handle("GET /metrics", handler)
 	}
 	return mux
+}
+
+// isBrokerless reports whether the transport, or that of any consumer, delivers without a broker.
+func (s *Service) isBrokerless() bool {
+	isDirect, _ := broker.DeliveryOf(s.config.Transport, nil)
+	for _, c := range s.topology.Consumers {
+		own, _ := broker.DeliveryOf(s.config.Transport, c.Topics)
+		isDirect = isDirect || own
+	}
+	return isDirect
 }
 
 // withoutOutbox is the store of a worker or an endpoint server, which need not read events.

@@ -40,7 +40,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/environ"
-	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -146,7 +145,6 @@ func (s *Service) Run(ctx context.Context) error {
 	}
 	defer s.closeTransport()
 	s.warnOfVariables()
-	generation.Log(s.config.Logger, s.config.Store)
 	ctx, flush, err := s.startTelemetry(ctx)
 	if err != nil {
 		return err

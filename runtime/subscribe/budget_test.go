@@ -12,33 +12,10 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
-
-// transactionsOnly is a store in which no message can wait. Every claim succeeds.
-type transactionsOnly struct{ inbox.BaseStore[any] }
-
-func (transactionsOnly) Doorbell() *storage.Doorbell { return new(storage.Doorbell) }
-
-func (transactionsOnly) InTx(_ context.Context, p inbox.InTxParams[any]) (inbox.InTxResult, error) {
-	return inbox.InTxResult{}, p.Run(new(int))
-}
-
-func (transactionsOnly) Redispatch(
-	context.Context, any, inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
-	return inbox.RedispatchResult{}, nil
-}
-
-func (transactionsOnly) Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error) {
-	return inbox.HandledResult{}, nil
-}
-
-func (transactionsOnly) Claim(context.Context, any, inbox.ClaimParams) (inbox.ClaimResult, error) {
-	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
-}
 
 // wrappedInbox embeds an inbox, but handles messages itself.
 type wrappedInbox struct {
@@ -84,12 +61,13 @@ func TestFailingMessagesThatCannotBeStoredStallOtherKeysOnlyWithALimit(t *testin
 				}
 				var h inbox.Handler = handlerFunc(handle)
 				if c.hasInbox {
-					h = inbox.New[any]("books", transactionsOnly{}, map[string]inbox.Route[any]{
-						"x@1": func(ctx context.Context, _ any, m *outbox.Message) error {
-							_, err := handle(ctx, m)
-							return err
-						},
-					})
+					h = inbox.New[any]("books", new(meminbox.Store[any]),
+						map[string]inbox.Route[any]{
+							"x@1": func(ctx context.Context, _ any, m *outbox.Message) error {
+								_, err := handle(ctx, m)
+								return err
+							},
+						})
 				}
 				if c.wrapped {
 					h = wrappedInbox{h.(*inbox.Inbox[any]), handle}

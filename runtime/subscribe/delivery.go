@@ -37,18 +37,6 @@ type AccountingSource interface {
 	Unanswered(ctx context.Context) (Unanswered, error)
 }
 
-// SharedSource is a Source whose broker distributes messages among members regardless of their
-// keys.
-type SharedSource interface {
-	Source
-	// Shared reports whether other members are fetching messages. It is called concurrently.
-	Shared(ctx context.Context) bool
-	// CheckOrder returns an error if several members could reorder the events of a key.
-	CheckOrder(ctx context.Context) error
-	// Flush waits until the broker has received the answers sent so far. Run calls it last.
-	Flush(ctx context.Context) error
-}
-
 // ExclusiveSource is a Source that delivers all events of its keys to one member. These methods
 // are called concurrently.
 type ExclusiveSource interface {

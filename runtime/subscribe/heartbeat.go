@@ -17,8 +17,6 @@ func (l *lanes) beginHeartbeats(ctx context.Context) (end func()) {
 	beating.Go(func() {
 		ticker := time.NewTicker(max(l.ackWait/3, time.Millisecond))
 		defer ticker.Stop()
-		members := time.NewTicker(time.Second)
-		defer members.Stop()
 		for {
 			select {
 			case <-ctx.Done():
@@ -26,8 +24,6 @@ func (l *lanes) beginHeartbeats(ctx context.Context) (end func()) {
 			case <-ticker.C:
 				l.extend(ctx)
 				l.passOverdue(ctx)
-			case <-members.C:
-				l.passUnknown(ctx)
 			}
 		}
 	})

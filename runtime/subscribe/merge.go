@@ -33,8 +33,5 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	if e.OnUnreachable == nil {
 		e.OnUnreachable = other.OnUnreachable
 	}
-	if e.OnConsumers == nil {
-		e.OnConsumers = other.OnConsumers
-	}
 	return env.With(ctx, e)
 }

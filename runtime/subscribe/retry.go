@@ -2,7 +2,6 @@ package subscribe
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"time"
 
@@ -17,7 +16,6 @@ type awaited struct {
 	times     relayed.Times // a delayed original of the event does wait
 	until     time.Time     // when it is overdue
 	size      int
-	isUnknown bool // this release does not know its version
 	isExcused bool // see lanes.isExcused
 }
 
@@ -30,7 +28,7 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 	if delay > 0 {
 		at.awaited = append(at.awaited, &awaited{
 			sequence: done.Sequence, id: done.Message.ID, size: done.size,
-			until: time.Now().Add(delay + l.ackWait), isUnknown: at.unknown == done,
+			until:     time.Now().Add(delay + l.ackWait),
 			isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
 		})
 		return
@@ -51,27 +49,6 @@ func (l *lanes) passOverdue(ctx context.Context) {
 			return
 		}
 		l.pass(ctx, key, a)
-	}
-}
-
-// passUnknown stops waiting for events in unknown versions once a SharedSource has other members.
-// This member would not learn that one of them has applied the event, and would stall the key for
-// AckWait to protect an order that the members do not keep anyway.
-func (l *lanes) passUnknown(ctx context.Context) {
-	for a, key := range l.find(func(a *awaited) bool { return a.isUnknown }) {
-		if !isShared(ctx, l.source) {
-			return
-		}
-		l.pass(ctx, key, a)
-	}
-}
-
-// markUnknown records that the delivery being handled has an unknown version.
-func (l *lanes) markUnknown(d *Delivery) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if at := l.byKey[laneOf(d)]; at != nil {
-		at.unknown = d
 	}
 }
 
@@ -102,24 +79,17 @@ func (l *lanes) find(match func(*awaited) bool) map[*awaited]laneKey {
 
 // mayPass reports whether the successors of an overdue event may be handled, and logs it if so.
 func (s *Subscriber) mayPass(ctx context.Context, source Source, a *awaited) bool {
-	level, cause := slog.LevelError, "the broker removed it, unless another subscriber handled it"
+	cause := "the broker removed it, unless another subscriber handled it"
 	if exclusive, ok := source.(ExclusiveSource); ok {
 		if !exclusive.Overdue(ctx, a.sequence) {
 			return false
 		}
 		cause = "the broker removed it"
-	} else if isShared(ctx, source) {
-		level, cause = slog.LevelWarn, "another subscriber probably received it"
 	}
-	s.config.Logger.Log(ctx, level, "a failed event was not redelivered, and its key continues "+
+	s.config.Logger.ErrorContext(ctx, "a failed event was not redelivered, and its key continues "+
 		"without it; check the broker's retention limit (MaxAge)",
 		"id", a.id, "sequence", a.sequence, "cause", cause)
 	return true
-}
-
-func isShared(ctx context.Context, source Source) bool {
-	shared, ok := source.(SharedSource)
-	return ok && shared.Shared(ctx)
 }
 
 // maxPostponed limits the failed deliveries that stay in memory. If more fail, the handler is

@@ -9,32 +9,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
-
-// freshStore is an inbox.Store for which every event is fresh.
-type freshStore struct {
-	inbox.BaseStore[int]
-	bell storage.Doorbell
-}
-
-func (s *freshStore) Doorbell() *storage.Doorbell { return &s.bell }
-
-func (*freshStore) InTx(_ context.Context, p inbox.InTxParams[int]) (inbox.InTxResult, error) {
-	return inbox.InTxResult{}, p.Run(0)
-}
-
-func (*freshStore) Claim(context.Context, int, inbox.ClaimParams) (inbox.ClaimResult, error) {
-	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
-}
-
-func (*freshStore) Redispatch(
-	context.Context, int, inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
-	return inbox.RedispatchResult{}, nil
-}
 
 func TestConsecutiveEventsOfAKeyShareASet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -46,11 +24,12 @@ func TestConsecutiveEventsOfAKeyShareASet(t *testing.T) {
 		}
 		b := newBroker(time.Hour)
 		s, err := subscribe.New(&source{broker: b},
-			inbox.New("sets", inbox.Store[int](&freshStore{}), map[string]inbox.Route[int]{
-				"x@1": func(ctx context.Context, _ int, m *outbox.Message) error {
-					return inbox.JoinSet(ctx, m, 0, handle)
-				},
-			}).Configure(inbox.Config{Set: 10}),
+			inbox.New("sets", inbox.Store[int](new(meminbox.Store[int])),
+				map[string]inbox.Route[int]{
+					"x@1": func(ctx context.Context, _ int, m *outbox.Message) error {
+						return inbox.JoinSet(ctx, m, 0, handle)
+					},
+				}).Configure(inbox.Config{Set: 10}),
 			subscribe.Config{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)

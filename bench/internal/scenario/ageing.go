@@ -17,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 // readsAgainstATenth compares the rows that are read among some old rows and among a tenth of them.
@@ -87,7 +88,8 @@ func listReads(ctx context.Context, db *lab.Database, done int) (float64, error)
 	}
 	return rowsRead(ctx, db, func(pool *pgxpool.Pool) error {
 		var out strings.Builder
-		operate.Run(ctx, operate.Config{Store: payments.NewStore(pool)}, operate.Process{
+		config := operate.Config{Service: service.Config{Store: payments.NewStore(pool)}}
+		operate.Run(ctx, config, operate.Process{
 			Args: []string{"jobs", "list", "--state", "retrying"}, Stdout: &out, Stderr: &out,
 		})
 		if strings.Count(out.String(), "retrying") != 10 {

@@ -10,7 +10,9 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 // retainEvents inserts $1 published events, of which the last $2 are from the past twelve hours and
@@ -60,10 +62,11 @@ func historyAmongRetained(ctx context.Context, l *lab.Lab) (r report.Result, _ e
 }
 
 // timeHistory returns the milliseconds that the command takes for one recent key.
-func timeHistory(ctx context.Context, store operate.Store) (float64, error) {
+func timeHistory(ctx context.Context, store service.Store) (float64, error) {
 	var out strings.Builder
 	began := time.Now()
-	code := operate.Run(ctx, operate.Config{Store: store, Types: events.PayloadTypes()},
+	config := service.Config{Store: store, Handlers: binding.Set{Types: events.PayloadTypes()}}
+	code := operate.Run(ctx, operate.Config{Service: config},
 		operate.Process{Args: []string{"history", "order-1000"}, Stdout: &out, Stderr: &out})
 	took := time.Since(began)
 	if code != operate.ExitOK || strings.Count(out.String(), "event order.placed@2") != 4 {

@@ -151,7 +151,7 @@ func enqueue(w *simulate.World, s *simulate.Store, e entry, versions ...int) {
 	}
 	rows, err := outbox.EncodeVersions(w.Context(), 1, all)
 	w.Must(err)
-	w.Must(s.InsertCopies(w.Context(), rows))
+	w.Must(s.InsertRows(w.Context(), rows))
 }
 
 // reader is a consumer of one version. Its labels are "NAME KEY N".

@@ -18,6 +18,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
@@ -216,9 +217,9 @@ func TestUnknownVersionOfAFailingEventIsNotListedAsRetrying(t *testing.T) {
 type withoutGrant struct{ *events.Store }
 
 func (withoutGrant) CountFailure(
-	context.Context, *sql.Tx, inbox.CountFailureParams,
-) (inbox.CountFailureResult, error) {
-	return inbox.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
+	context.Context, *sql.Tx, inboxstore.CountFailureParams,
+) (inboxstore.CountFailureResult, error) {
+	return inboxstore.CountFailureResult{}, errors.New("Error 1142 (42000): INSERT command denied")
 }
 
 func TestMissingGrantOfAnyConsumersConnectionIsReported(t *testing.T) {

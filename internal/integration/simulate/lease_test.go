@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -88,8 +89,8 @@ func TestBusySQLiteProcessLetsAnotherWrite(t *testing.T) {
 type congested struct{ *events.Store }
 
 func (c congested) InTx(
-	ctx context.Context, p inbox.InTxParams[*sql.Tx],
-) (inbox.InTxResult, error) {
+	ctx context.Context, p inboxstore.InTxParams[*sql.Tx],
+) (inboxstore.InTxResult, error) {
 	time.Sleep(15 * time.Second)
 	return c.Store.InTx(ctx, p)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -64,37 +63,6 @@ func TestDuplicateCanLeaveItsTwinDelayed(t *testing.T) {
 		enqueue(jobs.After(24 * time.Hour))
 		enqueue(jobs.KeepTwinTime()).Has(`delayed, due in 24h`).Lacks(`ready`)
 		enqueue().Has(`ready`).Lacks(`delayed`)
-	})
-}
-
-// These types hide the Seeker, which the code of release 0.3 does not have.
-type (
-	storeOfRelease03      struct{ jobs.Store }
-	dbOfRelease03         struct{ jobstore.DB }
-	statementsOfRelease03 struct{ jobstore.Statements }
-)
-
-func (s storeOfRelease03) JobStore() jobstore.DB { return dbOfRelease03{s.Store.JobStore()} }
-
-func (db dbOfRelease03) In(ctx context.Context, tx any) (jobstore.Statements, error) {
-	s, err := db.DB.In(ctx, tx)
-	return statementsOfRelease03{s}, err
-}
-
-func (statementsOfRelease03) Seeker() jobstore.Seeker { return nil }
-
-func TestDuplicateFromRelease03LeavesItsTwinDelayed(t *testing.T) {
-	simulate.Test(t, func(w *simulate.World) {
-		store := w.Single()
-		old := storeOfRelease03{store.Store}
-		args := events.PaymentCaptureV1{ChargeID: uuid.Max, AccountID: uuid.Max}
-		for _, delay := range []time.Duration{24 * time.Hour, 0} {
-			w.Must(store.Transact(w.Context(), func(tx *sql.Tx) error {
-				_, err := jobs.Enqueue(w.Context(), old, tx, args, jobs.After(delay))
-				return err
-			}))
-		}
-		w.Command(0, "jobs list").Has(`delayed, due in 24h`).Lacks(`ready`)
 	})
 }
 

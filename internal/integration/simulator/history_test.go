@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -183,7 +184,7 @@ func (w *world) observe(d *database) {
 	d.strayLetters = nil
 	w.readOutbox(d, storage.StatePending)
 	w.readOutbox(d, storage.StateDead)
-	listed, err := d.store.ListDeadMessages(w.t.Context(), inbox.ListDeadMessagesParams{
+	listed, err := d.store.ListDeadMessages(w.t.Context(), inboxstore.ListDeadMessagesParams{
 		Filter: inbox.Filter{State: inbox.StateAny}, Limit: 10_000, Payloads: true,
 	})
 	w.read(err)
@@ -203,7 +204,7 @@ func (w *world) observe(d *database) {
 	for _, e := range mine {
 		if e.doomed && !e.applied() && !e.discarded {
 			r, err := d.store.Handled(w.t.Context(),
-				inbox.HandledParams{Consumer: consumer, Event: e.published})
+				inboxstore.HandledParams{Consumer: consumer, Event: e.published})
 			if w.read(err) && r.Handled {
 				handled = append(handled, e)
 			}

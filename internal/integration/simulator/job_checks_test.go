@@ -139,7 +139,7 @@ func (w *jobWorld) checkOverlap(c *call) {
 		inQueue++
 		if other.job == j || other.job.sharesKey(j) {
 			w.fail("order", "%v starts while %v is running", j, other.job)
-		} else if j.isTwin(other.job) && j.unique() == "unfinished" && !w.Previous {
+		} else if j.isTwin(other.job) && j.unique() == "unfinished" {
 			w.fail("unique", "%v starts while %v is running", j, other.job)
 		}
 	}

@@ -175,7 +175,7 @@ func (w *jobWorld) complete(ctx context.Context, c *call, tx any) error {
 	j, at := c.job, time.Now()
 	w.locked(func() { c.failed = true })
 	err := w.write(ctx, c.app, tx, func() { w.checkCompletion(c, at) })
-	if err == nil && j.with == "chain" && !w.Previous {
+	if err == nil && j.with == "chain" {
 		err = w.enqueue(ctx, c.app, tx, step{Kind: j.Kind, Key: j.By}, j)
 	}
 	if err != nil {

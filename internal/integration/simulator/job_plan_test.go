@@ -21,14 +21,13 @@ type jobSettings struct {
 	Answers              bool // a hook answers the request that its job was to finish
 	Atomically           bool // handlers write through Store.Atomically
 	Wakeups              bool // each step wakes the runners, which otherwise have to poll
-	Previous             bool // the second replica and some enqueuers run release 29beab3b
 }
 
 // jobFeatures is like features, for plans with jobs.
 var jobFeatures = map[string]int{
 	"replicas": 35, "workers": 35, "limit": 25, "rate": 15, "attempts": 65, "latency": 40,
 	"retention": 25, "ttl": 60, "schedule": 35, "hooks": 60, "answers": 40, "atomically": 50,
-	"wakeups": 40, "previous": 8, "delays": 50, "bursts": 40, "watch": 5, "crowd": 5,
+	"wakeups": 40, "delays": 50, "bursts": 40, "watch": 5, "crowd": 5,
 
 	"plain": 50, "keyed": 50, "pending": 45, "unfinished": 45, "period": 30, "access": 35,
 	"direct": 30, "middleware": 15, "finish": 40,
@@ -66,8 +65,8 @@ func (c chooser) jobSettings() *jobSettings {
 		DeadRetention: option(c, "retention", 40*time.Second),
 		TTL:           cmp.Or(option(c, "ttl", 10*time.Second, 40*time.Second), 24*time.Hour),
 		Missed:        option(c, "schedule", "last", "all", "skip"),
-		Hooks:         c.has["hooks"] && !c.has["previous"], Answers: c.has["answers"],
-		Atomically: c.has["atomically"], Wakeups: c.has["wakeups"], Previous: c.has["previous"],
+		Hooks:         c.has["hooks"], Answers: c.has["answers"],
+		Atomically: c.has["atomically"], Wakeups: c.has["wakeups"],
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		if c.IntN(3) == 0 {
@@ -137,7 +136,7 @@ func (c chooser) traffic(kind, key string) step {
 		Do: "enqueue", Kind: kind, Key: key, N: cmp.Or(option(c, "bursts", 0, 0, 3, 6), 1),
 		For: option(c, "delays", 0, 0, 0, 0, 20*time.Second, 20*time.Second, time.Hour, -window),
 		With: pick(c, "", "high", "low", "retain", "chain", "abort", "overlap", "bare",
-			"checkpoints", "id", "hook", option(c, "previous", "previous")),
+			"checkpoints", "id", "hook", ""),
 	}
 }
 

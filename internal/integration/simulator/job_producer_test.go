@@ -24,9 +24,9 @@ func (w *jobWorld) transact(s step, f func(ctx context.Context, tx any) error) {
 		return errAborted
 	})
 	w.locked(func() {
-		// A transaction that changes jobs takes locks, as does an enqueue of release 29beab3b, so
-		// a server may end it to resolve a deadlock.
-		victim := (s.Do != "enqueue" || w.Previous) &&
+		// A transaction that changes jobs takes locks, so a server may end it to resolve a
+		// deadlock.
+		victim := s.Do != "enqueue" &&
 			strings.Contains(strings.ToLower(fmt.Sprint(err)), "deadlock")
 		if !errors.Is(err, errAborted) && !victim {
 			w.read(err)
@@ -110,9 +110,6 @@ func (w *jobWorld) enqueue(ctx context.Context, a *app, tx any, s step, parent *
 // produce runs a step that enqueues jobs.
 func (w *jobWorld) produce(s step) {
 	a, unique := w.operator, kinds[s.Kind].Unique != ""
-	if s.With == "previous" && s.Kind != "period" { // that release has other windows
-		a = w.previous
-	}
 	w.transact(s, func(ctx context.Context, tx any) error {
 		if !unique && s.N > 1 {
 			return w.enqueueMany(ctx, a, tx, s)
@@ -202,9 +199,6 @@ func (w *jobWorld) target(s step) (_ jobs.Target, selected []*job, want jobs.Mat
 
 // changeInTx cancels, replaces or reschedules jobs.
 func (w *jobWorld) changeInTx(ctx context.Context, tx any, s step) (err error) {
-	if w.Previous && kinds[s.Kind].Unique != "" { // that release's jobs can lose their identity
-		return nil
-	}
 	target, selected, want := w.target(s)
 	like, when := w.describe(s)
 	store, got := w.operator.store, want

@@ -184,9 +184,6 @@ func (w *jobWorld) send(s step) {
 		r := &request{step: s, n: int64(len(w.requests)), sent: time.Now()}
 		w.requests = append(w.requests, r)
 		a := w.apps[int(r.n)%w.Replicas]
-		if w.Previous { // that release lets requests share a job
-			a = w.apps[0]
-		}
 		w.mu.Unlock()
 		clients.Go(func() {
 			body := fmt.Sprintf(`{"kind":"","by":%q,"n":0}`, r.content())

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
-	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -130,13 +129,10 @@ func (pollingStore) Listen(context.Context, storage.ListenParams) (storage.Liste
 }
 
 // openApp does the work of generated code for a replica, or for the operator if r is nil.
-func (w *jobWorld) openApp(r *replica, previous bool) *app {
+func (w *jobWorld) openApp(r *replica) *app {
 	c := &catalogue{handlers: binding.Set{Service: sqlite.Service}}
 	a := w.newApp(w, w.link(w.databases[0], r), c)
 	a.catalogue, a.replica = c, r
-	if previous {
-		c.db = jobtest.Previous(c.db)
-	}
 	for _, name := range queues {
 		q := w.queue(a, name)
 		for _, route := range q.Routes {
@@ -188,7 +184,7 @@ func (w *jobWorld) route(a *app, kind string) jobs.Route {
 func (w *jobWorld) config(r *replica) service.Config {
 	a := w.operator
 	if r != nil {
-		a = w.openApp(r, w.Previous && r.place == 1)
+		a = w.openApp(r)
 		w.locked(func() { w.apps[r.place] = a })
 	}
 	return service.Config{Logger: w.log, Store: a.store, Handlers: a.handlers, Jobs: jobs.Config{

@@ -18,7 +18,7 @@ func (w *jobWorld) noteEnqueue(j *job, ref jobs.Ref) (worker *job) {
 	} else {
 		j.id = ref.ID
 	}
-	if !w.simulated || w.Previous || j.unique() == "" {
+	if !w.simulated || j.unique() == "" {
 		return j
 	}
 	w.observeJobs()
@@ -62,7 +62,7 @@ func (w *jobWorld) standsFor(twin, j *job) (may, must bool) {
 
 // isCovered reports whether the work that an enqueue asked for has been done or given up.
 func (w *jobWorld) isCovered(j *job) bool {
-	if j.done > 0 || j.waived || j.duplicate && (j.unique() == "" || j.with == "previous") {
+	if j.done > 0 || j.waived || j.duplicate && j.unique() == "" {
 		return true
 	}
 	return slices.ContainsFunc(w.jobsWhere(j.isTwin), func(twin *job) bool {

@@ -16,7 +16,7 @@ import (
 type jobWorld struct {
 	*world
 	jobSettings
-	operator, previous *app // these have no faults, and also enqueue
+	operator *app // it has no faults, and also enqueues
 
 	// world.mu guards the fields below, and all jobs, calls and requests.
 	apps      []*app
@@ -52,7 +52,7 @@ func (w *jobWorld) setUp() {
 	d := &database{address: w.create(w.t)}
 	d.db = w.pool(w.link(d, nil))
 	w.databases = []*database{d}
-	w.operator, w.previous = w.openApp(nil, false), w.openApp(nil, true)
+	w.operator = w.openApp(nil)
 	for place := range w.replicas {
 		w.start(place, 0)
 	}

@@ -16,6 +16,7 @@ import (
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
@@ -135,10 +136,10 @@ func (t pgxTx) exec(ctx context.Context, statement string) error {
 // store is a generated store whose method InTx comes from hooks.
 type store interface {
 	service.Store
-	Handled(context.Context, inbox.HandledParams) (inbox.HandledResult, error)
+	Handled(context.Context, inboxstore.HandledParams) (inboxstore.HandledResult, error)
 	ListDeadMessages(
-		context.Context, inbox.ListDeadMessagesParams,
-	) (inbox.ListDeadMessagesResult, error)
+		context.Context, inboxstore.ListDeadMessagesParams,
+	) (inboxstore.ListDeadMessagesResult, error)
 	begin(context.Context) (dbTx, error)
 	enqueue(context.Context, dbTx, []thing, ...outbox.EnqueueOption) error
 }
@@ -230,10 +231,10 @@ func (sqliteStore) Listen(context.Context, storage.ListenParams) (storage.Listen
 
 // Claim treats the claims of suspended transactions as locked, as a database server would.
 func (s sqliteStore) Claim(
-	ctx context.Context, tx *sql.Tx, p inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	ctx context.Context, tx *sql.Tx, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	if p.Consumer == consumer && s.w.isClaimed(p.Event, sqlTx{tx}) {
-		return inbox.ClaimResult{Claim: inbox.ClaimInFlight}, nil
+		return inboxstore.ClaimResult{Claim: inboxstore.ClaimInFlight}, nil
 	}
 	return s.Store.Claim(ctx, tx, p)
 }
@@ -243,8 +244,8 @@ func (s sqliteStore) Claim(
 // take no time. In a crowd they would have to wait for capacity, so there such an attempt continues
 // the unfinished one instead.
 func (s sqliteStore) BeginAttempt(
-	ctx context.Context, p inbox.BeginAttemptParams,
-) (inbox.BeginAttemptResult, error) {
+	ctx context.Context, p inboxstore.BeginAttemptParams,
+) (inboxstore.BeginAttemptResult, error) {
 	if p.Below > 0 {
 		s.w.locked(func() { s.w.isolated[p.Event] = true })
 	}
@@ -269,7 +270,9 @@ type hooks[Tx any] struct {
 	limit serverPool
 }
 
-func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
+func (h *hooks[Tx]) InTx(
+	ctx context.Context, p inboxstore.InTxParams[Tx],
+) (inboxstore.InTxResult, error) {
 	run := p.Run
 	p.Run = func(raw Tx) error {
 		tx := wrap(raw)
@@ -277,7 +280,7 @@ func (h *hooks[Tx]) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InT
 		defer h.w.locked(func() { delete(h.w.open, tx) })
 		return run(raw)
 	}
-	var r inbox.InTxResult
+	var r inboxstore.InTxResult
 	err := h.limit.with(ctx, p.Options, func() (err error) {
 		r, err = h.inner().InTx(ctx, p)
 		return err

@@ -53,11 +53,9 @@ var unsweptOnServers = map[string]string{
 
 	"Peek": withStores, "ReadStoreList": withStores,
 
-	"CopyEvents": notByStore, "DueKeys": notByStore, "EnqueueDue": notByStore,
-	"ReadJobSession": notByStore, "RestoreKeySession": notByStore,
+	"CopyEvents": notByStore,
 
-	"FindUnfinishedJobs": "it is part of CancelJobs",
-	"FindDuplicateJob":   "it is part of HoldDuplicateJob",
+	"FindDuplicateJob": "only a unique job whose id is already stored makes it",
 
 	"CountJobGuards": withRivals, "LimitJobLockWait": withRivals, "ProbeUniqueKey": withRivals,
 	"LockJobID": withRivals,

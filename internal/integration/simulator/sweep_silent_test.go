@@ -52,7 +52,6 @@ var silentCalls = []silentCall{
 	{`^(Extend|Nack)@`, "the broker delivers the message again"},
 
 	// The process is stopping.
-	{`jobs\.Runner\.handOver`, "the next runner admits the jobs"},
 	{`survey\.Reporter\.Save`, "status lists the process as silent"},
 }
 

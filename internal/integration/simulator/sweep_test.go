@@ -140,10 +140,6 @@ var unswept = map[string]string{
 
 	"EndDelay": inUsersTests, "EndHoldingDelay": inUsersTests,
 
-	"ClaimEvents":      "only earlier runtimes make it",
-	"CancelJobs":       "the runtime makes it only on a store of release 0.2",
-	"HoldDuplicateJob": "only the jobs of release 0.2 and those with legacy_defaults make it",
-
 	"NameStore": withStores, "SaveStoreList": withStores,
 }
 

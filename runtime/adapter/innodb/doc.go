@@ -1,6 +1,8 @@
 // Package innodb holds the logic of the stores that are generated for MySQL and MariaDB.
 // Applications need only [Watch].
 //
+// Apart from [Watch], the package serves generated code, and is outside the compatibility promise.
+//
 // Design notes. docs/operations/mysql.md is the guide, and docs/internals/architecture.md defines
 // the terms.
 //

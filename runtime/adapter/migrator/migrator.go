@@ -1,6 +1,8 @@
 // Package migrator applies the migrations of a store whose catalogue names no migration tool. It is
 // for generated code, and imports no driver.
 //
+// The package serves generated code, and is outside the compatibility promise.
+//
 // Each step ends by recording its version in outbox_schema, so no other history is kept. A step
 // runs in its own transaction, under a lock that the server releases if the process dies. MySQL
 // commits each statement separately, so its steps are written to be repeated.

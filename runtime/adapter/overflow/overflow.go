@@ -1,6 +1,8 @@
 // Package overflow gives a generated store one connection beyond its pool. It is for generated
 // code.
 //
+// The package serves generated code, and is outside the compatibility promise.
+//
 // A transaction that changes a job needs a second connection to find the jobs that its snapshot
 // hides. It cannot wait for a full pool, because it holds one of that pool's connections itself.
 // For the same reason, it does not wait for the budget that several stores share.

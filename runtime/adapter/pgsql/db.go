@@ -1,5 +1,7 @@
 // Package pgsql runs a generated PostgreSQL store on database/sql. It is for generated code, and
 // registers no driver.
+//
+// The package serves generated code, and is outside the compatibility promise.
 package pgsql
 
 import (
@@ -9,7 +11,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"math"
 	"reflect"
 	"sync"
 	"sync/atomic"
@@ -24,7 +25,6 @@ type DB struct {
 	pool    *sql.DB
 	slots   *handlertx.Slots // for running handlers and pinned connections
 	watcher *silence.Watcher
-	shared  atomic.Bool // Share has been called
 	doubts  atomic.Bool // Reset has been called, so a connection may lead to a standby
 	hooks   func() bool
 	running sync.Map // of *sql.Tx to *handlerTx
@@ -55,12 +55,7 @@ func New(pool *sql.DB, identify func(driverConn any) any) *DB {
 func (d *DB) dropIdle() { sqlconn.DropIdle(d.pool) }
 
 // countSlots leaves one connection free, so that handlers which also use the pool cannot deadlock.
-func (d *DB) countSlots() int {
-	if !d.shared.Load() && d.pool.Stats().MaxOpenConnections == 0 {
-		return math.MaxInt32
-	}
-	return handlertx.PoolSize(d.pool) - 1
-}
+func (d *DB) countSlots() int { return handlertx.PoolSize(d.pool) - 1 }
 
 // Conn is a connection taken from the pool, for one goroutine.
 type Conn struct {

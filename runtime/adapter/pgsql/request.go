@@ -21,12 +21,6 @@ func (d *DB) Request(
 	})
 }
 
-// RunRequest is Request at READ COMMITTED.
-func (d *DB) RunRequest(ctx context.Context, run func(*sql.Tx) error) error {
-	o := handlertx.Options{Isolation: handlertx.ReadCommitted}
-	return d.Request(ctx, o, func(tx *sql.Tx, _ bool) error { return run(tx) })
-}
-
 // Tentatively calls f, and rolls back its writes.
 func Tentatively(ctx context.Context, tx *sql.Tx, f func() error) error {
 	if err := control(ctx, tx, handlertx.Save); err != nil {
@@ -41,8 +35,6 @@ func Tentatively(ctx context.Context, tx *sql.Tx, f func() error) error {
 // Key holds the generated queries that BeginRequest needs.
 type Key struct {
 	RestorePlanner string
-	// Deprecated: RestoreSession is not called.
-	RestoreSession func() error
 	Insert         func(keystore.Record) error
 }
 

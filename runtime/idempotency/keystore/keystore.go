@@ -1,6 +1,8 @@
 // Package keystore is the contract between idempotent endpoints and the database adapters. The
 // adapters depend on this package, so that a service without endpoints does not import their code.
 //
+// The package serves generated code, and is outside the compatibility promise.
+//
 // Programs use these types through their aliases in package idempotency.
 package keystore
 

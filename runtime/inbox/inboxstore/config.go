@@ -62,9 +62,6 @@ type Config struct {
 	// Isolation is read_committed, repeatable_read or serializable. Defaults to the database's
 	// level, except that MySQL's REPEATABLE READ becomes READ COMMITTED.
 	Isolation string
-	// Legacy keeps the rules of release 0.2, as the catalogue's legacy_defaults describes.
-	// Once it is set, a later Configure does not clear it.
-	Legacy bool
 	// Topics lists the topics of the events that the consumer handles or lifts, for setting up its
 	// subscriptions. The inbox does not filter by topic.
 	Topics []string
@@ -124,7 +121,4 @@ type Format struct {
 
 	External  bool // neither this service nor an imported one enqueues the event
 	AnySource bool // Config.Sources does not apply
-	// AnyTopic makes this the event of a message whose topic is unknown and whose type matches no
-	// format, provided that this is the only format without a Type.
-	AnyTopic bool
 }

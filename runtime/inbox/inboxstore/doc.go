@@ -2,5 +2,6 @@
 // the code that runs it. Generated stores and their adapters depend on this package, so that a
 // service without consumers does not import the inbox itself.
 //
-// Programs use these types through their aliases in package inbox.
+// Programs use a few of these types through their aliases in package inbox. The other names are
+// outside the compatibility promise.
 package inboxstore

@@ -1,7 +1,6 @@
 package inboxstore
 
 import (
-	"context"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -82,84 +81,3 @@ type ReadHorizonParams struct{ Consumer string }
 
 // ReadHorizonResult is the result of Store.ReadHorizon. It is zero if nothing has been forgotten.
 type ReadHorizonResult struct{ HandledAt time.Time }
-
-// LockHold returns storage.ErrUnsupported.
-func (BaseStore[Tx]) LockHold(context.Context, Tx, Hold) (Hold, error) {
-	return Hold{}, storage.ErrUnsupported
-}
-
-// SaveHold returns storage.ErrUnsupported.
-func (BaseStore[Tx]) SaveHold(context.Context, Tx, SaveHoldParams) (SaveHoldResult, error) {
-	return SaveHoldResult{}, storage.ErrUnsupported
-}
-
-// ReadHeld returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ReadHeld(context.Context, Tx, ReadHeldParams) (ReadHeldResult, error) {
-	return ReadHeldResult{}, storage.ErrUnsupported
-}
-
-// ChangeHeld returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ChangeHeld(context.Context, Tx, ChangeHeldParams) (ChangeHeldResult, error) {
-	return ChangeHeldResult{}, storage.ErrUnsupported
-}
-
-// ReadStates returns storage.ErrUnsupported. The inbox then notices an operator's change when it
-// next reads the key's messages.
-func (BaseStore[Tx]) ReadStates(
-	context.Context, Tx, WaitingMessagesParams,
-) (ReadHeldResult, error) {
-	return ReadHeldResult{}, storage.ErrUnsupported
-}
-
-// ReadAttemptsIn returns storage.ErrUnsupported. A key may then resume while a command still waits
-// for the handler of a message that it has parked.
-func (BaseStore[Tx]) ReadAttemptsIn(
-	context.Context, Tx, ReadAttemptsParams,
-) (ReadAttemptsResult, error) {
-	return ReadAttemptsResult{}, storage.ErrUnsupported
-}
-
-// ListHolds returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ListHolds(context.Context, ListHoldsParams) (ListHoldsResult, error) {
-	return ListHoldsResult{}, storage.ErrUnsupported
-}
-
-// ListResolvedHeads returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ListResolvedHeads(
-	context.Context, HoldsParams,
-) (ListResolvedHeadsResult, error) {
-	return ListResolvedHeadsResult{}, storage.ErrUnsupported
-}
-
-// MeasureHolds returns storage.ErrUnsupported.
-func (BaseStore[Tx]) MeasureHolds(context.Context, HoldsParams) (MeasureHoldsResult, error) {
-	return MeasureHoldsResult{}, storage.ErrUnsupported
-}
-
-// SetAttempts returns storage.ErrUnsupported.
-func (BaseStore[Tx]) SetAttempts(
-	context.Context, Tx, SetAttemptsParams,
-) (SetAttemptsResult, error) {
-	return SetAttemptsResult{}, storage.ErrUnsupported
-}
-
-// ReadHorizon returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ReadHorizon(
-	context.Context, Tx, ReadHorizonParams,
-) (ReadHorizonResult, error) {
-	return ReadHorizonResult{}, storage.ErrUnsupported
-}
-
-// RetryWaitingMessages returns storage.ErrUnsupported.
-func (BaseStore[Tx]) RetryWaitingMessages(
-	context.Context, WaitingMessagesParams,
-) (WaitingMessagesResult, error) {
-	return WaitingMessagesResult{}, storage.ErrUnsupported
-}
-
-// ParkWaitingMessages returns storage.ErrUnsupported.
-func (BaseStore[Tx]) ParkWaitingMessages(
-	context.Context, WaitingMessagesParams,
-) (WaitingMessagesResult, error) {
-	return WaitingMessagesResult{}, storage.ErrUnsupported
-}

@@ -1,5 +1,7 @@
 // Package pgsession isolates handlers that share a PostgreSQL transaction. It is for generated
 // code, works with any driver, and reads only system catalogues.
+//
+// The package serves generated code, and is outside the compatibility promise.
 package pgsession
 
 import (

@@ -62,8 +62,7 @@ func (c *Closers) Close() error {
 }
 
 // LogAdvice returns a context in which the brokers' Ensure functions log advice on existing
-// topology instead of returning it. A context is the only way to reach the calls in programs that
-// earlier releases scaffolded.
+// topology instead of returning it.
 func LogAdvice(ctx context.Context, log *slog.Logger) context.Context {
 	e := env.From(ctx)
 	e.Advice = log

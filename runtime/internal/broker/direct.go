@@ -16,3 +16,17 @@ type Receiving interface{ isReceiving() }
 type Receiver struct{ Direct }
 
 func (Receiver) isReceiving() {}
+
+// Routing is a transport that passes each topic to another.
+type Routing interface{ TransportOf(topic string) any }
+
+// DeliveryOf reports whether a consumer of the topics has a Brokerless transport, and whether that
+// is a Receiving one. It looks through routers, which give each consumer one transport.
+func DeliveryOf(transport any, topics []string) (isDirect, receives bool) {
+	if r, ok := transport.(Routing); ok && len(topics) > 0 {
+		return DeliveryOf(r.TransportOf(topics[0]), topics)
+	}
+	_, isDirect = transport.(Brokerless)
+	_, receives = transport.(Receiving)
+	return isDirect, receives
+}

@@ -40,8 +40,7 @@ type Env struct {
 
 	// These fields reach a transport through the functions of a program that is wired by hand.
 
-	Advice      *slog.Logger         // see broker.LogAdvice
-	OnConsumers func(names []string) // receives the consumers of a webhook receiver
+	Advice *slog.Logger // see broker.LogAdvice
 
 	LockTimeout time.Duration // set by the migrate command
 }

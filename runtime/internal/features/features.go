@@ -1,5 +1,5 @@
 // Package features finds the optional methods of a store that the operators' tools use. A store has
-// them only if its catalogue needs them, and a recent enough release generated it.
+// them only if its catalogue and its engine need them.
 package features
 
 import (
@@ -43,8 +43,7 @@ type Notices interface {
 		context.Context, inboxstore.ReadAttemptsParams) (inboxstore.ReadAttemptsResult, error)
 }
 
-// NoticeLists reads many of a consumer's notices at once. It is separate from [Notices], because
-// code that an earlier release generated can read only one at a time.
+// NoticeLists reads many of a consumer's notices at once.
 type NoticeLists interface {
 	ListAttempts(
 		ctx context.Context, consumer string, events []storage.ID,

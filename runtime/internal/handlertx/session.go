@@ -16,8 +16,6 @@ type Sessions struct {
 	// PID is the process id announced at login, which differs from the server's behind a pooler.
 	// Drivers that call Watch set it.
 	PID uint32
-	// MaybePooled treats the connection as one that goes through a pooler.
-	MaybePooled bool
 
 	known  map[string]*session
 	marker Marker                 // zero unless the driver sets PID, and a pooler has changed it
@@ -101,7 +99,7 @@ func (c *Sessions) Open(
 		}
 		ms, _ := strconv.Atoi(idle) // always a number
 		s.idle, s.strict = time.Duration(ms)*time.Millisecond, !strings.HasPrefix(level, "read ")
-		s.pooler = c.MaybePooled || c.PID != 0 && fmt.Sprint(c.PID) != pid
+		s.pooler = c.PID != 0 && fmt.Sprint(c.PID) != pid
 		if c.known == nil {
 			c.known = map[string]*session{}
 			if s.pooler && c.PID != 0 {

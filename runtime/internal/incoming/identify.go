@@ -106,8 +106,6 @@ func (r *Reader) choose(p places, all []Format, known, foreign bool) (*Format, e
 		return best, nil
 	case known, (r.oneTopic || namesNoTopic(p.Message)) && len(typeless) == 1 && !hasType:
 		return typeless[0], nil
-	case len(typeless) == 1 && typeless[0].AnyTopic && !r.isDropped:
-		return typeless[0], nil
 	}
 	return nil, errNoTopic
 }

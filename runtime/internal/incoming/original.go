@@ -21,7 +21,7 @@ func (r Reader) Reread(ctx context.Context, dead *outbox.Message) (*outbox.Messa
 	// An event of a topic that the consumer has dropped must not become that of its last topic.
 	isEvent := func(f Format) bool { return f.name() == dead.Type }
 	if dead.Type != external.Untyped && !slices.ContainsFunc(r.all, isEvent) {
-		r.oneTopic, r.isDropped = false, true
+		r.oneTopic = false
 	}
 	o := OriginalOf(dead)
 	switch {

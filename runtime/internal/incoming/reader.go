@@ -37,7 +37,6 @@ type formatFields = struct {
 
 	External  bool
 	AnySource bool
-	AnyTopic  bool
 }
 
 // Decoder is subscribe.Decoder.
@@ -57,8 +56,6 @@ type Reader struct {
 	types   []outbox.PayloadType
 	// oneTopic reports that any name, such as a mirror's, stands for the consumer's only topic.
 	oneTopic bool
-	// isDropped reports that the consumer has dropped the event that Reread is reading.
-	isDropped bool
 	// hasPlainEvents reports that the catalogue has a Protobuf topic without framing.
 	hasPlainEvents bool
 }

@@ -7,11 +7,6 @@ import "context"
 // Named is a handler that knows its consumer's name, as an inbox does.
 type Named interface{ Consumer() string }
 
-// OrderChecker is a publisher that finds the broker's settings that endanger key order.
-type OrderChecker interface {
-	OrderWarnings(ctx context.Context, topics, consumers []string) ([]string, error)
-}
-
 // Graded is the error of a check, which may be only a warning.
 type Graded interface{ Warning() bool }
 

@@ -2,9 +2,9 @@
 // which consumers are paused. During a rolling deploy, this keeps one release from acknowledging an
 // event that only the other release wants.
 //
-// The records borrow rows of tables that have another purpose, because stores that earlier releases
-// generated have no other place for them. Every encoding here is therefore a stored format. Give
-// new state a column or table instead.
+// The records borrow rows of tables that have another purpose, and replicas of release 0.8 read
+// and write them there. Every encoding here is therefore a stored format. Give new state a column
+// or table instead.
 //
 // # Notices
 //

@@ -12,7 +12,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The kinds of notice. The store's method Forget deletes a notice after a week without renewal.
@@ -23,8 +22,7 @@ const (
 	// that a process has run which does not, and renews the notice overtakes.
 	respects  = "respects:"
 	overtakes = "overtakes:"
-	// The count of pauses is odd while the consumer is paused. Only older generated code lets this
-	// notice expire.
+	// The count of pauses is odd while the consumer is paused.
 	pauses = "pauses:"
 	// reserves stops the retries and replays of a key while a command changes the key's messages.
 	reserves = "reserves:"
@@ -90,13 +88,10 @@ func (n *Notices[Tx]) renew(ctx context.Context, keys ...notice) error {
 	return err
 }
 
-// age returns the time since a notice was renewed. This process's own observation covers older
-// stores, which report no age, and a database clock that was set back.
+// age returns the time since a notice was renewed. This process's own observation covers a
+// database clock that was set back.
 func (n *Notices[Tx]) age(ctx context.Context, key notice) (time.Duration, error) {
 	r, err := n.store.ReadAttempts(ctx, key)
-	if errors.Is(err, storage.ErrUnsupported) {
-		r.Attempts, err = n.readByWriting(ctx, key)
-	}
 	if err != nil {
 		n.warnIfDenied(ctx, err)
 		return Absent, fmt.Errorf("inbox: look for other releases: %w", err)
@@ -109,26 +104,20 @@ func (n *Notices[Tx]) age(ctx context.Context, key notice) (time.Duration, error
 
 var errRollBack = errors.New("inbox: the notice was only a probe")
 
-// readByWriting returns a notice's count by incrementing it in a transaction that rolls back.
-func (n *Notices[Tx]) readByWriting(ctx context.Context, key notice) (count int32, _ error) {
-	err := n.transact(ctx, func(tx Tx) error {
-		next, err := n.increment(ctx, tx, key)
-		count = next - 1
-		return cmp.Or(err, errRollBack)
-	})
-	if errors.Is(err, errRollBack) {
-		return count, nil
-	}
-	return count, err
-}
-
 // Probe returns the error that leaving and reading a notice would cause. It changes nothing.
 func (n *Notices[Tx]) Probe(ctx context.Context) error {
 	key := n.key(probes, "")
 	if _, err := n.store.ReadAttempts(ctx, key); err != nil {
 		return err
 	}
-	_, err := n.readByWriting(ctx, key)
+
+	err := n.transact(ctx, func(tx Tx) error {
+		_, err := n.increment(ctx, tx, key)
+		return cmp.Or(err, errRollBack)
+	})
+	if errors.Is(err, errRollBack) {
+		return nil
+	}
 	return err
 }
 

@@ -158,22 +158,6 @@ func (n *Notices[Tx]) Ignored(ctx context.Context, event string) (bool, error) {
 	return age < 2*ignoreInterval, err
 }
 
-// IgnoreAfter reports whether an event is still within a grace period that starts at the first
-// call. It then announces that the event is ignored, so that a restart does not repeat the wait.
-func (n *Notices[Tx]) IgnoreAfter(
-	ctx context.Context, event string, grace time.Duration,
-) (waits bool, _ error) {
-	key := n.key(ignores, event)
-	switch age, err := n.age(ctx, key); {
-	case err != nil || age < ignoreInterval:
-		return false, err
-	case age == Absent && n.counts.Unchanged(key, 0) < grace:
-		return true, nil
-	default:
-		return false, n.renew(ctx, key)
-	}
-}
-
 // SinceFirstAsked returns the time since the first call for an event. It stores nothing.
 func (n *Notices[Tx]) SinceFirstAsked(event string) time.Duration {
 	return n.counts.Unchanged(n.key("", event), 0)

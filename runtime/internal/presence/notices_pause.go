@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 )
 
@@ -30,7 +31,7 @@ func (n *Notices[Tx]) SetPaused(ctx context.Context, paused bool) error {
 // cannot keep notices has no pause.
 func (n *Notices[Tx]) Paused(ctx context.Context) (_ bool, age time.Duration, _ error) {
 	r, err := n.store.ReadAttempts(ctx, n.key(pauses, ""))
-	if IsUnavailable(err) {
+	if handlertx.IsDenied(err) {
 		return false, 0, nil
 	}
 	return isPause(r.Attempts), r.Age, err

@@ -2,7 +2,6 @@ package presence
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"sync/atomic"
@@ -32,14 +31,8 @@ func missingGrant(table, risk string) MissingGrant {
 	}
 }
 
-// IsUnavailable reports whether err means that the store cannot keep a kind of record at all,
-// because the role lacks a grant or the generated code is too old. Work then continues unprotected.
-func IsUnavailable(err error) bool {
-	return handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported)
-}
-
-func unlessUnavailable(err error) error {
-	if IsUnavailable(err) {
+func unlessDenied(err error) error {
+	if handlertx.IsDenied(err) {
 		return nil
 	}
 	return err
@@ -90,9 +83,9 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 			missing = append(missing, g)
 		}
 		if failed == nil {
-			failed = unlessUnavailable(err)
+			failed = unlessDenied(err)
 		}
-		return err == nil || errors.Is(err, storage.ErrUnsupported)
+		return err == nil
 	}
 	for _, st := range r.stores.Available() {
 		passed := st.Cached(r, func() any { return new(atomic.Int64) }).(*atomic.Int64)

@@ -71,7 +71,7 @@ var ErrNotConfirmed = errors.New("the synchronous standby has not confirmed a co
 var errServerChanges = errors.New("connections lead to several database servers")
 
 // Barrier waits for the standby of one store. It is safe for concurrent use. A nil Barrier, which
-// the stores of other engines and earlier releases have, never waits.
+// the stores of other engines have, never waits.
 type Barrier struct {
 	driver      Driver
 	synchronous atomic.Bool  // according to the last answer

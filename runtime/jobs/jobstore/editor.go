@@ -11,26 +11,8 @@ import (
 // ErrBusy reports that another transaction has taken or locked a unique value.
 var ErrBusy = errors.New("another transaction holds the unique value")
 
-// Editor implements Statements for stores that were generated without an Editor.
-func (Base) Editor() Editor { return nil }
-
-// Spare implements DB.
-func (Base) Spare() bool { return false }
-
-// Overflow implements DB.
-func (Base) Overflow(context.Context, Read) error { return storage.ErrUnsupported }
-
-// GuardsHeld implements Editor.
-func (Base) GuardsHeld(context.Context, int) (int, error) { return 0, nil }
-
-// Expired implements Editor for stores that were generated without it.
-func (Base) Expired(context.Context, Scan, bool) ([]Ref, error) {
-	return nil, storage.ErrUnsupported
-}
-
 // Editor reads and rewrites single jobs. Its methods return nil for a job that does not exist.
 type Editor interface {
-	base()
 	tracker
 	// Guard tries to take one of 1,024 locks, numbered from 1, until the transaction ends. It never
 	// waits. With 0 it only describes the transaction.

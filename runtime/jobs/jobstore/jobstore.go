@@ -1,5 +1,6 @@
 // Package jobstore is the contract between package jobs and generated code. Applications do not
-// need it. A store only runs statements; package jobs makes every decision.
+// need it, and it is outside the compatibility promise. A store only runs statements; package jobs
+// makes every decision.
 package jobstore
 
 import (
@@ -72,26 +73,15 @@ type Reserved struct {
 	Close func()
 }
 
-// Base must be embedded by implementations, so that later releases can add methods.
-type Base struct{}
-
-func (Base) base() {}
-
-var _ interface{ base() } = Base{}
-
 // Statements are the operations on the job tables. All times are by the database's clock.
 type Statements interface {
-	base()
-	// Editor returns further statements, or nil if the store was generated without them.
+	// Editor returns the statements that read and rewrite single jobs.
 	Editor() Editor
-	// Seeker is like Editor, for the statements that speed up ordered claims.
+	// Seeker returns the statements that speed up ordered claims.
 	Seeker() Seeker
 	Now(ctx context.Context) (time.Time, error)
 	// Insert adds a job, and returns false if its id or unique key exists.
 	Insert(ctx context.Context, j NewJob) (bool, error)
-	// Duplicate returns the id of the job that made Insert fail, or the zero ID if it has gone.
-	// With lock it also locks that job and raises its retention to j's.
-	Duplicate(ctx context.Context, j NewJob, lock bool) (storage.ID, error)
 
 	// Claim starts the due jobs that c selects, skipping locked rows. It finds none in a paused
 	// queue.
@@ -114,13 +104,16 @@ type Statements interface {
 	// Complete is Delete for one running job, and waits if its row is locked. In Handler.Finish it
 	// may commit if it returns true.
 	Complete(ctx context.Context, job Ref) (bool, error)
-	// Cancel flags ready, blocked and running jobs, and returns how many it flagged.
-	Cancel(ctx context.Context, ids []storage.ID) (int, error)
 
 	// Get returns jobs by id, in any order.
 	Get(ctx context.Context, ids []storage.ID, payloads bool) ([]Job, error)
 	// List returns jobs in seq order.
 	List(ctx context.Context, p Page) ([]Job, error)
+	// Find is like List, but uses an index, and sets only each job's Seq and ID. It reads all jobs
+	// of p.Key, and all that have one of the queues and stored states. It ignores p.Through.
+	Find(ctx context.Context, p Page, queues, states []string) ([]Job, error)
+	// CountRetrying describes those of up to s.Limit jobs that have failed before.
+	CountRetrying(ctx context.Context, s Scan) (Retrying, error)
 	// Count groups up to s.Limit jobs, due or not.
 	Count(ctx context.Context, s Scan) ([]Count, error)
 	// NextQueue returns the first queue after the given name that has jobs, or "".

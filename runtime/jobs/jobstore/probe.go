@@ -1,11 +1,6 @@
 package jobstore
 
-import (
-	"context"
-	"time"
-
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-)
+import "time"
 
 // Probe selects the jobs of one queue, state and priority whose AvailableAt is between From and To,
 // counted from now. A priority above 4 selects that priority and all higher ones, at any time.
@@ -21,6 +16,3 @@ type Hit struct {
 	Probe int // its index
 	Position
 }
-
-// Probe implements DB for stores that cannot combine probes.
-func (Base) Probe(context.Context, []Probe) ([]Hit, error) { return nil, storage.ErrUnsupported }

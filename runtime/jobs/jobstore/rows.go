@@ -1,7 +1,6 @@
 package jobstore
 
 import (
-	"context"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -63,8 +62,8 @@ type Claim struct {
 // Candidate is a due job.
 type Candidate struct {
 	Ref
-	Blocked bool      // its key has a running job or an earlier unfinished one
-	DueAt   time.Time // zero from older stores
+	Blocked bool // its key has a running job or an earlier unfinished one
+	DueAt   time.Time
 }
 
 // Claimed is a job that has just started.
@@ -98,7 +97,7 @@ type Move struct {
 	Refund   bool // take back one attempt
 	Reset    bool // clear the attempts and the cancellation
 	Retained bool // the jobs are known to have a retention; stores ignore this
-	DropArgs bool // replace the payload with {}; older stores ignore this
+	DropArgs bool // replace the payload with {}
 
 	// Zero values leave these columns unchanged.
 	Priority                       int
@@ -114,13 +113,12 @@ type Job struct {
 	State                    State
 	Cancel                   bool
 	Cursor, Error            string
-	Headers                  string // empty from stores of release 0.4 and earlier
+	Headers                  string
 	Payload, Result, Failure []byte
 	CreatedAt, AvailableAt   time.Time
 }
 
-// Page selects the jobs after a seq. Empty fields match every job. Stores of release 0.5 and
-// earlier ignore the second group of fields, so the caller must apply those too.
+// Page selects the jobs after a seq. Empty fields match every job.
 type Page struct {
 	Queue, Type string
 	Version     int
@@ -134,13 +132,6 @@ type Page struct {
 	SinceMicros, BeforeMicros int64 // since 1970
 	Unfinished, Retrying      bool
 	Cancelled, Uncancelled    bool
-}
-
-// Finder is implemented by the DB of a store that was generated after release 0.5.
-type Finder interface {
-	// Find is like List, but uses an index, and sets only each job's Seq and ID. It reads all jobs
-	// of p.Key, and all that have one of the queues and stored states. It ignores p.Through.
-	Find(ctx context.Context, p Page, queues, states []string) ([]Job, error)
 }
 
 // Count describes jobs of one type.

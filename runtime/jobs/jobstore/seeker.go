@@ -2,15 +2,8 @@ package jobstore
 
 import "context"
 
-// Seeker implements Statements for stores that were generated without a Seeker.
-func (Base) Seeker() Seeker { return nil }
-
-// IndexReads implements Seeker.
-func (Base) IndexReads(context.Context) (int64, error) { return -1, nil }
-
 // Seeker finds jobs without reading a queue from the start. It takes no locks.
 type Seeker interface {
-	base()
 	// Keys reads up to limit jobs of any queue and state, in order of key and starting after the
 	// given key. It returns one Ref for each key, in any order. Seq is the key's first ready job in
 	// queue, or 0 if there is none or a job of the key is running.

@@ -7,8 +7,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// tracker is the part of Editor that uses the table job_tracked. Base implements it for stores that
-// were generated before that table existed.
+// tracker is the part of Editor that uses the table job_tracked.
 type tracker interface {
 	// Track records jobs with their unique values. If postponed is set, it also records the time,
 	// unless a job already has one. It does not wait for locked jobs.
@@ -45,35 +44,3 @@ type Note struct {
 	Death     string    // the outcome for the death handler
 	Permanent bool      // the job died of a permanent error
 }
-
-// NewlyTracked finds no jobs.
-func (Base) NewlyTracked(context.Context, storage.ID) ([]int64, error) { return nil, nil }
-
-// MayReadTracked returns true.
-func (Base) MayReadTracked(context.Context) (bool, error) { return true, nil }
-
-// SaveNote does nothing.
-func (Base) SaveNote(context.Context, int64, Note, time.Duration) error { return nil }
-
-// Note finds no note.
-func (Base) Note(context.Context, int64) (Note, error) { return Note{}, nil }
-
-// Track returns storage.ErrUnsupported.
-func (Base) Track(context.Context, []int64, bool) error { return storage.ErrUnsupported }
-
-// Untrack does nothing.
-func (Base) Untrack(context.Context, []int64) error { return nil }
-
-// Tracked finds no jobs.
-func (Base) Tracked(context.Context, storage.ID) ([]*Record, error) { return nil, nil }
-
-// Untracked finds no jobs.
-func (Base) Untracked(context.Context, string) ([]int64, error) { return nil, nil }
-
-// EndedTracked returns storage.ErrUnsupported.
-func (Base) EndedTracked(context.Context, int64, int) ([]int64, error) {
-	return nil, storage.ErrUnsupported
-}
-
-// Postponed finds no job.
-func (Base) Postponed(context.Context, string) (int64, time.Duration, error) { return 0, 0, nil }

@@ -31,7 +31,7 @@ type ShardStatus struct {
 	Shard int32
 	Relay ID   // the zero ID if no relay owns it
 	Alive bool // the relay's lease has not ended
-	// Fence is the fencing token of the shard's last owner. Older stores leave it 0.
+	// Fence is the fencing token of the shard's last owner.
 	Fence int64
 }
 

@@ -31,7 +31,7 @@ type Sighting struct {
 // SweepEventsParams are the parameters of CaptureStore.SweepEvents.
 type SweepEventsParams struct {
 	Seen []Sighting
-	// Overtaken lists pending rows whose last error becomes [Overtaken]. Older stores ignore it.
+	// Overtaken lists pending rows whose last error becomes [Overtaken].
 	Overtaken []Sighting
 }
 

@@ -1,10 +1,9 @@
 // Package storage defines the interfaces between the runtime and a database. Generated code
-// implements Store and Operator with sqlc queries, and conformance.TestStore tests implementations.
-// Most applications only pass a store to outbox.NewRelay.
+// implements Store and Operator with sqlc queries. Most applications only pass a store to
+// outbox.NewRelay, or call the methods of Operator.
 //
-// The interfaces are extensible: parameter and result structs may gain fields, and every
-// implementation embeds BaseStore, which provides defaults for new methods. Signatures never
-// change, so committed code compiles against later runtimes of the same major version.
+// Only generated code implements the interfaces. The methods of Store, and the names that only they
+// use, are outside the compatibility promise.
 //
 // Timestamps come from the database's clock; callers pass durations.
 package storage

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Operator provides the administrative operations on an outbox. Generated stores implement it and
-// embed BaseStore, which supplies methods added later. It is safe for concurrent use.
+// Operator provides the administrative operations on an outbox. Generated stores implement it. It
+// is safe for concurrent use.
 type Operator interface {
 	// ListDeadLetters returns dead letters, the oldest first.
 	ListDeadLetters(context.Context, ListDeadLettersParams) (ListDeadLettersResult, error)
@@ -49,8 +49,6 @@ type Operator interface {
 	// Inspect returns the database's time and any problems to fix. The error wraps ErrUnusable if
 	// this code cannot use the database.
 	Inspect(context.Context, InspectParams) (InspectResult, error)
-
-	mustEmbedBaseStore()
 }
 
 // DeadLetter is an event that the relay gave up on.

@@ -18,7 +18,7 @@ type RepublishedEvent struct {
 	// Base holds the ordering and retry settings of the event's type.
 	Base Policy
 	// Edit and EditAt, unless they are zero, identify the consumer's edited copy of the event,
-	// whose payload is sent instead. Stores that earlier releases generated ignore them.
+	// whose payload is sent instead.
 	Edit   Position
 	EditAt time.Time
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // Store is the relay's interface to an outbox. Its methods must be safe for concurrent use and
-// return promptly when ctx is done. Implementations must embed BaseStore.
+// return promptly when ctx is done.
 type Store interface {
 	// Join registers a relay under a new id, with a lease that expires after Lease.
 	Join(context.Context, JoinParams) (JoinResult, error)
@@ -67,8 +67,6 @@ type Store interface {
 	// Reset closes all connections, deferring busy ones until they are released. The relay calls it
 	// when a connection times out, since a failover may have broken the others too.
 	Reset(context.Context, ResetParams) (ResetResult, error)
-
-	mustEmbedBaseStore()
 }
 
 // ErrLeaseLost indicates that a relay is no longer registered, because its lease expired or the

@@ -260,17 +260,17 @@ func testConcurrency(s *subscribing) {
 		s.publish(message(fmt.Sprint(i)))
 	}
 	var now, most atomic.Int64
-	g := newGate(s.Context(), s.T)
+	g := eventually.NewGate(s.Context(), s.T)
 	s.subscribe(applying(func(context.Context, *outbox.Message) error {
 		n := now.Add(1)
 		for old := most.Load(); n > old && !most.CompareAndSwap(old, n); old = most.Load() {
 		}
-		g.pass()
+		g.Pass()
 		now.Add(-1)
 		return nil
 	}), subscribe.Config{Concurrency: 4})
 	eventually.Equal(s, "handlers at once", now.Load, 4)
-	g.open()
+	g.Open()
 	s.untilSettled(0)
 	if most.Load() != 4 {
 		s.Errorf("%d handlers at once, want 4", most.Load())
@@ -316,7 +316,7 @@ func failingOnce(err error) handlerFunc {
 	var calls atomic.Int64
 	return applying(func(context.Context, *outbox.Message) error {
 		if calls.Add(1) == 1 {
-			return &inbox.HandlerError{Consumer: consumer, Err: err}
+			return &inbox.HandlerError{Consumer: "witness", Err: err}
 		}
 		return nil
 	})

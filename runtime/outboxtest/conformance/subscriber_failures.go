@@ -106,12 +106,12 @@ func testOthersContinue(s *subscribing) {
 func testCrash(s *subscribing) {
 	m := message(secretKey)
 	s.publish(m)
-	g := newGate(s.Context(), s.T)
+	g := eventually.NewGate(s.Context(), s.T)
 	crashed := s.subscribe(applying(func(context.Context, *outbox.Message) error {
-		g.pass()
+		g.Pass()
 		return nil
 	}), subscribe.Config{})
-	g.await(1)
+	g.Await(1)
 	crashed.Crash()
 	again := make(chan bool, 100)
 	s.subscribe(applying(func(ctx context.Context, _ *outbox.Message) error {
@@ -121,7 +121,7 @@ func testCrash(s *subscribing) {
 	if !eventually.Receive(s, "a redelivery", again) {
 		s.Error("the handler was not told that the message had been delivered before")
 	}
-	g.open()
+	g.Open()
 	s.untilSettled(0)
 }
 
@@ -134,7 +134,7 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 		s.publishInTurn(keys, 0, each/2)
 		var mu sync.Mutex
 		applied, began := map[string]int{}, map[string]bool{}
-		all, g := make(chan struct{}), newGate(s.Context(), s.T)
+		all, g := make(chan struct{}), eventually.NewGate(s.Context(), s.T)
 		allBegan := sync.OnceFunc(func() { close(all) })
 		first := s.subscribe(applying(func(_ context.Context, m *outbox.Message) error {
 			mu.Lock()
@@ -146,7 +146,7 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 			if m.Key == "k0" {
 				return errors.New("not today")
 			}
-			g.pass()
+			g.Pass()
 			return errors.New("the process ends")
 		}), subscribe.Config{MinRetryDelay: time.Hour, MaxRetryDelay: time.Hour})
 		eventually.Receive(s, "a delivery of each key", all)
@@ -155,7 +155,7 @@ func testOrderAcrossMembers(crashes bool) func(*subscribing) {
 			first.Crash()
 		} else {
 			first.cancel()
-			g.open()
+			g.Open()
 			s.end(first)
 		}
 		s.subscribe(applying(func(_ context.Context, m *outbox.Message) error {
@@ -186,17 +186,17 @@ func testExtended(s *subscribing) {
 	}
 	s.publish(body("k", "slow"), body("k", "behind"))
 	var handled record
-	g := newGate(s.Context(), s.T)
+	g := eventually.NewGate(s.Context(), s.T)
 	m := s.subscribe(applying(func(_ context.Context, m *outbox.Message) error {
 		if handled.add(string(m.Payload)) == 1 {
-			g.pass()
+			g.Pass()
 		}
 		return nil
 	}), subscribe.Config{})
-	g.await(1)
+	g.Await(1)
 	// Both are extended three times per AckWait.
 	eventually.True(s, "extended for two AckWaits", func() bool { return s.Extensions() >= 2*2*3 })
-	g.open()
+	g.Open()
 	s.untilSettled(0)
 	s.end(m)
 	if got := handled.all(); !slices.Equal(got, []string{"slow", "behind"}) {
@@ -347,17 +347,17 @@ func testBrokerOutage(s *subscribing) {
 	}
 	before, after := message("k"), message("k")
 	s.publish(before)
-	g := newGate(s.Context(), s.T)
+	g := eventually.NewGate(s.Context(), s.T)
 	var handled record
 	m := s.subscribe(applying(func(_ context.Context, m *outbox.Message) error {
 		if handled.add(m.ID.String()) == 1 {
-			g.pass()
+			g.Pass()
 		}
 		return nil
 	}), subscribe.Config{})
-	g.await(1)
+	g.Await(1)
 	s.Stop()
-	g.open()
+	g.Open()
 	s.Restart()
 	eventually.Succeeds(s, func() error { return s.Publisher.Publish(s.Context(), after) })
 	s.published++
@@ -381,12 +381,12 @@ func testGracefulEnd(s *subscribing) {
 	for i := range n - 3 {
 		s.publish(message(fmt.Sprint(i)))
 	}
-	g := newGate(s.Context(), s.T)
+	g := eventually.NewGate(s.Context(), s.T)
 	first := s.subscribe(applying(func(ctx context.Context, _ *outbox.Message) error {
-		g.pass()
+		g.Pass()
 		return ctx.Err()
 	}), subscribe.Config{Concurrency: 1})
-	g.await(1)
+	g.Await(1)
 	first.cancel()
 	var rest atomic.Int64
 	second := s.subscribe(applying(func(context.Context, *outbox.Message) error {
@@ -398,11 +398,11 @@ func testGracefulEnd(s *subscribing) {
 		s.Error("Run returned while an event was being handled")
 	default:
 	}
-	g.open()
+	g.Open()
 	s.end(first)
 	s.untilSettled(0)
 	s.end(second)
-	if calls := g.arrived.Load(); calls != 1 {
+	if calls := g.Arrived(); calls != 1 {
 		s.Errorf("the first member handled %d deliveries, want 1", calls)
 	}
 	s.expect(first, subscribe.Stats{Acknowledged: 1})

@@ -7,32 +7,10 @@ import (
 	"sync"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
-
-// amnesiac is an inbox.Store for which every event is fresh.
-type amnesiac struct {
-	inbox.BaseStore[struct{}]
-	bell storage.Doorbell
-}
-
-func (a *amnesiac) Doorbell() *storage.Doorbell { return &a.bell }
-
-func (*amnesiac) InTx(_ context.Context, p inbox.InTxParams[struct{}]) (inbox.InTxResult, error) {
-	return inbox.InTxResult{}, p.Run(struct{}{})
-}
-
-func (*amnesiac) Claim(context.Context, struct{}, inbox.ClaimParams) (inbox.ClaimResult, error) {
-	return inbox.ClaimResult{Claim: inbox.ClaimFresh}, nil
-}
-
-func (*amnesiac) Redispatch(
-	context.Context, struct{}, inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
-	return inbox.RedispatchResult{}, nil
-}
 
 // testSets fails one event twice on its own, and in every set until then.
 func testSets(s *subscribing) {
@@ -60,7 +38,7 @@ func testSets(s *subscribing) {
 		}
 		return nil
 	}
-	m := s.subscribe(inbox.New("sets", inbox.Store[struct{}](&amnesiac{}),
+	m := s.subscribe(inbox.New("sets", new(meminbox.Store[struct{}]),
 		map[string]inbox.Route[struct{}]{
 			message("").TypeName(): func(ctx context.Context, _ struct{}, m *outbox.Message) error {
 				return inbox.JoinSet(ctx, m, string(m.Payload), handle)

@@ -26,9 +26,6 @@
 //     redelivered. Shortening it is safe, because subscribers extend their deadlines. An ordered
 //     subscriber with one partition reuses an existing durable with its AckWait.
 //
-// The verify command warns of each durable that receives one of the service's topics, or is named
-// like one of its consumers, unless an ordered subscriber created it or is reading it.
-//
 // # How partitions move
 //
 //   - When a replica starts or stops, a partition moves once its running handlers have finished

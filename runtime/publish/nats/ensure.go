@@ -59,8 +59,8 @@ func EnsureStream(
 	return stream, nil
 }
 
-// EnsureConsumer returns the consumer named config.Durable for [NewSubscriber], creating it if
-// necessary. By default it has explicit acknowledgement, unlimited MaxDeliver and MaxAckPending,
+// EnsureConsumer returns the consumer named config.Durable, creating it if necessary.
+// By default it has explicit acknowledgement, unlimited MaxDeliver and MaxAckPending,
 // and starts at the stream's oldest message.
 //
 // An existing consumer is never changed. EnsureConsumer returns an error that names the fix if the

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -18,6 +19,12 @@ import (
 )
 
 const maxPartitions = 32
+
+// SubscriberConfig configures message handling. The zero value of a field selects its default.
+type SubscriberConfig = subscribe.Config
+
+// SubscriberStats counts deliveries by outcome.
+type SubscriberStats = subscribe.Stats
 
 // OrderedConfig configures an [OrderedSubscriber].
 type OrderedConfig struct {
@@ -62,8 +69,8 @@ type OrderedSubscriber struct {
 // NewOrderedSubscriber returns a subscriber that does nothing before Run. It creates missing
 // durable consumers and checks existing ones as [EnsureConsumer] does.
 //
-// With one partition it uses the consumer named config.Consumer.Durable, so it can replace
-// [NewSubscriber] in place. With more, the consumers are named like "billing-1-of-4". They continue
+// With one partition it uses the consumer named config.Consumer.Durable, so it can take over an
+// existing one. With more, the consumers are named like "billing-1-of-4". They continue
 // from the position reached with the previous number of partitions, whose consumers can be deleted
 // once no replica uses them.
 func NewOrderedSubscriber(
@@ -182,6 +189,16 @@ func (s *OrderedSubscriber) heartbeatError(err error) error {
 			"to _OUTBOXGEN.>", err)
 	}
 	return fmt.Errorf("outboxnats: heartbeat on %s: %w", s.subject, err)
+}
+
+// readsOneSubject reports whether a consumer gets only one of a stream's subjects.
+func readsOneSubject(c jetstream.ConsumerConfig, subjects []string) bool {
+	if c.FilterSubject != "" {
+		subjects = []string{c.FilterSubject}
+	} else if len(c.FilterSubjects) > 0 {
+		subjects = c.FilterSubjects
+	}
+	return len(subjects) == 1 && !strings.ContainsAny(subjects[0], "*>")
 }
 
 // standby is a source without messages. Running it maintains the inbox on a replica that owns no

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"strings"
 	"time"
@@ -117,8 +116,6 @@ func (s *OrderedSubscriber) ensurePartitions(
 	for p := range config.Partitions {
 		c := config.Consumer
 		c.Name, c.Durable = "", partitionName(c.Durable, p, config.Partitions)
-		c.Metadata = map[string]string{orderedMark: "true"}
-		maps.Copy(c.Metadata, config.Consumer.Metadata)
 		if found := existing[c.Durable]; previous.names != nil ||
 			found != nil && found.Config.OptStartSeq > 0 {
 			c.DeliverPolicy = jetstream.DeliverByStartSequencePolicy

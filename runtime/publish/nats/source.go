@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// pullWait is how long the server waits for messages, which delays the end of Run.
-	pullWait = time.Second
 	// pullGrace is how late the end of a pull may be. After a second the client gives up without
 	// reporting an error.
 	pullGrace = 900 * time.Millisecond

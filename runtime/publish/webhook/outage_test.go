@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 	outboxtransport "github.com/outboxgen/outboxgen/runtime/transport"
@@ -220,7 +219,7 @@ func refuseFirst(status int) func(outboxtest.Event) int {
 
 func (h *simulatedHook) operate(command, want string) {
 	h.t.Helper()
-	out := servicetest.Command(h.t, operate.Config{Store: h.store}, command)
+	out := servicetest.Command(h.t, servicetest.OnStore(h.store), command)
 	if !strings.Contains(out, want) {
 		h.t.Fatalf("%s: want %q in:\n%s", command, want, out)
 	}
@@ -296,10 +295,9 @@ func TestCompareStatusesMakesNoDeadLetterOfALoneEvent(t *testing.T) {
 func TestNewPublisherOnlyWarnsOfAnEndpointThatFailsOnOptions(t *testing.T) {
 	forStatuses(t, func(t *testing.T, status int) {
 		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
-		out := servicetest.Command(t, operate.Config{
-			Store: h.store, Types: []outbox.PayloadType{outbox.PayloadTypeOf[outboxtest.Event]()},
-			Publisher: func(context.Context) (outbox.Publisher, error) { return h.publisher, nil },
-		}, "verify")
+		types := []outbox.PayloadType{outbox.PayloadTypeOf[outboxtest.Event]()}
+		c := servicetest.OnBroker(h.store, servicetest.Publishing(h.publisher), types)
+		out := servicetest.Command(t, c, "verify")
 		if !strings.Contains(out, "OPTIONS failed") {
 			t.Errorf("got no warning:\n%s", out)
 		}

@@ -19,7 +19,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
@@ -112,9 +111,6 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 // handlers, and further requests get 503. Call it once, beside the HTTP server. It returns early
 // only with an error that wraps outbox.ErrUnusable.
 func (r *Receiver) Run(ctx context.Context) error {
-	if report := env.From(ctx).OnConsumers; report != nil && len(r.names) == len(r.consumers) {
-		report(r.names)
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	errs := make([]error, len(r.consumers))

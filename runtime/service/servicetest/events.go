@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -121,7 +122,7 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 
 // logParked reads the error from the dead inbox, because Handle does not return it.
 func (r *run[Tx]) logParked(ctx context.Context, consumer string, m *outbox.Message) {
-	p := inbox.ListDeadMessagesParams{Limit: 1}
+	p := inboxstore.ListDeadMessagesParams{Limit: 1}
 	p.Filter.Consumer, p.Filter.IDs = consumer, []outbox.ID{m.ID}
 	log := r.log.With("consumer", consumer, "event", m.TypeName(), "id", m.ID)
 	if store, ok := r.store.(inbox.Store[Tx]); ok {

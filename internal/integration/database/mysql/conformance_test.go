@@ -9,9 +9,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/storetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 // unusual changes every setting that could affect the store's results.
@@ -23,7 +23,7 @@ var unusual = []string{
 
 // generated is a store whose events have the type E.
 type generated[E any] interface {
-	conformance.Store
+	storesuite.Store
 	Enqueue(context.Context, *sql.Tx, ...E) ([]outbox.ID, error)
 	EnqueueVersions(context.Context, *sql.Tx, []E, ...outbox.EnqueueOption) (outbox.ID, error)
 }
@@ -51,23 +51,23 @@ func (tx transaction[E]) Enqueue(
 	return []outbox.ID{id}, err
 }
 
-func harness[E any](w *world, s generated[E], convert func(outbox.Event) E) conformance.Harness {
-	return conformance.Harness{Store: s, Begin: func(ctx context.Context) (conformance.Tx, error) {
+func harness[E any](w *world, s generated[E], convert func(outbox.Event) E) storesuite.Harness {
+	return storesuite.Harness{Store: s, Begin: func(ctx context.Context) (storesuite.Tx, error) {
 		tx, err := w.pool.BeginTx(ctx, nil)
 		return transaction[E]{tx, s, convert}, err
 	}}
 }
 
-func plain(options ...string) func(*testing.T) conformance.Harness {
-	return func(t *testing.T) conformance.Harness {
+func plain(options ...string) func(*testing.T) storesuite.Harness {
+	return func(t *testing.T) storesuite.Harness {
 		w := newWorld(t).with(options...)
 		return harness(w, w.store, func(e outbox.Event) events.Event {
 			switch e := e.(type) {
-			case conformance.StrictEvent:
+			case storesuite.StrictEvent:
 				return events.StrictHappenedV1(e)
-			case conformance.LooseEvent:
+			case storesuite.LooseEvent:
 				return events.LooseHappenedV1(e)
-			case conformance.BriefEvent:
+			case storesuite.BriefEvent:
 				return events.BriefHappenedV1(e)
 			}
 			if e := e.(outboxtest.Event); e.Entity == "" {
@@ -79,15 +79,15 @@ func plain(options ...string) func(*testing.T) conformance.Harness {
 }
 
 func TestStore(t *testing.T) {
-	conformance.TestStore(t, plain())
-	conformance.TestStoreOverlap(t, plain())
-	conformance.TestStorePolicies(t, plain())
+	storesuite.TestStore(t, plain())
+	storesuite.TestStoreOverlap(t, plain())
+	storesuite.TestStorePolicies(t, plain())
 	storetest.TestMixedEnqueues(t, plain())
-	conformance.TestOperator(t, plain())
+	storesuite.TestOperator(t, plain())
 }
 
-func retaining(options ...string) func(*testing.T) conformance.Harness {
-	return func(t *testing.T) conformance.Harness {
+func retaining(options ...string) func(*testing.T) storesuite.Harness {
+	return func(t *testing.T) storesuite.Harness {
 		w := worldIn(t, mysqlenv.New(t), "personal").with(options...)
 		return harness(w, prefixed.NewStore(w.pool), func(e outbox.Event) prefixed.Event {
 			if e := e.(outboxtest.Event); e.Entity == "" {
@@ -98,12 +98,12 @@ func retaining(options ...string) func(*testing.T) conformance.Harness {
 	}
 }
 
-func TestRetention(t *testing.T) { conformance.TestRetention(t, retaining()) }
+func TestRetention(t *testing.T) { storesuite.TestRetention(t, retaining()) }
 
-func inboxes(options ...string) func(*testing.T) conformance.InboxHarness[*sql.Tx] {
-	return func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
+func inboxes(options ...string) func(*testing.T) storesuite.InboxHarness[*sql.Tx] {
+	return func(t *testing.T) storesuite.InboxHarness[*sql.Tx] {
 		s := newWorld(t).with(options...).store
-		return conformance.InboxHarness[*sql.Tx]{
+		return storesuite.InboxHarness[*sql.Tx]{
 			Store: s, Outbox: s, Break: func(tx *sql.Tx) { _ = tx.Rollback() },
 			Enqueue: func(ctx context.Context, tx *sql.Tx, e outboxtest.Event,
 				opts ...outbox.EnqueueOption) (outbox.ID, error) {
@@ -114,11 +114,11 @@ func inboxes(options ...string) func(*testing.T) conformance.InboxHarness[*sql.T
 }
 
 func TestInbox(t *testing.T) {
-	conformance.TestInbox(t, inboxes())
-	conformance.TestInboxOverlap(t, inboxes())
-	conformance.TestDeadInbox(t, inboxes())
-	conformance.TestWaitingInbox(t, inboxes())
-	conformance.TestDeadInboxOverlap(t, inboxes())
-	conformance.TestEnqueued(t, inboxes())
-	conformance.TestEnqueuedOverlap(t, inboxes())
+	storesuite.TestInbox(t, inboxes())
+	storesuite.TestInboxOverlap(t, inboxes())
+	storesuite.TestDeadInbox(t, inboxes())
+	storesuite.TestWaitingInbox(t, inboxes())
+	storesuite.TestDeadInboxOverlap(t, inboxes())
+	storesuite.TestEnqueued(t, inboxes())
+	storesuite.TestEnqueuedOverlap(t, inboxes())
 }

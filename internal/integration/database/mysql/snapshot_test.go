@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -86,7 +87,7 @@ func TestLiveWorkIsFoundWithoutReadingFinishedWork(t *testing.T) {
 		})
 	}
 	check("waiting messages", func() {
-		_, err := w.jobs.CountDeadMessages(t.Context(), inbox.CountDeadMessagesParams{
+		_, err := w.jobs.CountDeadMessages(t.Context(), inboxstore.CountDeadMessagesParams{
 			Filter: inbox.Filter{Consumer: "capturer", State: inbox.StateWaiting}, Limit: 10_000,
 		})
 		w.must(err)

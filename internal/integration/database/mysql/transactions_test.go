@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -35,7 +36,7 @@ func (w *world) deadlock(tx *sql.Tx) {
 }
 
 func (w *world) handle(run func(*sql.Tx) error) error {
-	_, err := w.store.InTx(w.Context(), inbox.InTxParams[*sql.Tx]{Run: run})
+	_, err := w.store.InTx(w.Context(), inboxstore.InTxParams[*sql.Tx]{Run: run})
 	return err
 }
 
@@ -82,7 +83,7 @@ func TestHandlerRestoresItsConnection(t *testing.T) {
 	before := session()
 	for _, result := range []error{errors.New("failed"), nil} {
 		w.equal("result", w.handle(func(tx *sql.Tx) error {
-			_, err := w.store.Claim(t.Context(), tx, inbox.ClaimParams{Consumer: "c"})
+			_, err := w.store.Claim(t.Context(), tx, inboxstore.ClaimParams{Consumer: "c"})
 			return errors.Join(err, result)
 		}), result)
 		_, err := w.store.Maintain(t.Context(), storage.MaintainParams{})
@@ -129,7 +130,7 @@ func TestForgetDoesNotWaitForARunningHandler(t *testing.T) {
 	_, err := w.begin().Exec("INSERT INTO inbox (consumer, event_id) VALUES ('c', X'02')")
 	w.must(err)
 	r, err := w.store.Forget(t.Context(),
-		inbox.ForgetParams{Consumer: "c", Retention: time.Hour, Limit: 10})
+		inboxstore.ForgetParams{Consumer: "c", Retention: time.Hour, Limit: 10})
 	w.must(err)
 	w.equal("forgotten", r.Forgotten, 2)
 }

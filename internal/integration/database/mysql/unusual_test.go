@@ -5,12 +5,12 @@ package mysql_test
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 )
 
 func TestPrefixedStoreWithUnusualSettings(t *testing.T) {
-	conformance.TestStore(t, retaining(unusual...))
-	conformance.TestRetention(t, retaining(unusual...))
-	conformance.TestOperator(t, plain(unusual...))
-	conformance.TestDeadInbox(t, inboxes(unusual...))
+	storesuite.TestStore(t, retaining(unusual...))
+	storesuite.TestRetention(t, retaining(unusual...))
+	storesuite.TestOperator(t, plain(unusual...))
+	storesuite.TestDeadInbox(t, inboxes(unusual...))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -165,9 +166,9 @@ func (w *world) batch(
 ) (called []int, err error) {
 	run := func(tx *sql.Tx) error {
 		b, err := w.store.BeginBatch(w.Context(), tx,
-			inbox.BeginBatchParams{Consumer: "books", Events: events, Holds: holds})
+			inboxstore.BeginBatchParams{Consumer: "books", Events: events, Holds: holds})
 		for n := 0; n < len(events) && err == nil; n++ {
-			claim := inbox.ClaimParams{Consumer: "books", Event: events[n]}
+			claim := inboxstore.ClaimParams{Consumer: "books", Event: events[n]}
 			if n < len(holds) {
 				claim.Hold = holds[n]
 			}
@@ -181,7 +182,7 @@ func (w *world) batch(
 		return err
 	}
 	_, err = w.store.InTx(w.Context(),
-		inbox.InTxParams[*sql.Tx]{Run: run, Options: inbox.TxOptions{Owner: "books"}})
+		inboxstore.InTxParams[*sql.Tx]{Run: run, Options: inbox.TxOptions{Owner: "books"}})
 	return called, err
 }
 

@@ -14,17 +14,19 @@ import (
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 func TestInboxOnAWatchedPool(t *testing.T) {
-	conformance.TestInbox(t, inboxes(watch))
-	conformance.TestInboxOverlap(t, inboxes(watch))
-	conformance.TestWaitingInbox(t, inboxes(watch))
+	storesuite.TestInbox(t, inboxes(watch))
+	storesuite.TestInboxOverlap(t, inboxes(watch))
+	storesuite.TestWaitingInbox(t, inboxes(watch))
 }
 
 // statementsOf returns how many statements f sends on the pool's only connection.
@@ -87,7 +89,7 @@ func TestWatchedBatchSkipsEventsThatAreHandledLockedOrHeld(t *testing.T) {
 	w.equal("handled", ordinary.deliver(ids[1], succeed), inbox.OutcomeApplied)
 	w.must(ordinary.handle(func(tx *sql.Tx) error {
 		_, err := ordinary.store.LockHold(t.Context(), tx,
-			inbox.Hold{Consumer: "books", ID: holds[0], Key: "a"})
+			inboxstore.Hold{Consumer: "books", ID: holds[0], Key: "a"})
 		return err
 	}))
 	var called []int
@@ -107,29 +109,30 @@ func TestWatchedBatchTakesTheLocksOfAPrefixedStore(t *testing.T) {
 	t.Parallel()
 	w, ctx := worldIn(t, mysqlenv.New(t), "personal"), t.Context()
 	ordinary, watched := prefixed.NewStore(w.pool), prefixed.NewStore(w.with(watch).pool)
-	claim := inbox.ClaimParams{Consumer: "books", Event: newIDs(1)[0]}
-	claimElsewhere := func() (r inbox.ClaimResult) {
-		_, err := ordinary.InTx(ctx, inbox.InTxParams[*sql.Tx]{Run: func(tx *sql.Tx) (err error) {
-			r, err = ordinary.Claim(ctx, tx, claim)
-			return err
-		}})
+	claim := inboxstore.ClaimParams{Consumer: "books", Event: newIDs(1)[0]}
+	claimElsewhere := func() (r inboxstore.ClaimResult) {
+		_, err := ordinary.InTx(ctx,
+			inboxstore.InTxParams[*sql.Tx]{Run: func(tx *sql.Tx) (err error) {
+				r, err = ordinary.Claim(ctx, tx, claim)
+				return err
+			}})
 		w.must(err)
 		return r
 	}
-	_, err := watched.InTx(ctx, inbox.InTxParams[*sql.Tx]{
+	_, err := watched.InTx(ctx, inboxstore.InTxParams[*sql.Tx]{
 		Options: inbox.TxOptions{Owner: "books"},
 		Run: func(tx *sql.Tx) error {
-			p := inbox.BeginBatchParams{Consumer: "books"}
+			p := inboxstore.BeginBatchParams{Consumer: "books"}
 			p.Events = append(p.Events, claim.Event)
 			b, err := watched.BeginBatch(ctx, tx, p)
 			w.must(err)
-			w.equal("during the batch", claimElsewhere().Claim, inbox.ClaimInFlight)
+			w.equal("during the batch", claimElsewhere().Claim, inboxstore.ClaimInFlight)
 			_, err = b.Next(ctx, claim)
 			return err
 		},
 	})
 	w.must(err)
-	w.equal("after the batch", claimElsewhere().Claim, inbox.ClaimDuplicate)
+	w.equal("after the batch", claimElsewhere().Claim, inboxstore.ClaimDuplicate)
 }
 
 func TestWatchedBatchFailsIfAClaimAppearsWithoutItsLock(t *testing.T) {
@@ -269,7 +272,7 @@ func TestVerifyReportsWhetherConnectionsAreWatched(t *testing.T) {
 	} {
 		var out strings.Builder
 		store := events.NewStore(pool)
-		operate.Run(t.Context(), operate.Config{Store: store},
+		operate.Run(t.Context(), servicetest.OnStore(store),
 			operate.Process{Args: []string{"verify"}, Stdout: &out, Stderr: &out})
 		line := "ok       " + want + " connections\n"
 		w.equal(out.String(), strings.Contains(out.String(), line), true)
@@ -294,7 +297,7 @@ func TestRollbackAfterADeadlockIsNotMistakenForACommit(t *testing.T) {
 			return errors.Join(err, tx.Rollback())
 		}
 		_, err := w.store.InTx(t.Context(),
-			inbox.InTxParams[*sql.Tx]{Run: run, Options: inbox.TxOptions{Owner: "books"}})
+			inboxstore.InTxParams[*sql.Tx]{Run: run, Options: inbox.TxOptions{Owner: "books"}})
 		isConflict := err != nil && !errors.Is(err, inbox.ErrTxEnded)
 		w.equal(fmt.Sprint(option, ": ", err), isConflict, true)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -74,7 +74,7 @@ func (w *world) work() (int, error) {
 		if _, err := w.store.Enqueue(ctx, tx, events.ThingHappenedV1{Entity: "a"}); err != nil {
 			return err
 		}
-		_, err := w.store.Claim(ctx, tx, inbox.ClaimParams{Consumer: "c", Event: uuid.New()})
+		_, err := w.store.Claim(ctx, tx, inboxstore.ClaimParams{Consumer: "c", Event: uuid.New()})
 		return err
 	})
 	if err != nil {

@@ -15,9 +15,9 @@ import (
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/storetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
@@ -84,22 +84,22 @@ func openFile(t *testing.T, driver, path, settings string) *sql.DB {
 func TestPlainStore(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		open := func(t *testing.T) conformance.Harness {
+		open := func(t *testing.T) storesuite.Harness {
 			pool := open(t, driver, "plain")
 			s := events.NewStore(pool)
-			return harness(s, func(tx transaction) conformance.Tx { return plainTx{tx, s} })
+			return harness(s, func(tx transaction) storesuite.Tx { return plainTx{tx, s} })
 		}
-		conformance.TestStore(t, open)
-		conformance.TestStorePolicies(t, open)
+		storesuite.TestStore(t, open)
+		storesuite.TestStorePolicies(t, open)
 		storetest.TestMixedEnqueues(t, open)
-		conformance.TestOperator(t, open)
+		storesuite.TestOperator(t, open)
 	})
 }
 
-func harness(store transactor, wrap func(transaction) conformance.Tx) conformance.Harness {
-	return conformance.Harness{
+func harness(store transactor, wrap func(transaction) storesuite.Tx) storesuite.Harness {
+	return storesuite.Harness{
 		Store: store,
-		Begin: func(ctx context.Context) (conformance.Tx, error) {
+		Begin: func(ctx context.Context) (storesuite.Tx, error) {
 			tx, err := begin(ctx, store)
 			return wrap(tx), err
 		},
@@ -108,7 +108,7 @@ func harness(store transactor, wrap func(transaction) conformance.Tx) conformanc
 
 // transactor is what the generated stores have in common.
 type transactor interface {
-	conformance.Store
+	storesuite.Store
 	Transact(ctx context.Context, f func(tx *sql.Tx) error) error
 }
 
@@ -163,11 +163,11 @@ func (tx plainTx) Enqueue(
 	converted := make([]events.Event, len(list))
 	for i, e := range list {
 		switch e := e.(type) {
-		case conformance.StrictEvent:
+		case storesuite.StrictEvent:
 			converted[i] = events.StrictHappenedV1(e)
-		case conformance.LooseEvent:
+		case storesuite.LooseEvent:
 			converted[i] = events.LooseHappenedV1(e)
-		case conformance.BriefEvent:
+		case storesuite.BriefEvent:
 			converted[i] = events.BriefHappenedV1(e)
 		case outboxtest.Event:
 			converted[i] = events.ThingHappenedV1(e)
@@ -185,13 +185,13 @@ func (tx plainTx) Enqueue(
 
 // TestPrefixedStore takes one driver, since both run the same SQL in TestPlainStore.
 func TestPrefixedStore(t *testing.T) {
-	open := func(t *testing.T) conformance.Harness {
+	open := func(t *testing.T) storesuite.Harness {
 		pool := open(t, "modernc", "personal")
 		s := prefixed.NewStore(pool)
-		return harness(s, func(tx transaction) conformance.Tx { return prefixedTx{tx, s} })
+		return harness(s, func(tx transaction) storesuite.Tx { return prefixedTx{tx, s} })
 	}
-	conformance.TestStore(t, open)
-	conformance.TestRetention(t, open)
+	storesuite.TestStore(t, open)
+	storesuite.TestRetention(t, open)
 }
 
 type prefixedTx struct {
@@ -224,12 +224,12 @@ func (tx prefixedTx) Enqueue(
 func TestInbox(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		open := func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
+		open := func(t *testing.T) storesuite.InboxHarness[*sql.Tx] {
 			return inboxHarness(events.NewStore(open(t, driver, "plain")))
 		}
-		conformance.TestInbox(t, open)
-		conformance.TestDeadInbox(t, open)
-		conformance.TestWaitingInbox(t, open)
+		storesuite.TestInbox(t, open)
+		storesuite.TestDeadInbox(t, open)
+		storesuite.TestWaitingInbox(t, open)
 	})
 }
 
@@ -237,14 +237,14 @@ func TestInbox(t *testing.T) {
 func TestWhatIsEnqueuedIsListed(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		conformance.TestEnqueued(t, func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
+		storesuite.TestEnqueued(t, func(t *testing.T) storesuite.InboxHarness[*sql.Tx] {
 			return inboxHarness(events.NewStore(open(t, driver, "plain")))
 		})
 	})
 }
 
-func inboxHarness(s *events.Store) conformance.InboxHarness[*sql.Tx] {
-	return conformance.InboxHarness[*sql.Tx]{
+func inboxHarness(s *events.Store) storesuite.InboxHarness[*sql.Tx] {
+	return storesuite.InboxHarness[*sql.Tx]{
 		Store:  s,
 		Outbox: s,
 		Enqueue: func(ctx context.Context, tx *sql.Tx, e outboxtest.Event,

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
 func TestStatusReportsAWriteLockThatIsKept(t *testing.T) {
@@ -15,7 +14,7 @@ func TestStatusReportsAWriteLockThatIsKept(t *testing.T) {
 		w.enqueue(thing("k", 1)) // which no relay publishes
 		other := w.again(settings)
 		isReported := func() bool {
-			output, _ := servicetest.Try(t, operate.Config{Store: other.store}, "status")
+			output, _ := servicetest.Try(t, servicetest.OnStore(other.store), "status")
 			return strings.Contains(output, "keeps SQLite's only write lock")
 		}
 		w.must(w.store.Transact(t.Context(), func(*sql.Tx) error {

@@ -9,16 +9,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 // TestMixedEnqueues enqueues events of different types, keys and sizes in one call. With an invalid
 // event at any place, the call must write nothing, and leave its transaction usable. The store must
-// be one that conformance.TestStorePolicies accepts.
-func TestMixedEnqueues(t *testing.T, open func(*testing.T) conformance.Harness) {
+// be one that storesuite.TestStorePolicies accepts.
+func TestMixedEnqueues(t *testing.T, open func(*testing.T) storesuite.Harness) {
 	t.Run("mixed events are enqueued together", func(t *testing.T) {
 		t.Parallel()
 		h, events := open(t), mixedEvents()
@@ -47,16 +47,16 @@ func mixedEvents() (events []outbox.Event) {
 		events = append(events,
 			outboxtest.Event{Entity: strings.Repeat("ä", 1+int(n)*150), N: n},
 			outboxtest.Event{N: n},
-			conformance.StrictEvent{Entity: fmt.Sprint("strict ", n), N: n},
-			conformance.LooseEvent{Entity: "loose", N: n},
-			conformance.BriefEvent{Entity: "ä", N: n})
+			storesuite.StrictEvent{Entity: fmt.Sprint("strict ", n), N: n},
+			storesuite.LooseEvent{Entity: "loose", N: n},
+			storesuite.BriefEvent{Entity: "ä", N: n})
 	}
 	return events
 }
 
 // checkPending checks that the outbox has exactly the events, in order and with their ids.
-func checkPending(t *testing.T, s conformance.Store, events []outbox.Event, ids []outbox.ID) {
-	want, err := outbox.Encode(t.Context(), conformance.Shards, events)
+func checkPending(t *testing.T, s storesuite.Store, events []outbox.Event, ids []outbox.ID) {
+	want, err := outbox.Encode(t.Context(), storesuite.Shards, events)
 	must(t, err)
 	found, err := s.FindEvents(t.Context(),
 		storage.FindEventsParams{State: storage.StatePending, Limit: 1000, Payloads: true})

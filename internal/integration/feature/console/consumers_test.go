@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {
@@ -45,8 +46,9 @@ func TestCommandsDeleteTheHoldThatTheyEmpty(t *testing.T) {
 		const write = " --write --reason test"
 		holds := func() int {
 			r, err := w.Store.(interface {
-				ListHolds(context.Context, inbox.ListHoldsParams) (inbox.ListHoldsResult, error)
-			}).ListHolds(w.Context(), inbox.ListHoldsParams{Consumer: "shipping", Limit: 10})
+				ListHolds(context.Context, inboxstore.ListHoldsParams) (inboxstore.ListHoldsResult,
+					error)
+			}).ListHolds(w.Context(), inboxstore.ListHoldsParams{Consumer: "shipping", Limit: 10})
 			w.must(err)
 			return len(r.Holds)
 		}

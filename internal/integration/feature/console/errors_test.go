@@ -32,7 +32,7 @@ const email = "zq7@shop.example"
 
 // cli runs a command of a program that knows the sample's types.
 func (w *world) cli(line string) page {
-	out := servicetest.Command(w, operate.Config{Store: w.Store, Types: sample.Types()}, line)
+	out := servicetest.Command(w, servicetest.OnStore(w.Store, sample.Types()...), line)
 	return page{w, operate.ExitOK, line, out}
 }
 
@@ -241,7 +241,7 @@ func TestJobWithAPersonalResultShowsOnlyCleanedErrors(t *testing.T) {
 	db, _ := w.database()
 	store, id := withLookup{events.NewStore(db)}, w.enqueueJob(lookup{})
 	show := func() page {
-		out := servicetest.Command(t, operate.Config{Store: store}, "jobs show "+id)
+		out := servicetest.Command(t, servicetest.OnStore(store), "jobs show "+id)
 		return page{w, operate.ExitOK, "jobs show", out}
 	}
 	jobstest.Drain(t, store, queueOf(lookup{}, outbox.Permanent(errors.New("not found"))))

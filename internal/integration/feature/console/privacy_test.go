@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -25,7 +26,7 @@ func TestPersonalDataIsMaskedUntilRevealed(t *testing.T) {
 		job, err := w.EnqueueJob(w.Context(),
 			events.ReceiptSendV2{ChargeID: uuid.Max, Email: secret})
 		w.must(err)
-		operate.Run(w.Context(), operate.Config{Store: w.Store}, operate.Process{
+		operate.Run(w.Context(), servicetest.OnStore(w.Store), operate.Process{
 			Args:   []string{"dead", "replay", "--write", "--reason=x", "--error=a b\n" + secret},
 			Stdout: io.Discard, Stderr: io.Discard, User: "cli",
 		})

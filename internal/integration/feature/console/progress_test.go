@@ -33,7 +33,7 @@ func (w *world) printStatus(args ...string) page {
 }
 
 func (w *world) command(line string) page {
-	out, code := servicetest.Try(w, operate.Config{Store: w.Store}, line)
+	out, code := servicetest.Try(w, servicetest.OnStore(w.Store), line)
 	return page{w, code, line, out}
 }
 

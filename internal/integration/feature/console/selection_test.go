@@ -17,11 +17,12 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 // countingJobs is a store that counts the jobs that its database returns.
 type countingJobs struct {
-	operate.Store
+	service.Store
 	fetched *int
 }
 
@@ -31,12 +32,11 @@ func (s countingJobs) JobTypes() []*jobs.Type {
 
 func (s countingJobs) JobStore() jobstore.DB {
 	db := s.Store.(jobs.Store).JobStore()
-	return countingDB{db, db.(jobstore.Finder), s.fetched}
+	return countingDB{db, s.fetched}
 }
 
 type countingDB struct {
 	jobstore.DB
-	jobstore.Finder
 	fetched *int
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -101,8 +102,9 @@ func TestForgetReadsNoMoreOfALargerInbox(t *testing.T) {
 	t.Parallel()
 	pool, db := openPostgreSQL(t, func(*pgxpool.Config) {})
 	store := events.NewStore(pool)
-	p := inbox.ForgetParams{Consumer: "books", Retention: time.Hour, Limit: 200, AnyOrder: true}
-	var results []inbox.ForgetResult
+	p := inboxstore.ForgetParams{Consumer: "books", Retention: time.Hour, Limit: 200,
+		AnyOrder: true}
+	var results []inboxstore.ForgetResult
 	for _, rows := range []int{1000, 10_000} {
 		execute(t, db, fmt.Sprintf(`TRUNCATE inbox; INSERT INTO inbox
 			SELECT CASE n %% 2 WHEN 0 THEN 'books' ELSE 'other' END, gen_random_uuid(),

@@ -15,8 +15,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
@@ -27,7 +30,7 @@ func TestInterruptedCommandFinishesItsBatchAndFreesItsKeys(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	var output strings.Builder
-	operate.Run(ctx, operate.Config{Store: overtaken{Store: store, beforeDiscard: interrupt}},
+	operate.Run(ctx, servicetest.OnStore(overtaken{Store: store, beforeDiscard: interrupt}),
 		operate.Process{
 			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
 			Stdout: &output, Stderr: io.Discard, User: "test",
@@ -60,7 +63,7 @@ func TestInterruptedCommandExplainsWhyItHasNotEnded(t *testing.T) {
 		case <-time.After(time.Minute):
 		}
 	})
-	operate.Run(ctx, operate.Config{Store: overtaken{Store: store, beforeDiscard: awaitLine}},
+	operate.Run(ctx, servicetest.OnStore(overtaken{Store: store, beforeDiscard: awaitLine}),
 		operate.Process{
 			Args:   strings.Fields("inbox discard --write --reason test " + all[0].ID.String()),
 			Stdout: io.Discard, Stderr: stderr, User: "test",
@@ -80,7 +83,7 @@ func TestDiscardAfterAKilledCommandCountsNoAppliedMessage(t *testing.T) {
 	i := consumer(store, inbox.Config{}, s.book)
 	must(t, i.ReserveKeys(t.Context(), waiting, true))
 	_, err := store.ParkWaitingMessages(t.Context(),
-		inbox.WaitingMessagesParams{Numbers: []int64{waiting[0].Number, waiting[1].Number}})
+		inboxstore.WaitingMessagesParams{Numbers: []int64{waiting[0].Number, waiting[1].Number}})
 	must(t, err)
 	_, err = s.db.ExecContext(t.Context(),
 		"INSERT INTO inbox (consumer, event_id) VALUES ('books', $1)", all[1].ID)
@@ -95,7 +98,7 @@ const reservedKey = "has a key that inbox park or discard is changing"
 
 func (s *suite[Tx]) status() string {
 	var output strings.Builder
-	operate.Run(s.Context(), operate.Config{Store: s.store.(operate.Store)},
+	operate.Run(s.Context(), servicetest.OnStore(s.store.(service.Store)),
 		operate.Process{Args: []string{"status"}, Stdout: &output, Stderr: &output})
 	return output.String()
 }
@@ -125,8 +128,8 @@ type parkSpy struct {
 }
 
 func (s *parkSpy) ParkWaitingMessages(
-	ctx context.Context, p inbox.WaitingMessagesParams,
-) (inbox.WaitingMessagesResult, error) {
+	ctx context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.WaitingMessagesResult, error) {
 	r, err := s.Store.ParkWaitingMessages(ctx, p)
 	s.parked = append(s.parked, r.Changed)
 	return r, err

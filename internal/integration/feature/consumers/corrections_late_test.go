@@ -14,6 +14,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -22,7 +23,7 @@ import (
 func (c *correcting[Tx]) expectParked(payload string) inbox.DeadMessage {
 	c.Helper()
 	r, err := c.store.ListDeadMessages(c.Context(),
-		inbox.ListDeadMessagesParams{Limit: 9, Payloads: true})
+		inboxstore.ListDeadMessagesParams{Limit: 9, Payloads: true})
 	must(c.T, err)
 	if len(r.Messages) != 1 || numberIn(r.Messages[0].Payload) != payload {
 		c.Fatalf("got %+v, want only the payload %s to be parked", r.Messages, payload)
@@ -32,7 +33,7 @@ func (c *correcting[Tx]) expectParked(payload string) inbox.DeadMessage {
 
 // sendChosen enqueues a payload as WithID does.
 func (c *correcting[Tx]) sendChosen(id outbox.ID, payload string) {
-	must(c.T, c.outbox.InsertCopies(c.Context(), []outbox.Row{{
+	must(c.T, c.outbox.InsertRows(c.Context(), []outbox.Row{{
 		ID: id, IsIDChosen: true, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
 		Payload: []byte(payload), Headers: []byte(`{"a":"b"}`),
 	}}))
@@ -105,12 +106,12 @@ func timed(id outbox.ID, payload string, second int) *outbox.Message {
 
 // storeWaiting stores messages as another replica does when their handler has failed.
 func (c *correcting[Tx]) storeWaiting(all ...*outbox.Message) {
-	var change inbox.ChangeHeldParams
+	var change inboxstore.ChangeHeldParams
 	for _, m := range all {
 		change.Add = append(change.Add,
 			inbox.DeadMessage{Message: *m, Consumer: "mail", Blocking: true, Replaying: true})
 	}
-	_, err := c.store.InTx(c.Context(), inbox.InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err := c.store.InTx(c.Context(), inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 		_, err := c.store.ChangeHeld(c.Context(), tx, change)
 		return err
 	}})
@@ -224,12 +225,12 @@ type searchCounter struct {
 }
 
 func (s *searchCounter) ListDeadMessages(
-	ctx context.Context, p inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
 	if len(p.Filter.IDs) > 0 {
 		s.searches++
 		if s.err != nil {
-			return inbox.ListDeadMessagesResult{}, s.err
+			return inboxstore.ListDeadMessagesResult{}, s.err
 		}
 	}
 	r, err := s.Store.ListDeadMessages(ctx, p)

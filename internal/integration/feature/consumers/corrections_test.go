@@ -15,7 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -36,9 +36,7 @@ func newCorrecting[Tx any](
 	m := (&suite[Tx]{t, e, store, db}).modules()
 	c := &correcting[Tx]{modules: m, id: uuid.New(), independent: independent, named: named}
 	c.handlers, c.attempts = []inbox.Handler{c.consumer("mail"), c.consumer("stock")}, 1
-	c.declared = map[string]func(context.Context) (operate.Subscriber, error){
-		"mail": nil, "stock": nil,
-	}
+	c.declared = []string{"mail", "stock"}
 	return c
 }
 
@@ -115,7 +113,7 @@ func (c *correcting[Tx]) send(id outbox.ID, payload string, delay time.Duration)
 }
 
 func (c *correcting[Tx]) sendAt(id outbox.ID, payload string, due outbox.Due) {
-	must(c.T, c.outbox.InsertCopies(c.Context(), []outbox.Row{{
+	must(c.T, c.outbox.InsertRows(c.Context(), []outbox.Row{{
 		ID: id, Type: "thing.happened", Version: 1, Topic: "things", Key: "k",
 		Payload: []byte(payload), Due: due,
 	}}))
@@ -279,7 +277,7 @@ func (c *correcting[Tx]) testLateOriginal() {
 	c.drain()
 	equal(c.T, "effects of mail", c.applied("mail"), "[]")
 	parked, err := c.store.ListDeadMessages(c.Context(),
-		inbox.ListDeadMessagesParams{Limit: 9, Payloads: true})
+		inboxstore.ListDeadMessagesParams{Limit: 9, Payloads: true})
 	must(c.T, err)
 	equal(c.T, "parked", len(parked.Messages), 1)
 	equal(c.T, "payload", string(parked.Messages[0].Payload), "2")

@@ -17,6 +17,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -51,7 +52,7 @@ func (s *suite[Tx]) testOverrun() {
 func (s *suite[Tx]) testCrashBlocks() {
 	m := message(1)
 	_, err := s.store.BeginAttempt(s.Context(),
-		inbox.BeginAttemptParams{Consumer: "books", Event: m.ID, Version: 1})
+		inboxstore.BeginAttemptParams{Consumer: "books", Event: m.ID, Version: 1})
 	must(s.T, err)
 	for range 3 {
 		i := consumer(s.store, blocking, s.book)
@@ -140,11 +141,13 @@ type crashing[Tx any] struct {
 	deliveries *sync.WaitGroup
 }
 
-func (c crashing[Tx]) InTx(context.Context, inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
+func (c crashing[Tx]) InTx(
+	context.Context, inboxstore.InTxParams[Tx],
+) (inboxstore.InTxResult, error) {
 	c.deliveries.Done()
 	c.deliveries.Wait()
 	runtime.Goexit()
-	return inbox.InTxResult{}, nil
+	return inboxstore.InTxResult{}, nil
 }
 
 func (s *suite[Tx]) testCrashAmongOthers() {
@@ -210,7 +213,7 @@ func (s *suite[Tx]) testDiscardedReplay() {
 		expect(s.T, consumer(s.store, parking, s.refuse), m, inbox.OutcomeParked)
 	}
 	r, err := s.store.DiscardDeadMessages(s.Context(),
-		inbox.DiscardDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
+		inboxstore.DiscardDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
 	must(s.T, err)
 	equal(s.T, "discarded", r.Discarded, 1)
 	for _, m := range []*outbox.Message{m, &again} {
@@ -225,14 +228,14 @@ type losingReply[Tx any] struct {
 }
 
 func (f *losingReply[Tx]) BeginAttempt(
-	ctx context.Context, p inbox.BeginAttemptParams,
-) (inbox.BeginAttemptResult, error) {
+	ctx context.Context, p inboxstore.BeginAttemptParams,
+) (inboxstore.BeginAttemptResult, error) {
 	r, err := f.Store.BeginAttempt(ctx, p)
 	if f.lost {
 		return r, err
 	}
 	f.lost = true
-	return inbox.BeginAttemptResult{}, inbox.ErrConnectionLost
+	return inboxstore.BeginAttemptResult{}, inbox.ErrConnectionLost
 }
 
 func (s *suite[Tx]) testLostReplyIsRefunded() {

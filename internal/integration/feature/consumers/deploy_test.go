@@ -10,37 +10,24 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	outboxwebhook "github.com/outboxgen/outboxgen/runtime/publish/webhook"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
-
-// notRegenerated is a store that was generated before ReadAttempts existed.
-type notRegenerated[Tx any] struct{ inbox.Store[Tx] }
-
-func (notRegenerated[Tx]) ReadAttempts(
-	context.Context, inbox.ReadAttemptsParams,
-) (inbox.ReadAttemptsResult, error) {
-	return inbox.ReadAttemptsResult{}, storage.ErrUnsupported
-}
 
 func (s *suite[Tx]) testRollingDeploy() {
 	config := inbox.Config{
 		Catalogue: inbox.Catalogue{Service: "billing", Former: []string{"billing.posted"}},
 	}
 	old := consumer(s.store, config, s.book)
-	older := consumer(notRegenerated[Tx]{s.store}, config, s.book)
 	for n, source := range []string{"billing", "orders"} {
 		m := message(n)
 		m.Source, m.Type = source, source+".posted"
-		expect(s.T, older, m, inbox.OutcomeIgnored)
 		expect(s.T, old, m, inbox.OutcomeIgnored)
 
 		next := inbox.New("books", s.store, map[string]inbox.Route[Tx]{m.TypeName(): s.book}).
 			Configure(config)
 		must(s.T, next.Upkeep(s.Context()))
-		expect(s.T, older, m, inbox.ErrUnknownEvent)
 		expect(s.T, old, m, inbox.ErrUnknownEvent)
 		expect(s.T, next, m, inbox.OutcomeApplied)
 		expect(s.T, old, m, inbox.OutcomeDuplicate)

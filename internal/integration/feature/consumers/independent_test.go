@@ -21,11 +21,12 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 type relayStore interface {
-	operate.Store
-	InsertCopies(context.Context, []outbox.Row) error
+	service.Store
+	InsertRows(context.Context, []outbox.Row) error
 }
 
 // forgetful records no results, like a relay that is killed after publishing.
@@ -45,7 +46,7 @@ type modules[Tx any] struct {
 	rows     sync.Map // as enqueued, by event id
 	calls    atomic.Int64
 	handlers []inbox.Handler
-	declared map[string]func(context.Context) (operate.Subscriber, error)
+	declared []string // the consumers that the commands know
 	types    []outbox.PayloadType
 	attempts int // the relay's default
 }
@@ -79,7 +80,7 @@ func (m *modules[Tx]) enqueue(n int, key, policy string, versions ...int32) {
 	}
 	m.rows.Store(r.ID, r)
 	for _, r.Version = range versions {
-		must(m.T, m.outbox.InsertCopies(m.Context(), []outbox.Row{r}))
+		must(m.T, m.outbox.InsertRows(m.Context(), []outbox.Row{r}))
 	}
 }
 
@@ -119,7 +120,10 @@ func (m *modules[Tx]) operate(args ...string) string {
 // command keeps the two streams apart, because a slow command also reports its progress.
 func (m *modules[Tx]) command(args ...string) (stdout, stderr string) {
 	var out, errs strings.Builder
-	config := operate.Config{Store: m.outbox, Consumers: m.declared}
+	config := servicetest.OnStore(m.outbox)
+	if m.declared != nil {
+		config = servicetest.OnBroker(m.outbox, nil, nil, m.declared...)
+	}
 	if operate.Run(m.Context(), config,
 		operate.Process{Args: args, Stdout: &out, Stderr: &errs, User: "test"}) != operate.ExitOK {
 		m.Fatal(out.String(), errs.String())

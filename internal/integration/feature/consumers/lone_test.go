@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -14,25 +15,25 @@ import (
 type jointStore[Tx any] interface {
 	inbox.Store[Tx]
 	ReadLoneMessages(context.Context, Tx, []int64) ([]inbox.DeadMessage, error)
-	LockHolds(context.Context, Tx, string, []outbox.ID) ([]inbox.Hold, error)
+	LockHolds(context.Context, Tx, string, []outbox.ID) ([]inboxstore.Hold, error)
 	LeaseHolds(context.Context, Tx, string, []outbox.ID, time.Duration) error
 	DeleteHolds(context.Context, Tx, string, []outbox.ID) error
 	BeginReplays(context.Context, Tx, []int64, string) ([]int64, error)
 	ListAttempts(
-		context.Context, string, []outbox.ID) (map[outbox.ID]inbox.ReadAttemptsResult, error)
+		context.Context, string, []outbox.ID) (map[outbox.ID]inboxstore.ReadAttemptsResult, error)
 }
 
 // onlyJoint refuses the statements that take one key.
 type onlyJoint[Tx any] struct{ jointStore[Tx] }
 
-func (onlyJoint[Tx]) LockHold(_ context.Context, _ Tx, h inbox.Hold) (inbox.Hold, error) {
+func (onlyJoint[Tx]) LockHold(_ context.Context, _ Tx, h inboxstore.Hold) (inboxstore.Hold, error) {
 	return h, errRefused
 }
 
 func (onlyJoint[Tx]) MarkReplay(
-	context.Context, inbox.MarkReplayParams,
-) (inbox.MarkReplayResult, error) {
-	return inbox.MarkReplayResult{}, errRefused
+	context.Context, inboxstore.MarkReplayParams,
+) (inboxstore.MarkReplayResult, error) {
+	return inboxstore.MarkReplayResult{}, errRefused
 }
 
 func (s *suite[Tx]) testLoneMessagesShareStatements() {

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -57,8 +58,8 @@ type claimSpy struct {
 }
 
 func (s *claimSpy) Claim(
-	ctx context.Context, tx *sql.Tx, p inbox.ClaimParams,
-) (inbox.ClaimResult, error) {
+	ctx context.Context, tx *sql.Tx, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	s.hold = p.Hold
 	return s.Store.Claim(ctx, tx, p)
 }
@@ -69,7 +70,7 @@ func TestMySQLStrictHandlerDoesNotBlockANewHold(t *testing.T) {
 	spy := &claimSpy{Store: store}
 	addHold := func(ctx context.Context, _ *sql.Tx, m *outbox.Message) error {
 		return store.Transact(ctx, func(other *sql.Tx) error {
-			h := inbox.Hold{Consumer: "books", ID: spy.hold, Key: m.Key}
+			h := inboxstore.Hold{Consumer: "books", ID: spy.hold, Key: m.Key}
 			_, err := store.LockHold(ctx, other, h)
 			return err
 		})

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -90,11 +91,11 @@ var bookings = map[string]booking{
 func runBatch(
 	ctx context.Context, s inbox.Store[pgx.Tx], ids []outbox.ID, book booking,
 ) (called []int, err error) {
-	_, err = s.InTx(ctx, inbox.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		b, err := s.BeginBatch(ctx, tx, inbox.BeginBatchParams{Consumer: "books", Events: ids})
+	_, err = s.InTx(ctx, inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
+		b, err := s.BeginBatch(ctx, tx, inboxstore.BeginBatchParams{Consumer: "books", Events: ids})
 		for n := 0; n < len(ids) && err == nil; n++ {
 			var fresh bool
-			fresh, err = b.Next(ctx, inbox.ClaimParams{Consumer: "books", Event: ids[n]})
+			fresh, err = b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: ids[n]})
 			if fresh && err == nil {
 				called, err = append(called, n), book(ctx, tx, n)
 			}

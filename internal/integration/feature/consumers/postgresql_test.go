@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -53,7 +54,7 @@ func TestForgetSkipsNothingBesideAnotherProcess(t *testing.T) {
 	forgotten := make(chan int, 3)
 	forget := func(consumer string, retention time.Duration) {
 		r, err := events.NewStore(pool).Forget(t.Context(),
-			inbox.ForgetParams{Consumer: consumer, Retention: retention, Limit: 10})
+			inboxstore.ForgetParams{Consumer: consumer, Retention: retention, Limit: 10})
 		if err != nil {
 			t.Error(err)
 		}
@@ -84,11 +85,9 @@ func TestConsumerWithoutRightsOnAttemptsStillWorks(t *testing.T) {
 	defer limited.Close()
 	store, other := events.NewStore(limited), message(2)
 	other.Type = "thing.ignored"
-	for _, s := range []inbox.Store[pgx.Tx]{store, notRegenerated[pgx.Tx]{store}} {
-		i := consumer(s, inbox.Config{Sources: []string{"things"}},
-			func(context.Context, pgx.Tx, *outbox.Message) error { return nil })
-		expect(t, i, message(1), inbox.OutcomeApplied)
-		expect(t, i, other, inbox.OutcomeIgnored)
-		equal(t, "upkeep reports it", i.Upkeep(t.Context()) != nil, true)
-	}
+	i := consumer(store, inbox.Config{Sources: []string{"things"}},
+		func(context.Context, pgx.Tx, *outbox.Message) error { return nil })
+	expect(t, i, message(1), inbox.OutcomeApplied)
+	expect(t, i, other, inbox.OutcomeIgnored)
+	equal(t, "upkeep reports it", i.Upkeep(t.Context()) != nil, true)
 }

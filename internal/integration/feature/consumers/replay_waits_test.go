@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -18,10 +19,12 @@ type queueing struct {
 	wait func() error
 }
 
-func (q queueing) InTx(ctx context.Context, p inbox.InTxParams[pgx.Tx]) (inbox.InTxResult, error) {
+func (q queueing) InTx(
+	ctx context.Context, p inboxstore.InTxParams[pgx.Tx],
+) (inboxstore.InTxResult, error) {
 	if p.Options.Retry {
 		if err := q.wait(); err != nil {
-			return inbox.InTxResult{}, err
+			return inboxstore.InTxResult{}, err
 		}
 	}
 	return q.Store.InTx(ctx, p)
@@ -37,7 +40,7 @@ func replayAfterWait(t *testing.T, result error) (before, after inbox.DeadMessag
 	before, waits := s.dead(inbox.Filter{})[0], 0
 	i := consumer(queueing{store, func() error {
 		d := s.dead(inbox.Filter{})[0]
-		_, err := store.MarkReplay(t.Context(), inbox.MarkReplayParams{
+		_, err := store.MarkReplay(t.Context(), inboxstore.MarkReplayParams{
 			Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: true, Error: d.Error,
 		})
 		must(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -38,8 +39,8 @@ type overtaken struct {
 }
 
 func (o overtaken) ListDeadMessages(
-	ctx context.Context, p inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
 	if o.afterList != nil && p.Payloads {
 		defer o.afterList()
 	}
@@ -47,8 +48,8 @@ func (o overtaken) ListDeadMessages(
 }
 
 func (o overtaken) AddDeadMessage(
-	ctx context.Context, tx pgx.Tx, p inbox.AddDeadMessageParams,
-) (inbox.AddDeadMessageResult, error) {
+	ctx context.Context, tx pgx.Tx, p inboxstore.AddDeadMessageParams,
+) (inboxstore.AddDeadMessageResult, error) {
 	if o.beforeAdd != nil {
 		o.beforeAdd()
 	}
@@ -56,8 +57,8 @@ func (o overtaken) AddDeadMessage(
 }
 
 func (o overtaken) DiscardDeadMessages(
-	ctx context.Context, p inbox.DiscardDeadMessagesParams,
-) (inbox.DiscardDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.DiscardDeadMessagesParams,
+) (inboxstore.DiscardDeadMessagesResult, error) {
 	if o.beforeDiscard != nil {
 		o.beforeDiscard()
 	}
@@ -268,8 +269,8 @@ type marking struct {
 }
 
 func (m marking) MarkReplay(
-	ctx context.Context, p inbox.MarkReplayParams,
-) (inbox.MarkReplayResult, error) {
+	ctx context.Context, p inboxstore.MarkReplayParams,
+) (inboxstore.MarkReplayResult, error) {
 	if !p.Replaying {
 		defer m.afterMark(p.Error)
 	}

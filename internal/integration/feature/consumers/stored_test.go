@@ -18,8 +18,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
 
@@ -55,7 +56,7 @@ func (s *suite[Tx]) offer(all ...*outbox.Message) int {
 }
 
 func (s *suite[Tx]) command(line string) string {
-	return servicetest.Command(s, operate.Config{Store: s.store.(operate.Store)},
+	return servicetest.Command(s, servicetest.OnStore(s.store.(service.Store)),
 		"inbox "+line+" --write --reason test")
 }
 
@@ -117,7 +118,8 @@ func (s *suite[Tx]) testRetryNowFindsAnyVersion() {
 	s.offer(inBothVersions(ofKey("k", 1)...)...)
 	execute(s.T, s.db, "UPDATE inbox_dead SET last_error = 'no stock' WHERE version = 1")
 	s.command("retry-now --error stock")
-	r, err := s.store.ListHolds(s.Context(), inbox.ListHoldsParams{Consumer: "books", Limit: 1})
+	r, err := s.store.ListHolds(s.Context(),
+		inboxstore.ListHoldsParams{Consumer: "books", Limit: 1})
 	must(s.T, err)
 	equal(s.T, "due", r.Holds[0].Due, true)
 }
@@ -147,7 +149,7 @@ func (s *suite[Tx]) testCorrections() {
 		return m
 	}
 	stored := func() (all []string) {
-		r, err := s.store.ListDeadMessages(s.Context(), inbox.ListDeadMessagesParams{
+		r, err := s.store.ListDeadMessages(s.Context(), inboxstore.ListDeadMessagesParams{
 			Filter: inbox.Filter{State: inbox.StateAny}, Limit: 10, Payloads: true,
 		})
 		must(s.T, err)
@@ -217,8 +219,8 @@ type interrupted[Tx any] struct {
 }
 
 func (s interrupted[Tx]) InTx(
-	ctx context.Context, p inbox.InTxParams[Tx],
-) (inbox.InTxResult, error) {
+	ctx context.Context, p inboxstore.InTxParams[Tx],
+) (inboxstore.InTxResult, error) {
 	if p.Options.Owner != "" {
 		s.before()
 	}
@@ -275,7 +277,7 @@ func (s *suite[Tx]) testDiscardSkipsReplays() {
 	s.offer(all...)
 	s.command("park --all")
 	s.replay(all[1])
-	r, err := s.store.DiscardDeadMessages(s.Context(), inbox.DiscardDeadMessagesParams{
+	r, err := s.store.DiscardDeadMessages(s.Context(), inboxstore.DiscardDeadMessagesParams{
 		Consumer: "books", IDs: []outbox.ID{all[0].ID, all[1].ID}, SkipReplays: true,
 	})
 	must(s.T, err)
@@ -292,7 +294,7 @@ func TestSlowReplayDelaysNoOtherKeyAndHasTheHandleTimeout(t *testing.T) {
 			return errRefused
 		}), m, inbox.OutcomeParked)
 	}
-	servicetest.Command(t, operate.Config{Store: store}, "inbox replay --all --write --reason test")
+	servicetest.Command(t, servicetest.OnStore(store), "inbox replay --all --write --reason test")
 	var limit atomic.Int64
 	quick := make(chan struct{})
 	s, err := subscribe.New(nil, consumer(store, parking,

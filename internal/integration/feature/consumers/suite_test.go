@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -103,14 +104,14 @@ func (s *suite[Tx]) effects() []int { return column(s.T, s.db, "SELECT n FROM ef
 
 func (s *suite[Tx]) dead(f inbox.Filter) []inbox.DeadMessage {
 	r, err := s.store.ListDeadMessages(s.Context(),
-		inbox.ListDeadMessagesParams{Filter: f, Limit: 100})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: 100})
 	must(s.T, err)
 	return r.Messages
 }
 
 func (s *suite[Tx]) replay(m *outbox.Message) {
 	_, err := s.store.ReplayDeadMessages(s.Context(),
-		inbox.ReplayDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
+		inboxstore.ReplayDeadMessagesParams{Consumer: "books", IDs: []outbox.ID{m.ID}})
 	must(s.T, err)
 }
 

@@ -13,15 +13,15 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 func TestMySQLConforms(t *testing.T) {
 	t.Parallel()
-	conformance.TestIdempotency(t, func(t *testing.T) conformance.KeyDatabase[*sql.Tx] {
+	storesuite.TestIdempotency(t, func(t *testing.T) storesuite.KeyDatabase[*sql.Tx] {
 		url, db := createMySQL(t)
-		return conformance.KeyDatabase[*sql.Tx]{
+		return storesuite.KeyDatabase[*sql.Tx]{
 			DB: db, Exec: execMySQL,
 			NewStore: func() idempotency.Store[*sql.Tx] {
 				return events.NewStore(openDB(t, "mysql", url))

@@ -17,8 +17,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 func TestPostgreSQLConforms(t *testing.T) { conforms(t, createPostgreSQL) }
@@ -26,9 +26,9 @@ func TestPgBouncerConforms(t *testing.T)  { conforms(t, createPgBouncer) }
 
 func conforms(t *testing.T, create func(*testing.T) (string, *sql.DB)) {
 	t.Parallel()
-	conformance.TestIdempotency(t, func(t *testing.T) conformance.KeyDatabase[pgx.Tx] {
+	storesuite.TestIdempotency(t, func(t *testing.T) storesuite.KeyDatabase[pgx.Tx] {
 		url, db := create(t)
-		return conformance.KeyDatabase[pgx.Tx]{
+		return storesuite.KeyDatabase[pgx.Tx]{
 			DB: db, Exec: execPostgreSQL,
 			NewStore: func() idempotency.Store[pgx.Tx] { return postgresStore(t, url) },
 		}

@@ -13,16 +13,16 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	_ "modernc.org/sqlite"
 )
 
 func TestSQLiteConforms(t *testing.T) {
 	t.Parallel()
-	conformance.TestIdempotency(t, func(t *testing.T) conformance.KeyDatabase[*sql.Tx] {
+	storesuite.TestIdempotency(t, func(t *testing.T) storesuite.KeyDatabase[*sql.Tx] {
 		url, db := createSQLite(t)
-		return conformance.KeyDatabase[*sql.Tx]{
+		return storesuite.KeyDatabase[*sql.Tx]{
 			DB: db, Exec: execSQLite, SingleWriter: true,
 			NewStore: func() idempotency.Store[*sql.Tx] {
 				return events.NewStore(openDB(t, "sqlite", url))

@@ -27,6 +27,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -34,13 +35,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 	_ "modernc.org/sqlite"
 )
 
 // store is the generated store of the fixture "personal".
 type store interface {
-	operate.Store
+	service.Store
 	jobs.Store
 	inbox.Operator
 	JobTypes() []*jobs.Type
@@ -230,7 +232,7 @@ func (w *world) rows(query string) (all []string) {
 func (w *world) command(args ...string) (code int, output string) {
 	var out bytes.Buffer
 	var progress strings.Builder
-	config := operate.Config{Store: w.store, Types: w.DeclaredHandlers().Types}
+	config := servicetest.OnStore(w.store, w.DeclaredHandlers().Types...)
 	code = operate.Run(w.Context(), config,
 		operate.Process{Args: args, Stdout: &out, Stderr: &progress, User: "operator"})
 	if code == operate.ExitFailed {

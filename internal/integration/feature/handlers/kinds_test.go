@@ -15,6 +15,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -82,7 +83,7 @@ func use[Tx, E any](w *world, s store[Tx], enqueue enqueuer[Tx, E], event E) {
 		return err
 	}
 	w.enqueue = func(args jobs.Args) (ref jobs.Ref, err error) {
-		_, err = s.InTx(w.Context(), inbox.InTxParams[Tx]{Run: func(tx Tx) error {
+		_, err = s.InTx(w.Context(), inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 			ref, err = jobs.Enqueue(w.Context(), s, tx, args)
 			return err
 		}})

@@ -13,7 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -203,11 +203,12 @@ func committedMessage(w *world) {
 	w.want("outcome", try(tx.commit), failed)
 	replay := func(wantDead int) {
 		must(w.T, w.upkeep(w.Context()))
-		dead, err := w.dead.ListDeadMessages(w.Context(), inbox.ListDeadMessagesParams{Limit: 9})
+		dead,
+			err := w.dead.ListDeadMessages(w.Context(), inboxstore.ListDeadMessagesParams{Limit: 9})
 		if err != nil || len(dead.Messages) != 1 {
 			w.Fatalf("got %d dead messages and %v, want 1", len(dead.Messages), err)
 		}
-		_, err = w.dead.ReplayDeadMessages(w.Context(), inbox.ReplayDeadMessagesParams{
+		_, err = w.dead.ReplayDeadMessages(w.Context(), inboxstore.ReplayDeadMessagesParams{
 			Consumer: "books", Numbers: []int64{dead.Messages[0].Number},
 		})
 		must(w.T, cmp.Or(err, w.upkeep(w.Context())))

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -212,14 +213,14 @@ func TestBatchReadsTheSettingsOnlyIfItsSessionMayHaveSome(t *testing.T) {
 					_, err := tx.Exec(ctx, byWrapper)
 					must(t, err)
 				}
-				p := inbox.BeginBatchParams{Consumer: "books", Settings: settings}
+				p := inboxstore.BeginBatchParams{Consumer: "books", Settings: settings}
 				b, err := store.BeginBatch(ctx, tx, p)
 				must(t, err)
-				_, err = b.Next(ctx, inbox.ClaimParams{Consumer: "books", Event: uuid.New()})
+				_, err = b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: uuid.New()})
 				must(t, err)
 				return tx.QueryRow(ctx, "SELECT current_setting('lock_timeout')").Scan(&timeout)
 			}
-			_, err := store.InTx(ctx, inbox.InTxParams[pgx.Tx]{
+			_, err := store.InTx(ctx, inboxstore.InTxParams[pgx.Tx]{
 				Run: run, Options: inbox.TxOptions{Owner: "books", Settings: settings},
 			})
 			must(t, err)

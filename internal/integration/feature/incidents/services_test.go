@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -87,11 +88,13 @@ func newStore(s setup, pool *pgxpool.Pool) *store {
 func (s *store) DeclaredHandlers() binding.Set { return s.handlers }
 func (*store) JobTypes() []*jobs.Type          { return []*jobs.Type{reportType} }
 
-func (s *store) InTx(ctx context.Context, p inbox.InTxParams[pgx.Tx]) (inbox.InTxResult, error) {
+func (s *store) InTx(
+	ctx context.Context, p inboxstore.InTxParams[pgx.Tx],
+) (inboxstore.InTxResult, error) {
 	if s.pool == nil {
 		return s.Store.InTx(ctx, p)
 	}
-	return inbox.InTxResult{}, s.pool.InTx(ctx, p)
+	return inboxstore.InTxResult{}, s.pool.InTx(ctx, p)
 }
 
 // Listen makes the service poll, because LISTEN would stop the simulated clock.

@@ -16,7 +16,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
 func TestOnlyADeliberateAnswerCommits(t *testing.T) {
@@ -132,7 +131,7 @@ func TestShowMasksOnlyTheDetailOfADeclaredError(t *testing.T) {
 		`{"code":"secret","title":"declined"}`:                                false,
 	} {
 		w.exec("UPDATE job SET state = 'done', failure = '" + failure + "'")
-		shown := servicetest.Command(t, operate.Config{Store: w.store},
+		shown := servicetest.Command(t, servicetest.OnStore(w.store),
 			"jobs show "+ref.ID.String())
 		if strings.Contains(shown, "declined") != public || strings.Contains(shown, "secret") {
 			t.Errorf("%s is shown as %s", failure, shown)

@@ -14,7 +14,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
 // In each table, the row that needs attention follows 10,000 others.
@@ -37,7 +36,7 @@ func TestBacklogsHideNoProblem(t *testing.T) {
 		"dead jobs: 1", "retrying jobs: 1", "topic hidden_true:", "consumer hidden_true:",
 	} {
 		eventually.True(t, problem, func() bool { // a stalled process can miss a count's deadline
-			status := servicetest.Command(t, operate.Config{Store: w.store}, "status")
+			status := servicetest.Command(t, servicetest.OnStore(w.store), "status")
 			return strings.Contains(status, problem)
 		})
 	}

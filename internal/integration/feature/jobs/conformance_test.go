@@ -6,15 +6,15 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 func TestConformance(t *testing.T) {
 	eachEngine(t, func(t *testing.T, engine string) {
-		harness := func(t *testing.T) conformance.JobHarness {
+		harness := func(t *testing.T) storesuite.JobHarness {
 			w := newWorld(t, engine)
-			return conformance.JobHarness{
+			return storesuite.JobHarness{
 				Transact: w.transact, Exec: execIn, Integers: w.integers,
 				NewStore: func() (jobs.Store, func() func()) {
 					other := open(t, w.url)
@@ -22,8 +22,8 @@ func TestConformance(t *testing.T) {
 				},
 			}
 		}
-		if conformance.TestJobs(t, harness); engine != "sqlite" {
-			conformance.TestJobsOverlap(t, harness)
+		if storesuite.TestJobs(t, harness); engine != "sqlite" {
+			storesuite.TestJobsOverlap(t, harness)
 		}
 	})
 }

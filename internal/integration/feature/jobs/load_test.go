@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -33,9 +32,7 @@ func TestEightWritersOfUniqueJobsAllCommit(t *testing.T) {
 			})
 		}
 		open(t, w.url).start(jobs.Config{}, q)
-		old, err := jobs.NewRunner(previous(open(t, w.url).store), jobs.Config{}, q)
-		w.must(err)
-		servicetest.Go(t, old.Run)
+		open(t, w.url).start(jobs.Config{}, q)
 		// The first pool has no connection to spare.
 		pools := []*world{open(t, w.url), open(t, w.url)}
 		var writers sync.WaitGroup

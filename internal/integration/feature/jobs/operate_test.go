@@ -11,19 +11,27 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 const secret, apply = "private@example.com", " --write --reason test"
 
+// program returns a service that runs one queue.
+func (w *world) program(q jobs.Queue) operate.Config {
+	handlers := binding.Set{Service: "shop"}
+	handlers.AddQueue(q.Name, q.Name, true, q)
+	return operate.Config{Service: service.Config{Store: w.store, Handlers: handlers}}
+}
+
 // operate runs a command, and checks its exit code and that its output matches pattern.
 func (w *world) operate(code int, pattern, command string) {
 	w.t.Helper()
-	text, got := servicetest.Try(w.t,
-		operate.Config{Store: w.store, Queues: []jobs.Queue{w.declaredChores(nil)}}, command)
+	text, got := servicetest.Try(w.t, w.program(w.declaredChores(nil)), command)
 	if got != code || !regexp.MustCompile("(?s)"+pattern).MatchString(text) {
 		w.t.Errorf("%s: got code %d, want %d and %q in:\n%s", command, got, code, pattern, text)
 	}

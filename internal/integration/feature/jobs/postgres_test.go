@@ -196,7 +196,6 @@ func (w *world) checkPages(tx pgx.Tx) {
 	check(s.Delete(ctx, refs, jobs.StateDead))
 	check(s.Complete(ctx, refs[0]))
 	check(s.Get(ctx, ids, true))
-	check(s.Cancel(ctx, ids))
 	check(s.List(ctx, jobstore.Page{Limit: 5}))
 	check(s.Count(ctx, jobstore.Scan{Queue: "q", State: jobs.StateReady, Limit: 5}))
 	check(s.NextQueue(ctx, "q"))

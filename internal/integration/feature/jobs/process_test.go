@@ -81,7 +81,9 @@ func workerProcess(url, mode string) {
 		// that test, since the worker is meant to lose the job.
 		config.Lease = 3 * time.Second
 	}
-	operate.Main(operate.Config{Store: w.store, Queues: []jobs.Queue{q}, Jobs: config})
+	program := w.program(q)
+	program.Service.Jobs = config
+	operate.Main(program)
 }
 
 type process struct {

@@ -11,7 +11,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
 func TestOperatorSeesAndRunsASchedule(t *testing.T) {
@@ -19,7 +18,7 @@ func TestOperatorSeesAndRunsASchedule(t *testing.T) {
 		w := newWorld(t, engine)
 		run := func(command, want string) {
 			t.Helper()
-			out, _ := servicetest.Try(t, operate.Config{Store: w.store}, command)
+			out, _ := servicetest.Try(t, servicetest.OnStore(w.store), command)
 			if !regexp.MustCompile(want).MatchString(out) {
 				t.Errorf("%s: got %s, want %s", command, out, want)
 			}

@@ -22,7 +22,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	_ "modernc.org/sqlite"
 )
 
@@ -53,7 +53,7 @@ type world struct {
 	db    *sql.DB
 	store interface {
 		jobs.Store
-		operate.Store
+		service.Store
 	}
 	transact func(context.Context, func(tx any) error) error
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
-	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 )
 
 // forMySQL translates the scripts' statements. Version 1 is MySQL's current schema.
@@ -24,7 +24,7 @@ func onMySQL(t *testing.T) *service {
 	pool := mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t)
 	store := mysql.NewStore(pool)
 	s := &service{
-		config: operate.Config{Store: store, Types: mysql.PayloadTypes()},
+		config: servicetest.OnStore(store, mysql.PayloadTypes()...),
 		enqueue: func(ctx context.Context, strict bool, key string, n int64) error {
 			var events []mysql.Event
 			for i := range n {

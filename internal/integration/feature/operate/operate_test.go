@@ -82,7 +82,7 @@ func onPostgreSQL(t *testing.T, mode pgx.QueryExecMode) *service {
 	t.Cleanup(pool.Close)
 	store := postgresql.NewStore(pool)
 	s := &service{
-		config: operate.Config{Store: store, Types: postgresql.PayloadTypes()},
+		config: servicetest.OnStore(store, postgresql.PayloadTypes()...),
 		enqueue: func(ctx context.Context, strict bool, key string, n int64) error {
 			var events []postgresql.Event
 			for i := range n {
@@ -122,7 +122,7 @@ func onSQLite(t *testing.T) *service {
 	}
 	store := sqlite.NewStore(pool)
 	s := &service{
-		config: operate.Config{Store: store, Types: sqlite.PayloadTypes()},
+		config: servicetest.OnStore(store, sqlite.PayloadTypes()...),
 		enqueue: func(ctx context.Context, strict bool, key string, n int64) error {
 			var events []sqlite.Event
 			for i := range n {
@@ -222,7 +222,7 @@ func (s *service) relays(ts *testscript.TestScript, _ bool, _ []string) {
 			return outboxtest.Deliver
 		},
 	}
-	relay, err := outbox.NewRelay(s.config.Store, publisher, outbox.Config{})
+	relay, err := outbox.NewRelay(s.config.Service.Store, publisher, outbox.Config{})
 	ts.Check(err)
 	for { // a replayed event can let its successors go on
 		stats, err := relay.RunOnce(context.Background())
@@ -235,7 +235,7 @@ func (s *service) relays(ts *testscript.TestScript, _ bool, _ []string) {
 
 // postpones starts a relay whose broker accepts nothing yet, and waits for its first failure.
 func (s *service) postpones(t testing.TB, ts *testscript.TestScript) {
-	relay, err := outbox.NewRelay(s.config.Store, holding{}, outbox.Config{})
+	relay, err := outbox.NewRelay(s.config.Service.Store, holding{}, outbox.Config{})
 	ts.Check(err)
 	ts.Defer(servicetest.Go(t, relay.Run))
 	eventually.True(t, "an attempt at the event", func() bool { return relay.Stats().Retried > 0 })
@@ -249,7 +249,7 @@ func (holding) Publish(context.Context, *outbox.Message) error {
 
 // oldest sets $ID to the id of the oldest dead letter.
 func (s *service) oldest(ts *testscript.TestScript, _ bool, _ []string) {
-	list, err := s.config.Store.ListDeadLetters(context.Background(),
+	list, err := s.config.Service.Store.ListDeadLetters(context.Background(),
 		storage.ListDeadLettersParams{Limit: 1})
 	ts.Check(err)
 	if len(list.DeadLetters) == 0 {

@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
+	services "github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/pressly/goose/v3"
 )
 
@@ -45,7 +46,7 @@ func TestTablesWithAPrefixAndARetention(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		publishAndLook(t, operate.Config{Store: store, Types: postgresql.PayloadTypes()})
+		publishAndLook(t, servicetest.OnStore(store, postgresql.PayloadTypes()...))
 		var indexed int // partitions: the migration has made no index on any
 		err = pool.QueryRow(t.Context(), `SELECT count(*) FROM pg_indexes
 			WHERE tablename ~ '^app_outbox_sent_[0-9]' AND indexdef LIKE '%(sent_at, seq)'`).
@@ -79,13 +80,13 @@ func TestTablesWithAPrefixAndARetention(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		publishAndLook(t, operate.Config{Store: store, Types: sqlite.PayloadTypes()})
+		publishAndLook(t, servicetest.OnStore(store, sqlite.PayloadTypes()...))
 		checkClockSetBack(t, pool, store)
 	})
 }
 
 // checkClockSetBack adds an old published event behind a recent one, and selects each by age.
-func checkClockSetBack(t *testing.T, pool *sql.DB, store operate.Store) {
+func checkClockSetBack(t *testing.T, pool *sql.DB, store services.Store) {
 	t.Helper()
 	_, err := pool.ExecContext(t.Context(), `INSERT INTO app_outbox_sent
 		SELECT NULL, shard, seq + 1, randomblob(16), type, version, topic, 'old', payload,
@@ -98,7 +99,7 @@ func checkClockSetBack(t *testing.T, pool *sql.DB, store operate.Store) {
 		{"events list --published --json --newer 1h", `"key":"a"`},
 		{"purge --published 1h --rate 7 --write --reason test", "1 published event was"},
 	} {
-		out := servicetest.Command(t, operate.Config{Store: store}, step[0])
+		out := servicetest.Command(t, servicetest.OnStore(store), step[0])
 		if !strings.Contains(out, step[1]) {
 			t.Errorf("%s: got %q, want %q", step[0], out, step[1])
 		}
@@ -108,11 +109,11 @@ func checkClockSetBack(t *testing.T, pool *sql.DB, store operate.Store) {
 // publishAndLook publishes the event that waits, and runs commands.
 func publishAndLook(t *testing.T, c operate.Config) {
 	t.Helper()
-	if _, err := c.Store.Maintain(t.Context(), storage.MaintainParams{}); err != nil {
+	if _, err := c.Service.Store.Maintain(t.Context(), storage.MaintainParams{}); err != nil {
 		t.Fatal(err)
 	}
 	broker := &outboxtest.RecordingPublisher{}
-	relay, err := outbox.NewRelay(c.Store, broker, outbox.Config{})
+	relay, err := outbox.NewRelay(c.Service.Store, broker, outbox.Config{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,7 +141,7 @@ func publishAndLook(t *testing.T, c operate.Config) {
 		t.Errorf("got %+v, want one event for all, then for witness, and then to be applied again",
 			messages)
 	}
-	counted, err := c.Store.CountEvents(t.Context(),
+	counted, err := c.Service.Store.CountEvents(t.Context(),
 		storage.CountEventsParams{State: storage.StatePublished})
 	if err != nil || len(counted.Counts) != 1 || counted.Counts[0].Events != 1 {
 		t.Errorf("got %+v and error %v, want one published event", counted.Counts, err)

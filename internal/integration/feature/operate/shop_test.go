@@ -23,14 +23,14 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	services "github.com/outboxgen/outboxgen/runtime/service"
 )
 
 // shop is a service whose catalogue has every feature: retention, reconciliation, personal data, a
 // consumer, a unique job and an endpoint.
 type shop struct {
-	store    operate.Store
+	store    services.Store
 	handlers binding.Set
 	db       *sql.DB
 	url      string // only on PostgreSQL

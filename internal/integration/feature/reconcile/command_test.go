@@ -11,6 +11,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -77,10 +78,9 @@ func TestRelayCommandReportsMissingEventsAndFailedChecks(t *testing.T) {
 		ctx, cancel := context.WithTimeout(w.Context(), eventually.Patience)
 		defer cancel()
 		var got []any
-		w.config.Publisher = func(context.Context) (outbox.Publisher, error) {
-			return broker{}, nil
-		}
-		w.config.Relay.Observer = observer(func(m metrics.Measurement) {
+		w.config = servicetest.OnBroker(w.store, servicetest.Publishing(broker{}),
+			w.config.Service.Handlers.Types)
+		w.config.Service.Relay.Observer = observer(func(m metrics.Measurement) {
 			if m.Metric == metrics.MissingEvents || m.Metric == metrics.ReconcileErrors {
 				got = append(got, m.Metric, m.LabelValues[0], m.Value)
 			}

@@ -42,7 +42,7 @@ func (w *world) useNewRole() {
 	pool, err := pgxpool.NewWithConfig(w.Context(), config)
 	w.must(err)
 	w.Cleanup(pool.Close)
-	w.config.Store = events.NewStore(pool)
+	w.config.Service.Store = events.NewStore(pool)
 }
 
 func (w *world) testRowSecurity() {

@@ -25,7 +25,7 @@ func (w *world) mysql(params ...string) {
 	ctx := w.Context()
 	database := mysqlenv.Migrated(w.T, fixtures.Schema("mysql/personal"))
 	s := events.NewStore(database.Open(w.T, params...))
-	w.store, w.config.Types, w.isMySQL = s, events.PayloadTypes(), true
+	w.store, w.config.Service.Handlers.Types, w.isMySQL = s, events.PayloadTypes(), true
 	w.db = database.Open(w.T, "time_zone='%2B00:00'")
 	w.enqueue = func(id uuid.UUID, opts ...outbox.EnqueueOption) error {
 		return s.Transact(ctx, func(tx *sql.Tx) error {

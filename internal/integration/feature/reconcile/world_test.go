@@ -28,11 +28,12 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
 type store interface {
-	operate.Store
+	service.Store
 	reconcile.Store
 	DeclaredHandlers() binding.Set
 }
@@ -64,7 +65,7 @@ func onEachEngine(t *testing.T, test func(*world)) {
 			w := &world{T: t, rebuild: uuid.Parse}
 			open(w)
 			t.Cleanup(func() { _ = w.db.Close() })
-			w.config.Store = w.store
+			w.config.Service.Store = w.store
 			w.exec(`CREATE TABLE charges (id uuid PRIMARY KEY, created_at timestamptz)`)
 			w.exec(`CREATE TABLE "order" ("Order Number" bigint PRIMARY KEY, "when" timestamptz)`)
 			test(w)
@@ -83,7 +84,7 @@ func (w *world) postgreSQL(mode pgx.QueryExecMode) {
 	w.Cleanup(pool.Close)
 	w.must(migrate.Plain(ctx, pool, os.DirFS("../../../fixtures/postgresql/personal/migrations")))
 	s := postgresql.NewStore(pool)
-	w.store, w.db, w.config.Types = s, stdlib.OpenDBFromPool(pool), postgresql.PayloadTypes()
+	w.store, w.db, w.config.Service.Handlers.Types = s, stdlib.OpenDBFromPool(pool), postgresql.PayloadTypes()
 	w.enqueue = func(id uuid.UUID, opts ...outbox.EnqueueOption) error {
 		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 			_, err := s.EnqueueChargeCreatedV1(ctx, tx, postgresql.ChargeCreatedV1{ID: id}, opts...)
@@ -105,7 +106,7 @@ func (w *world) sqlite(driver string) {
 	_, err = db.ExecContext(ctx, fixtures.Schema("sqlite/personal"))
 	w.must(err)
 	s := sqlite.NewStore(db)
-	w.store, w.db, w.config.Types, w.isSQLite = s, db, sqlite.PayloadTypes(), true
+	w.store, w.db, w.config.Service.Handlers.Types, w.isSQLite = s, db, sqlite.PayloadTypes(), true
 	w.enqueue = func(id uuid.UUID, opts ...outbox.EnqueueOption) error {
 		return s.Transact(ctx, func(tx *sql.Tx) error {
 			_, err := s.EnqueueChargeCreatedV1(ctx, tx, sqlite.ChargeCreatedV1{ID: id}, opts...)

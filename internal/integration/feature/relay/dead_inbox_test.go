@@ -11,12 +11,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 func (w *world) deadMessages() int {
 	w.Helper()
-	r, err := w.store.ListDeadMessages(w.Context(), inbox.ListDeadMessagesParams{Limit: 100})
+	r, err := w.store.ListDeadMessages(w.Context(), inboxstore.ListDeadMessagesParams{Limit: 100})
 	w.must(err)
 	return len(r.Messages)
 }

@@ -16,6 +16,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
+// many is the size of a batch that is not small.
+const many = 16
+
 // role creates a role that is dropped when the test ends. Its name is unique, since roles belong to
 // the whole server.
 func (w *world) role() string {
@@ -43,7 +46,7 @@ func manyThings(n int) []events.Event {
 func TestHoweverManyEventsAreEnqueuedTheirRowsAreTheSame(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	list := manyThings(2 * outbox.CopyThreshold)
+	list := manyThings(2 * many)
 	ctx := outbox.ContextWithTraceparent(t.Context(),
 		"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01")
 	rows := map[string]string{}
@@ -83,7 +86,7 @@ func TestEnqueueingNeedsNoRightButToInsert(t *testing.T) {
 	w := newWorld(t)
 	role := w.role()
 	w.exec(`GRANT INSERT ON outbox TO ` + role) // as docs/operations/operating.md says
-	for _, n := range []int{1, 2, outbox.CopyThreshold} {
+	for _, n := range []int{1, 2, many} {
 		tx := w.begin()
 		_, err := tx.Exec(t.Context(), `SET LOCAL ROLE `+role)
 		w.must(err)
@@ -91,7 +94,7 @@ func TestEnqueueingNeedsNoRightButToInsert(t *testing.T) {
 		w.must(err)
 		w.must(tx.Commit(t.Context()))
 	}
-	w.equal("pending", w.pending(), 3+outbox.CopyThreshold)
+	w.equal("pending", w.pending(), 3+many)
 }
 
 func TestAnyNumberOfEventsIsEnqueuedUnderRowLevelSecurity(t *testing.T) {
@@ -136,7 +139,7 @@ var enqueuers = map[string]enqueuer{
 	},
 	"Enqueue of many": func(ctx context.Context, w *world, tx pgx.Tx, header string) error {
 		_, err := w.store.Enqueue(ctx, tx,
-			append(manyThings(outbox.CopyThreshold), thing(header, 1))...)
+			append(manyThings(many), thing(header, 1))...)
 		return err
 	},
 	"WitnessTx.EnqueueStrayHappenedV1": func(ctx context.Context, _ *world, tx pgx.Tx,
@@ -160,7 +163,7 @@ func TestAnInvalidEventLeavesTheTransactionUsable(t *testing.T) {
 		w.must(enqueue(t.Context(), w, tx, "fine"))
 		w.must(tx.Commit(t.Context()))
 	}
-	w.equal("events", w.pending(), 3+2+outbox.CopyThreshold+1)
+	w.equal("events", w.pending(), 3+2+many+1)
 }
 
 // TestWhatTheDatabaseRefusesIsNoEventError enqueues as a role that has no right to insert.

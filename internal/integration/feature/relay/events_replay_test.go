@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -45,7 +46,7 @@ func TestEventsReplayAppliesEachEventOncePerReason(t *testing.T) {
 	reason := "repair"
 	replay := func(ctx context.Context) string {
 		var out strings.Builder
-		config := operate.Config{Store: store, Types: prefixed.PayloadTypes()}
+		config := servicetest.OnStore(store, prefixed.PayloadTypes()...)
 		operate.Run(ctx, config, operate.Process{
 			Args: strings.Fields(
 				"events replay --consumer books --all --again --rate 8 --write --reason " + reason),
@@ -82,7 +83,7 @@ func TestEventsReplayKeepsTheCataloguePolicy(t *testing.T) {
 		FROM generate_series(1, 2) AS v`) // version 2 is not in the catalogue
 	strict := outbox.PayloadTypeOf[prefixed.ThingHappenedV1]()
 	strict.Ordering, strict.Retry = outbox.OrderingStrict, outbox.Retry{MaxAttempts: 3}
-	operate.Run(t.Context(), operate.Config{Store: store, Types: []outbox.PayloadType{strict}},
+	operate.Run(t.Context(), servicetest.OnStore(store, []outbox.PayloadType{strict}...),
 		operate.Process{
 			Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
 			Stdout: t.Output(), Stderr: t.Output(), User: "operator",
@@ -102,7 +103,7 @@ func TestEventsReplayKeepsKeyOrderAfterClockOrSequenceWentBack(t *testing.T) {
 		FROM (VALUES (1, 'clock', 11, 3), (2, 'clock', 12, 1), (3, 'clock', 13, 4),
 			(4, 'clock', 14, 2), (5, 'sequence', 20, 3), (6, 'sequence', 1, 2)
 		) AS v (n, key, seq, age)`)
-	operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+	operate.Run(t.Context(), servicetest.OnStore(store), operate.Process{
 		Args:   strings.Fields("events replay --consumer books --all --write --reason test"),
 		Stdout: t.Output(), Stderr: t.Output(), User: "operator",
 	})
@@ -126,7 +127,7 @@ func TestEventsReplayCanSendACorrectionInPlaceOfItsOriginal(t *testing.T) {
 	replay := func(flags string) (said, payloads string) {
 		var out strings.Builder
 		w.exec(`DELETE FROM messaging.app_outbox`)
-		operate.Run(t.Context(), operate.Config{Store: store}, operate.Process{
+		operate.Run(t.Context(), servicetest.OnStore(store), operate.Process{
 			Args:   strings.Fields("events replay --consumer books --all " + flags),
 			Stdout: &out, Stderr: &out, User: "operator",
 		})

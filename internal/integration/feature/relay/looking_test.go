@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
@@ -49,7 +50,7 @@ func TestOperatorsLookWithoutWriting(t *testing.T) {
 	})
 	for command, want := range map[string]string{"status": "@1", "dead list": "none"} {
 		var out, errs strings.Builder
-		code := operate.Run(t.Context(), operate.Config{Store: events.NewStore(readOnly)},
+		code := operate.Run(t.Context(), servicetest.OnStore(events.NewStore(readOnly)),
 			operate.Process{Args: strings.Fields(command), Stdout: &out, Stderr: &errs})
 		if code != operate.ExitOK || !strings.Contains(out.String(), want) ||
 			!strings.Contains(errs.String(), "read-only") {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
@@ -25,7 +26,7 @@ func TestTheDocumentedRightsOfOperatorsSuffice(t *testing.T) {
 		for _, line := range lines {
 			var out strings.Builder
 			code := operate.Run(t.Context(),
-				operate.Config{Store: store, Types: events.PayloadTypes()},
+				servicetest.OnStore(store, events.PayloadTypes()...),
 				operate.Process{
 					Args: strings.Fields(line), Stdout: &out, Stderr: &out, User: "ada",
 				})

@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -106,7 +106,7 @@ func errorClass(err error) string {
 func (w *world) transactions() map[string]func(f func(pgx.Tx) error) error {
 	ctx := w.Context()
 	inTx := func(f func(pgx.Tx) error) error {
-		_, err := w.store.InTx(ctx, inbox.InTxParams[pgx.Tx]{Run: f})
+		_, err := w.store.InTx(ctx, inboxstore.InTxParams[pgx.Tx]{Run: f})
 		return err
 	}
 	return map[string]func(func(pgx.Tx) error) error{
@@ -117,10 +117,10 @@ func (w *world) transactions() map[string]func(f func(pgx.Tx) error) error {
 			ids := []outbox.ID{uuid.New(), uuid.New()}
 			err := inTx(func(tx pgx.Tx) error {
 				b, err := w.store.BeginBatch(ctx, tx,
-					inbox.BeginBatchParams{Consumer: "books", Events: ids})
+					inboxstore.BeginBatchParams{Consumer: "books", Events: ids})
 				w.must(err)
 				for _, id := range ids {
-					_, err := b.Next(ctx, inbox.ClaimParams{Consumer: "books", Event: id})
+					_, err := b.Next(ctx, inboxstore.ClaimParams{Consumer: "books", Event: id})
 					w.must(err)
 					if id == ids[0] {
 						w.must(byExec(ctx, tx, insertNumber, 0))

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -86,15 +86,17 @@ func (w *world) roundTrip() {
 	w.equal("events with the key", same, 2)
 	w.maintain(w.store)
 	w.equal("backlog", w.countBacklog(w.store), storage.CountBacklogResult{})
-	for _, want := range []inbox.Claim{inbox.ClaimFresh, inbox.ClaimDuplicate} {
-		_, err := w.store.InTx(w.Context(), inbox.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-			r, err := w.store.Claim(w.Context(), tx,
-				inbox.ClaimParams{Consumer: "witness", Event: ids[0]})
-			w.must(err)
-			w.equal("claim", r.Claim, want)
-			_, err = w.store.Redispatch(w.Context(), tx, inbox.RedispatchParams{Causation: ids[0]})
-			return err
-		}})
+	for _, want := range []inboxstore.Claim{inboxstore.ClaimFresh, inboxstore.ClaimDuplicate} {
+		_, err := w.store.InTx(w.Context(),
+			inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
+				r, err := w.store.Claim(w.Context(), tx,
+					inboxstore.ClaimParams{Consumer: "witness", Event: ids[0]})
+				w.must(err)
+				w.equal("claim", r.Claim, want)
+				_, err = w.store.Redispatch(w.Context(), tx,
+					inboxstore.RedispatchParams{Causation: ids[0]})
+				return err
+			}})
 		w.must(err)
 	}
 }

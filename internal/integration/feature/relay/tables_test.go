@@ -17,7 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -54,9 +54,9 @@ func TestAnotherServicesTablesAreRefused(t *testing.T) {
 	w.equal("events that wait", w.pending(), 3)
 	w.equal("shards that were added", query[int](w, `SELECT count(*) FROM outbox_shard`), 0)
 
-	_, err = w.store.InTx(t.Context(), inbox.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
+	_, err = w.store.InTx(t.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
 		_, err := w.store.Claim(t.Context(), tx,
-			inbox.ClaimParams{Consumer: "witness", Event: outbox.ID{1}})
+			inboxstore.ClaimParams{Consumer: "witness", Event: outbox.ID{1}})
 		w.wants(err, "inbox", `"shop/orders"`, `"outboxgen/conformance"`)
 		return nil
 	}})

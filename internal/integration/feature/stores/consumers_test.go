@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
@@ -64,7 +65,8 @@ func TestFailingMessagesWaitInTheirOwnStore(t *testing.T) {
 		eventually.True(w, "b's events", func() bool { return w.count("b event", key) == 2 })
 		eventually.True(w, "two waiting messages", func() bool {
 			found, err := a.(inbox.Operator).ListDeadMessages(w.Context(),
-				inbox.ListDeadMessagesParams{Filter: inbox.Filter{State: inbox.StateAny}, Limit: 9})
+				inboxstore.ListDeadMessagesParams{Filter: inbox.Filter{State: inbox.StateAny},
+					Limit: 9})
 			w.must(err)
 			return len(found.Messages) == 2
 		})

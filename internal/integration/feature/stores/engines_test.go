@@ -8,6 +8,7 @@ import (
 	"database/sql"
 	"net/http"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -179,8 +180,21 @@ func sqlEvent[E, O, R any](
 
 type consumer[Tx any, E outbox.Event] struct{ h handlers }
 
-func (c consumer[Tx, E]) HandleChargeCreatedV1(ctx context.Context, _ Tx, e E) error {
-	return c.h(ctx, "event "+e.EventKey())
+func (c consumer[Tx, E]) HandleChargeCreatedV1(ctx context.Context, tx Tx, e E) error {
+	// Each fixture has its own Tx, and generic code cannot name a field.
+	m := reflect.ValueOf(tx).FieldByName("Message").Interface().(*outbox.Message)
+	return c.h(withMessage(ctx, m), "event "+e.EventKey())
+}
+
+type messageKey struct{}
+
+func withMessage(ctx context.Context, m *outbox.Message) context.Context {
+	return context.WithValue(ctx, messageKey{}, m)
+}
+
+// messageOf returns the message that a consumer's handler has received.
+func messageOf(ctx context.Context) *outbox.Message {
+	return ctx.Value(messageKey{}).(*outbox.Message)
 }
 
 type worker[Job, Call, Tx, Write any] struct{ h handlers }
@@ -196,9 +210,9 @@ func (w worker[Job, Call, Tx, Write]) RunChoreWriteV1(ctx context.Context, _ Tx,
 type stdlibHandlers struct{ h handlers }
 
 func (s stdlibHandlers) HandleThingHappenedV1(
-	ctx context.Context, _ pgsql.WitnessTx, e pgsql.ThingHappenedV1,
+	ctx context.Context, tx pgsql.WitnessTx, e pgsql.ThingHappenedV1,
 ) error {
-	return s.h(ctx, "event "+e.Entity)
+	return s.h(withMessage(ctx, tx.Message), "event "+e.Entity)
 }
 
 func (s stdlibHandlers) ThingCreate(

@@ -13,7 +13,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
@@ -91,8 +90,7 @@ func (over carrier) testSameKey(w *world) {
 	migrate, start := over.prepare(w)
 	var applied atomic.Int32
 	w.before = func(ctx context.Context, store, _ string) error {
-		//lint:ignore SA1019 the handlers are generic, and cannot name the field of their Tx
-		if m, _ := inbox.MessageFrom(ctx); store == "late" &&
+		if m := messageOf(ctx); store == "late" &&
 			m.Headers["n"] != fmt.Sprint(applied.Add(1)-1) {
 			w.Errorf("event %s was applied out of order", m.Headers["n"])
 		}

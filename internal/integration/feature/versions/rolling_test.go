@@ -16,6 +16,7 @@ import (
 	next "github.com/outboxgen/outboxgen/internal/integration/transport/registry/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -145,11 +146,11 @@ func TestAnEventThatOnlyTheNextReleaseKnowsWaitsForIt(t *testing.T) {
 func (s *shop) replayLedger() {
 	s.Helper()
 	list, err := s.newStore.ListDeadMessages(s.Context(),
-		inbox.ListDeadMessagesParams{
+		inboxstore.ListDeadMessagesParams{
 			Filter: inbox.Filter{Consumer: "ledger"}, Limit: 1000,
 		})
 	s.must(err)
-	p := inbox.ReplayDeadMessagesParams{Consumer: "ledger"}
+	p := inboxstore.ReplayDeadMessagesParams{Consumer: "ledger"}
 	for _, m := range list.Messages {
 		p.IDs = append(p.IDs, m.ID)
 	}

@@ -158,6 +158,7 @@ type shop struct {
 	*testing.T
 	pool     *pgxpool.Pool
 	consumer jetstream.Consumer
+	js       jetstream.JetStream
 	stream   jetstream.Stream
 	oldStore *old.Store
 	newStore *next.Store
@@ -193,6 +194,7 @@ func (s *shop) connect() {
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc, jetstream.WithDefaultTimeout(eventually.Patience))
 	s.must(err)
+	s.js = js
 	s.stream, err = js.CreateStream(t.Context(),
 		jetstream.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}})
 	s.must(err)
@@ -209,7 +211,7 @@ func (s *shop) connect() {
 }
 
 type reader struct {
-	*outboxnats.Subscriber
+	*outboxnats.OrderedSubscriber
 	stop func()
 }
 
@@ -221,13 +223,12 @@ func (s *shop) subscribe(h inbox.Handler) *reader {
 
 func (s *shop) subscribeTo(consumer jetstream.Consumer, h inbox.Handler) *reader {
 	s.Helper()
-	// Each subscriber has a value of its own: Info may be called by one goroutine only.
-	consumer, err := s.stream.Consumer(s.Context(), consumer.CachedInfo().Name)
-	s.must(err)
-	subscriber, err := outboxnats.NewSubscriber(consumer, h, outboxnats.SubscriberConfig{
+	config := outboxnats.OrderedConfig{Stream: "ORDERS", Consumer: consumer.CachedInfo().Config}
+	config.Subscriber = outboxnats.SubscriberConfig{
 		MinRetryDelay: 5 * time.Millisecond, MaxRetryDelay: 100 * time.Millisecond,
 		Logger: silent(),
-	})
+	}
+	subscriber, err := outboxnats.NewOrderedSubscriber(s.Context(), s.js, h, config)
 	s.must(err)
 	return &reader{subscriber, servicetest.Go(s, subscriber.Run)}
 }

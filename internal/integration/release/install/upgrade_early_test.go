@@ -20,6 +20,7 @@ import (
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -127,7 +128,7 @@ func (d *earlyDatabase) addFeaturesOfFixture() {
 
 func (d *earlyDatabase) drainInbox(released contents) {
 	t, ctx := d.t, d.t.Context()
-	replay := inbox.ReplayDeadMessagesParams{Consumer: "witness"}
+	replay := inboxstore.ReplayDeadMessagesParams{Consumer: "witness"}
 	for _, m := range released.DeadMessages {
 		replay.Numbers = append(replay.Numbers, m.Number)
 	}
@@ -295,7 +296,7 @@ type contents struct {
 func (d *earlyDatabase) contents() contents {
 	ctx := d.t.Context()
 	dead, err := d.store.ListDeadMessages(ctx,
-		inbox.ListDeadMessagesParams{Limit: 100, Payloads: true})
+		inboxstore.ListDeadMessagesParams{Limit: 100, Payloads: true})
 	check(d.t, err)
 	log, err := d.store.ListActions(ctx, storage.ListActionsParams{Limit: 100})
 	check(d.t, err)

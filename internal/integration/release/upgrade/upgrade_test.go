@@ -15,6 +15,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
@@ -30,9 +31,9 @@ func (w *world) wraps(err, wrapped error) {
 // claim has a new inbox claim an event, and returns the store's error.
 func (w *world) claim() error {
 	store := events.NewStore(w.pool)
-	_, err := store.InTx(w.Context(), inbox.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
+	_, err := store.InTx(w.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
 		_, err := store.Claim(w.Context(), tx,
-			inbox.ClaimParams{Consumer: "walker", Event: uuid.New()})
+			inboxstore.ClaimParams{Consumer: "walker", Event: uuid.New()})
 		return err
 	}})
 	return err
@@ -116,8 +117,8 @@ func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
 	w := newWorld(t)
 	w.migrate(latest)
 	id := uuid.New()
-	_, err := w.store.InTx(t.Context(), inbox.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
-		_, err := w.store.AddDeadMessage(t.Context(), tx, inbox.AddDeadMessageParams{
+	_, err := w.store.InTx(t.Context(), inboxstore.InTxParams[pgx.Tx]{Run: func(tx pgx.Tx) error {
+		_, err := w.store.AddDeadMessage(t.Context(), tx, inboxstore.AddDeadMessageParams{
 			Dead: inbox.DeadMessage{Message: outbox.Message{ID: id, Type: "x"}, Consumer: "c"},
 		})
 		return err
@@ -129,7 +130,7 @@ func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
 		t.Errorf("got %v, want a refusal", err)
 	}
 	_, err = w.store.DiscardDeadMessages(t.Context(),
-		inbox.DiscardDeadMessagesParams{Consumer: "c", IDs: []outbox.ID{id}})
+		inboxstore.DiscardDeadMessagesParams{Consumer: "c", IDs: []outbox.ID{id}})
 	w.must(err)
 	_, err = provider.DownTo(t.Context(), before)
 	w.must(err)

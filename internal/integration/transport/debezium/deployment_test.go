@@ -122,7 +122,7 @@ func (d *deployment) startSweeper() (stop func()) {
 // load commits numbered events, alternating between INSERT and COPY, until ctx is done.
 func (d *deployment) load(ctx context.Context) error {
 	for round := 0; ctx.Err() == nil; round++ {
-		batch := make([]events.Event, 1+round%2*outbox.CopyThreshold)
+		batch := make([]events.Event, 1+round%2*16)
 		for i := range batch {
 			n := d.enqueued.Load() + int64(i)
 			batch[i] = events.ThingHappenedV1{Entity: fmt.Sprint("load ", n%7), N: n}

@@ -82,11 +82,11 @@ func (w *world) enqueue(versions []events.Event, opts ...outbox.EnqueueOption) (
 // relay runs the relay command, configured as in a scaffolded program.
 func (w *world) relay(p outbox.Publisher) (stop func()) {
 	return servicetest.Go(w, func(ctx context.Context) error {
-		if operate.Run(ctx, operate.Config{
-			Store: w.store, RelayStore: events.NewStore(w.pool), Types: events.PayloadTypes(),
-			Publisher: func(context.Context) (outbox.Publisher, error) { return p, nil },
-			Relay:     outbox.Config{Logger: w.log},
-		}, operate.Process{Args: []string{"relay"}, Stdout: w.Output(), Stderr: w.Output()}) != 0 {
+		c := servicetest.OnBroker(w.store, servicetest.Publishing(p), events.PayloadTypes())
+		c.Service.RelayStore = events.NewStore(w.pool)
+		c.Service.Relay.Logger = w.log
+		process := operate.Process{Args: []string{"relay"}, Stdout: w.Output(), Stderr: w.Output()}
+		if operate.Run(ctx, c, process) != 0 {
 			return errors.New("the relay command failed")
 		}
 		return nil
@@ -108,7 +108,11 @@ func (w *world) awaitCommand(command string, code int, want ...string) {
 }
 
 func (w *world) try(command string, code int, want ...string) error {
-	config := operate.Config{Store: w.store, Types: events.PayloadTypes(), Publisher: w.publisher}
+	config := servicetest.OnStore(w.store, events.PayloadTypes()...)
+	if w.publisher != nil {
+		broker := &servicetest.Transport{Connect: w.publisher}
+		config = servicetest.OnBroker(w.store, broker, events.PayloadTypes())
+	}
 	out, got := servicetest.Try(w, config, command)
 	isMissing := func(text string) bool { return !strings.Contains(out, text) }
 	if got != code || slices.ContainsFunc(want, isMissing) {

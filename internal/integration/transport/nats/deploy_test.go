@@ -24,13 +24,13 @@ import (
 )
 
 // The old replica leaves one key pending and overlaps with the new one.
-func TestOrderedSubscriberTakesOverPlainDurable(t *testing.T) {
+func TestOrderedSubscriberTakesOverAnExistingDurable(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 3} {
 		w, k := newWorld(t), newKeyOrder(t)
 		config := orderedConfig(partitions)
 		config.Consumer.AckWait = 30 * time.Second
-		old := start(t, w.consumer(t, config.Consumer), config.Subscriber,
+		old := w.start(t, w.consumer(t, config.Consumer), config.Subscriber,
 			func(ctx context.Context, m *outbox.Message) error {
 				if m.Key == "key 7" {
 					return errors.New("not in this release")
@@ -117,43 +117,28 @@ func TestForbiddenHeartbeatsAreReported(t *testing.T) {
 	}
 }
 
-// If the old replica waited for events that the new one applied, each would cost an AckWait. The
-// test has time for only one, because the client drops deliveries when the process is paused.
-func TestPlainMixedFleetDoesNotWaitForAckWait(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	config := jetstream.ConsumerConfig{AckWait: eventually.Patience * 2 / 3}
-	start(t, w.consumer(t, config), outboxnats.SubscriberConfig{},
-		failWith(inbox.ErrUnknownVersion))
-	eventually.True(t, "the old replica", func() bool { return w.look(t).NumWaiting > 0 })
-	newKeyOrder(t).publish(w, 4)
-	start(t, w.consumer(t, config), outboxnats.SubscriberConfig{}, failWith(nil))
-	w.untilSettled(t, 0)
-}
-
 // The test runs itself as a consumer process that exits as soon as Run returns. Any answer left in
 // its buffer would stall the successor for an hour.
 func TestExitingProcessHandsMessagesBack(t *testing.T) {
 	const variable = "OUTBOXGEN_TEST_CONSUMER"
-	if kind, url, ok := strings.Cut(os.Getenv(variable), " "); ok {
-		consumeAndExit(t, kind, url)
+	if url := os.Getenv(variable); url != "" {
+		consumeAndExit(t, url)
 	}
 	t.Parallel()
-	for _, kind := range []string{"plain", "ordered"} {
-		w, k := newWorld(t), newKeyOrder(t)
-		w.consumer(t, jetstream.ConsumerConfig{AckWait: time.Hour, MaxAckPending: -1})
-		k.publish(w, 5)
-		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), variable+"="+kind+" "+w.server.URL())
-		if out, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", kind, err, out)
-		}
-		startOrdered(t, w.js, orderedConfig(1), k.handler())
-		k.await()
+	w, k := newWorld(t), newKeyOrder(t)
+	w.consumer(t, jetstream.ConsumerConfig{AckWait: time.Hour, MaxAckPending: -1})
+	k.publish(w, 5)
+
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+t.Name()+"$")
+	cmd.Env = append(os.Environ(), variable+"="+w.server.URL())
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
 	}
+	startOrdered(t, w.js, orderedConfig(1), k.handler())
+	k.await()
 }
 
-func consumeAndExit(t *testing.T, kind, url string) {
+func consumeAndExit(t *testing.T, url string) {
 	link := &slowConn{}
 	nc, err := nats.Connect(url, nats.Timeout(eventually.Patience), nats.SetCustomDialer(link))
 	check(t, err)
@@ -165,17 +150,9 @@ func consumeAndExit(t *testing.T, kind, url string) {
 		cancel()
 		return errors.New("shutting down")
 	})
-	if kind == "ordered" {
-		s, err := outboxnats.NewOrderedSubscriber(ctx, js, h, orderedConfig(1))
-		check(t, err)
-		check(t, s.Run(ctx))
-	} else {
-		c, err := outboxnats.EnsureConsumer(ctx, js, "ORDERS", orderedConfig(1).Consumer)
-		check(t, err)
-		s, err := outboxnats.NewSubscriber(c, h, outboxnats.SubscriberConfig{})
-		check(t, err)
-		check(t, s.Run(ctx))
-	}
+	s, err := outboxnats.NewOrderedSubscriber(ctx, js, h, orderedConfig(1))
+	check(t, err)
+	check(t, s.Run(ctx))
 	os.Exit(0)
 }
 

@@ -19,7 +19,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -155,16 +154,10 @@ func (f handlerFunc) Handle(ctx context.Context, m *outbox.Message) (inbox.Outco
 	return inbox.OutcomeApplied, nil
 }
 
-// running is a subscriber at work.
-type running struct {
-	*outboxnats.Subscriber
-	*servicetest.Task
-}
-
-// start runs a subscriber until the test ends, or Stop is called.
-func start(
+// start runs a subscriber of an existing durable until the test ends, or Stop is called.
+func (w *world) start(
 	t *testing.T, c jetstream.Consumer, cfg outboxnats.SubscriberConfig, h handlerFunc,
-) *running {
+) *orderedReplica {
 	t.Helper()
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
@@ -172,9 +165,9 @@ func start(
 	if cfg.MaxRetryDelay == 0 {
 		cfg.MinRetryDelay, cfg.MaxRetryDelay = 20*time.Millisecond, 100*time.Millisecond
 	}
-	s, err := outboxnats.NewSubscriber(c, h, cfg)
-	check(t, err)
-	return &running{s, servicetest.Launch(t, s.Run)}
+	info := c.CachedInfo()
+	return startOrdered(t, w.js,
+		outboxnats.OrderedConfig{Stream: info.Stream, Consumer: info.Config, Subscriber: cfg}, h)
 }
 
 // record is a list that handlers add to.

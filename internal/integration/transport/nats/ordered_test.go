@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"strings"
 	"sync/atomic"
@@ -216,21 +215,4 @@ func TestOrderedConfigIsValidated(t *testing.T) {
 			t.Errorf("got error %v, want %q", err, want)
 		}
 	}
-}
-
-func TestUnprotectedOrderIsReported(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t)
-	for limit, want := range map[int]bool{-1: true, 1: false} {
-		var log record
-		s, err := outboxnats.NewSubscriber(
-			w.consumer(t, jetstream.ConsumerConfig{Durable: "plain", MaxAckPending: limit}),
-			failWith(nil), subscribe.Config{Logger: log.logger(slog.LevelWarn)})
-		check(t, err)
-		err = s.CheckOrder(t.Context())
-		if (err != nil) != want || log.has("NewOrderedSubscriber") != want {
-			t.Errorf("MaxAckPending %d: got error %v and log %q", limit, err, log.all())
-		}
-	}
-	check(t, startOrdered(t, w.js, orderedConfig(1), failWith(nil)).CheckOrder(t.Context()))
 }

@@ -31,7 +31,7 @@ func TestPublisher(t *testing.T) {
 		w := newWorld(t, onTopic)
 		received := make(chan outbox.Message)
 		c := w.consumer(t, jetstream.ConsumerConfig{})
-		start(t, c, outboxnats.SubscriberConfig{DrainTimeout: 1},
+		w.start(t, c, outboxnats.SubscriberConfig{DrainTimeout: 1},
 			func(ctx context.Context, m *outbox.Message) error {
 				select {
 				case received <- *m:

@@ -50,7 +50,7 @@ func TestConsumerWithoutEnsureReceivesMessages(t *testing.T) {
 	c, err := w.stream.CreateConsumer(t.Context(), orderedConfig(1).Consumer)
 	check(t, err)
 	w.publish(t, event("k", "1"))
-	start(t, c, outboxnats.SubscriberConfig{}, failWith(nil))
+	w.start(t, c, outboxnats.SubscriberConfig{}, failWith(nil))
 	w.untilSettled(t, 0)
 }
 
@@ -69,7 +69,7 @@ func expireBehindASlowHandler(t *testing.T) error {
 	defer resume()
 	// The queue must stay full, but messages that wait behind a slow handler of their own key soon
 	// stop counting towards it. The events therefore have no key, and are not redelivered.
-	start(t, w.consumer(t, jetstream.ConsumerConfig{AckWait: time.Hour, MaxAckPending: -1}),
+	w.start(t, w.consumer(t, jetstream.ConsumerConfig{AckWait: time.Hour, MaxAckPending: -1}),
 		outboxnats.SubscriberConfig{Concurrency: 1, Logger: log.logger(slog.LevelError)},
 		func(_ context.Context, m *outbox.Message) error {
 			<-stalled.Done()

@@ -41,7 +41,7 @@ func TestRunEndsThoughNoPullWasToldOfTheEnd(t *testing.T) {
 			}
 			c := w.consumer(t, jetstream.ConsumerConfig{})
 			release := make(chan struct{})
-			r := start(t, c, outboxnats.SubscriberConfig{Concurrency: 1},
+			r := w.start(t, c, outboxnats.SubscriberConfig{Concurrency: 1},
 				func(context.Context, *outbox.Message) error { <-release; return nil })
 			eventually.True(t, "no room", func() bool {
 				info := w.look(t)
@@ -65,7 +65,7 @@ func TestWhatIsReleasedDoesNotComeBackAtOnce(t *testing.T) {
 	c := w.consumer(t, jetstream.ConsumerConfig{})
 	w.publish(t, event("k", "1"), event("k", "2"))
 	started, release := make(chan struct{}), make(chan struct{})
-	r := start(t, c, outboxnats.SubscriberConfig{}, func(context.Context, *outbox.Message) error {
+	r := w.start(t, c, outboxnats.SubscriberConfig{}, func(context.Context, *outbox.Message) error {
 		close(started) // a second call panics
 		<-release
 		return nil
@@ -106,7 +106,7 @@ func TestAnOutageDoesNotLetSuccessorsPass(t *testing.T) {
 	w.publish(t, event("k", "first"), event("k", "second"))
 	var calls record
 	stopped := make(chan struct{})
-	start(t, c, outboxnats.SubscriberConfig{}, func(_ context.Context, m *outbox.Message) error {
+	w.start(t, c, outboxnats.SubscriberConfig{}, func(_ context.Context, m *outbox.Message) error {
 		calls.add(string(m.Payload))
 		if len(calls.all()) == 1 {
 			w.server.Stop()
@@ -135,7 +135,7 @@ func TestWhatHasNoRoomIsNotOverdue(t *testing.T) {
 	fail := sync.OnceFunc(func() { close(failed) })
 	var first atomic.Bool
 	cfg := outboxnats.SubscriberConfig{Concurrency: 2}
-	start(t, c, cfg, func(_ context.Context, m *outbox.Message) error {
+	w.start(t, c, cfg, func(_ context.Context, m *outbox.Message) error {
 		if m.Key != "k" {
 			<-slow
 			return nil
@@ -174,7 +174,7 @@ func TestAConsumersLimitOnPullsIsKept(t *testing.T) {
 	for range 10 {
 		w.publish(t, event("", `{}`))
 	}
-	start(t, c, outboxnats.SubscriberConfig{},
+	w.start(t, c, outboxnats.SubscriberConfig{},
 		func(context.Context, *outbox.Message) error { return nil })
 	w.untilSettled(t, 0)
 }
@@ -189,7 +189,7 @@ func TestAnAnswerToALostStreamReachesNoOther(t *testing.T) {
 	c := w.consumer(t, jetstream.ConsumerConfig{})
 	// The handler's context ends as soon as the subscriber has noticed that the stream is gone.
 	cfg := outboxnats.SubscriberConfig{DrainTimeout: 1}
-	r := start(t, c, cfg, func(ctx context.Context, _ *outbox.Message) error {
+	r := w.start(t, c, cfg, func(ctx context.Context, _ *outbox.Message) error {
 		started <- ctx
 		<-release
 		return nil

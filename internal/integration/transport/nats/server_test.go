@@ -26,7 +26,7 @@ func TestRejectionWorksOnOldServers(t *testing.T) {
 	answers := w.answers(t, 1)
 	_, err := w.js.Publish(t.Context(), "orders.placed", []byte("a stranger"))
 	check(t, err)
-	start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
+	w.start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 		func(context.Context, *outbox.Message) error { return nil })
 	answer, err := answers.NextMsg(eventually.Patience)
 	check(t, err)
@@ -56,7 +56,7 @@ func TestRemovedFailingEventIsLogged(t *testing.T) {
 				if ordered {
 					startOrdered(t, w.js, config, h)
 				} else {
-					start(t, w.consumer(t, config.Consumer), config.Subscriber, h)
+					w.start(t, w.consumer(t, config.Consumer), config.Subscriber, h)
 				}
 				w.publish(t, event(key, "first"), event(key, "second"))
 				eventually.True(t, "a failure", func() bool { return calls.has("first") })

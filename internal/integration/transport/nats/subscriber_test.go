@@ -16,34 +16,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
-
-func TestSubscriber(t *testing.T) {
-	t.Parallel()
-	conformance.TestSubscriber(t,
-		func(t *testing.T, ackWait time.Duration) conformance.SubscriberHarness {
-			w := newWorld(t, onTopic)
-			w.consumer(t, jetstream.ConsumerConfig{AckWait: ackWait})
-			return w.harness(t, conformance.SubscriberHarness{
-				Subscribe: func(
-					h inbox.Handler, cfg outboxnats.SubscriberConfig,
-				) (conformance.Member, error) {
-					nc, js := w.connect(t)
-					own, err := outboxnats.EnsureConsumer(t.Context(), js, "ORDERS",
-						jetstream.ConsumerConfig{Durable: "stock", MaxAckPending: 1000})
-					check(t, err)
-					s, err := outboxnats.NewSubscriber(own, h, cfg)
-					return conformance.Member{Subscriber: s, Crash: nc.Close}, err
-				},
-				Unsettled: func(ctx context.Context) (int, error) { return w.outstanding(ctx) },
-			})
-		})
-}
 
 // harness adds the parts that do not depend on the kind of subscriber.
 func (w *world) harness(
@@ -94,7 +71,7 @@ func TestSuccessorsGoOnWhenTheirPredecessorDoesNotComeBack(t *testing.T) {
 	w.publish(t, event("k", `first`), event("k", `second`))
 	var deleted, handled sync.Once // either may be delivered again while the machine is busy
 	done := make(chan struct{})
-	start(t, c, outboxnats.SubscriberConfig{}, func(_ context.Context, m *outbox.Message) error {
+	w.start(t, c, outboxnats.SubscriberConfig{}, func(_ context.Context, m *outbox.Message) error {
 		if string(m.Payload) == "second" {
 			handled.Do(func() { close(done) })
 			return nil
@@ -122,7 +99,8 @@ func TestRunEndsWithTheConsumerOrTheConnection(t *testing.T) {
 			w := newWorld(t)
 			w.publish(t, event("k", `{}`))
 			got := make(chan struct{}, 1)
-			r := start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
+			r := w.start(t, w.consumer(t, jetstream.ConsumerConfig{}),
+				outboxnats.SubscriberConfig{},
 				func(context.Context, *outbox.Message) error { got <- struct{}{}; return nil })
 			eventually.Receive(t, "a delivery", got)
 			end(t, w)
@@ -148,7 +126,7 @@ func TestHeadersOfOtherClients(t *testing.T) {
 	})
 	check(t, err)
 	got := make(chan *outbox.Message, 1)
-	start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
+	w.start(t, w.consumer(t, jetstream.ConsumerConfig{}), outboxnats.SubscriberConfig{},
 		func(_ context.Context, m *outbox.Message) error { got <- m; return nil })
 	m := eventually.Receive(t, "a delivery", got)
 	want := map[string]string{outbox.HeaderTraceparent: traceparent}
@@ -183,15 +161,17 @@ func TestConsumersThatWouldLoseMessagesAreRefused(t *testing.T) {
 		"all acknowledged":    {Durable: "all", AckPolicy: jetstream.AckAllPolicy},
 		"limit on deliveries": {Durable: "limit", MaxDeliver: 5},
 	} {
-		_, err := outboxnats.NewSubscriber(w.consumer(t, cfg), h, outboxnats.SubscriberConfig{})
+		w.consumer(t, cfg)
+		_, err := outboxnats.NewOrderedSubscriber(t.Context(), w.js, h, outboxnats.OrderedConfig{
+			Stream: "ORDERS", Consumer: jetstream.ConsumerConfig{Durable: cfg.Durable},
+		})
 		if err == nil {
 			t.Errorf("%s: accepted", name)
 		}
 	}
-	ok := w.consumer(t, jetstream.ConsumerConfig{
-		BackOff: []time.Duration{time.Second}, MaxDeliver: -1,
-	})
-	_, err := outboxnats.NewSubscriber(ok, h, outboxnats.SubscriberConfig{Concurrency: -1})
+	config := orderedConfig(1)
+	config.Subscriber.Concurrency = -1
+	_, err := outboxnats.NewOrderedSubscriber(t.Context(), w.js, h, config)
 	if err == nil || !strings.Contains(err.Error(), "Concurrency is -1") {
 		t.Errorf("a configuration that cannot be: got %v", err)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -71,9 +71,9 @@ func (s *Service) ExpectRereadToBeParked() {
 	stop()
 	eventually.True(p, "the event is forgotten", func() bool {
 		_, err := operator.Forget(s.Context(),
-			inbox.ForgetParams{Consumer: "stock", Retention: retention, Limit: 10})
+			inboxstore.ForgetParams{Consumer: "stock", Retention: retention, Limit: 10})
 		s.must(err)
-		r, err := operator.CountHandled(s.Context(), inbox.CountHandledParams{})
+		r, err := operator.CountHandled(s.Context(), inboxstore.CountHandledParams{})
 		s.must(err) // the subscriber's upkeep may have deleted it
 		return !slices.ContainsFunc(r.Counts,
 			func(c inbox.HandledCount) bool { return c.Consumer == "stock" && c.Events > 0 })
@@ -81,7 +81,8 @@ func (s *Service) ExpectRereadToBeParked() {
 	s.Topology.Consumers[0].Group = "again"
 	p.run()
 	eventually.Equal(p, "parked messages", func() int {
-		r, err := operator.ListDeadMessages(s.Context(), inbox.ListDeadMessagesParams{Limit: 1})
+		r, err := operator.ListDeadMessages(s.Context(),
+			inboxstore.ListDeadMessagesParams{Limit: 1})
 		s.must(err)
 		return len(r.Messages)
 	}, 1)
@@ -156,7 +157,7 @@ func (p *shop) expectApplied(want []string) {
 // command repeats an inbox command until its output contains want.
 func (p *shop) command(want, command string) {
 	p.Helper()
-	config := operate.Config{Store: p.db.Store, Types: sample.Types()}
+	config := servicetest.OnStore(p.db.Store, sample.Types()...)
 	eventually.Succeeds(p, func() error {
 		if out := servicetest.Command(p, config, "inbox "+command); !strings.Contains(out, want) {
 			return fmt.Errorf("inbox %s: got %q, want %q in it", command, out, want)

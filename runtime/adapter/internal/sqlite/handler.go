@@ -19,12 +19,7 @@ func (s *DB) InTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
 	return s.run(ctx, p.Options, func(t handlerTx) error { return p.Run(t.tx) })
 }
 
-// RunHandler is InTx without options.
-func (s *DB) RunHandler(ctx context.Context, run func(*sql.Tx) error) error {
-	return s.InTx(ctx, inboxstore.InTxParams[*sql.Tx]{Run: run})
-}
-
-// RunJob is RunHandler for a job. It calls finish only if run succeeds and leaves the transaction
+// RunJob is InTx for a job. It calls finish only if run succeeds and leaves the transaction
 // open.
 func (s *DB) RunJob(
 	ctx context.Context, run func(tx any) error, finish func(*sql.Tx) error,
@@ -109,7 +104,7 @@ func (s *DB) CheckHandlerTx(ctx context.Context, tx *sql.Tx) error {
 	return handlerTx{tx: tx}.Leave(ctx, 0)
 }
 
-// NextHandler returns an error unless another handler can share RunHandler's transaction. SQLite's
+// NextHandler returns an error unless another handler can share InTx's transaction. SQLite's
 // only transaction setting is defer_foreign_keys, and resetting it would forget violations.
 func (s *DB) NextHandler(ctx context.Context, tx *sql.Tx) error {
 	if err := s.CheckHandlerTx(ctx, tx); err != nil {

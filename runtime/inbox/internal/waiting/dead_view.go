@@ -2,7 +2,6 @@ package waiting
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -142,7 +141,7 @@ func (w *Store[Tx]) readDeadView(ctx context.Context) error {
 	if err == nil && view.isPartial && !view.hasTimed {
 		err = w.readPage(ctx, view)
 	}
-	if err != nil && !handlertx.IsDenied(err) && !errors.Is(err, storage.ErrUnsupported) {
+	if err != nil && !handlertx.IsDenied(err) {
 		return err
 	}
 	w.dead.mu.Lock()

@@ -4,14 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // DiscardHeld implements inbox.DiscardHeld.
@@ -72,8 +70,8 @@ func (w *Store[Tx]) DeleteEmptyHolds(ctx context.Context, left []DeadMessage) er
 	})
 	for some := range slices.Chunk(slices.Compact(holds), holdsPerCheck) {
 		err := w.deleteIfEmpty(ctx, some)
-		if handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
-			return nil // the store has no holds, or they are left to the consumer
+		if handlertx.IsDenied(err) {
+			return nil // the holds are left to the consumer
 		} else if err != nil {
 			return err
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Three rules keep the order of a key whose messages wait in the database:
@@ -34,7 +33,6 @@ type holds struct {
 	byTopic atomic.Bool  // see RetryConfig.ByTopic
 	retrier atomic.Pointer[Retrier]
 
-	checksRows        atomic.Bool // Store.ReadStates has succeeded
 	readsReservations atomic.Bool // the role could read the last reservation that it looked for
 }
 
@@ -42,7 +40,7 @@ type holds struct {
 const (
 	supportUnknown = iota
 	supported
-	unsupported // the store was generated without holds, or the role may not read them
+	unsupported // the role may not read the holds
 )
 
 // ProbeHolds reports whether the store supports holds. Support is never withdrawn, since keys may
@@ -68,7 +66,7 @@ func (w *Store[Tx]) NoteApplied() { w.holds.streak.Store(0) }
 func (w *Store[Tx]) listHolds(ctx context.Context, limit int) ([]Hold, error) {
 	r, err := dbcall.Do(ctx, w.db.ListHolds,
 		inboxstore.ListHoldsParams{Consumer: w.consumer, Limit: limit})
-	if handlertx.IsDenied(err) || errors.Is(err, storage.ErrUnsupported) {
+	if handlertx.IsDenied(err) {
 		w.holds.support.CompareAndSwap(supportUnknown, unsupported)
 		return nil, nil
 	}

@@ -18,7 +18,7 @@ import (
 // An outage usually leaves lone messages, so those share the statements with other keys instead.
 // Whatever a joint call does not settle continues with the statements for one key.
 
-// loneStore has the statements for many keys. Older generated stores do not implement it.
+// loneStore has the statements for many keys. A wrapper of the store may hide them.
 type loneStore[Tx any] interface {
 	// ReadLoneMessages returns the lone messages among those with the given numbers.
 	ReadLoneMessages(ctx context.Context, tx Tx, numbers []int64) ([]DeadMessage, error)

@@ -8,7 +8,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Record puts a message into the dead inbox. If limit is positive, it first counts a failure, and
@@ -29,10 +28,9 @@ func (w *Store[Tx]) Record(
 	if err == nil {
 		d, err = w.withOwnRow(ctx, d)
 	}
-	if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+	if err != nil {
 		return false, err
 	}
-	mustCheck := row == nil && err == nil
 	_, err = w.db.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 		if limit > 0 {
 			r, err := w.db.CountFailure(ctx, tx, inboxstore.CountFailureParams{
@@ -48,19 +46,17 @@ func (w *Store[Tx]) Record(
 		if err := w.lockRow(ctx, tx, row); err != nil {
 			return err
 		}
-		// A store without waiting messages cannot replace a row, and keeps the first payload.
-		err := w.removeParked(ctx, tx, replaced...)
-		if err != nil && !errors.Is(err, storage.ErrUnsupported) {
+		if err := w.removeParked(ctx, tx, replaced...); err != nil {
 			return err
 		}
-		dead, mustCheck = true, mustCheck && err == nil
-		_, err = w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
+		dead = true
+		_, err := w.db.AddDeadMessage(ctx, tx, inboxstore.AddDeadMessageParams{Dead: asStored(d)})
 		return err
 	}})
 	if dead {
 		w.dead.note(d)
 	}
-	if dead && mustCheck && err == nil {
+	if dead && row == nil && err == nil {
 		err = w.checkWritten(ctx, d)
 	}
 	return dead, Clean(ctx, &d.Message, err)

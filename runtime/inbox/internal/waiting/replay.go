@@ -3,21 +3,18 @@ package waiting
 import (
 	"cmp"
 	"context"
-	"errors"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A replay starts only if no earlier dead message of its key has Replays above 0. That covers
 // replays that are pending, running, interrupted or failed, in any release. Replays do not use
-// holds, because a parked message must not delay its key's new events. Older generated code has a
-// weaker rule; see mayPass.
+// holds, because a parked message must not delay its key's new events.
 
 const (
 	// upkeepTimeout limits the handlers that Upkeep runs itself. It is a subscriber's default.
@@ -119,7 +116,7 @@ func (w *Store[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int6
 			if earlier.Number >= d.Number {
 				return false, nil
 			}
-			if !w.holdsBack(earlier) || earlier.RecordID() == d.RecordID() {
+			if !isReplay(earlier) || earlier.RecordID() == d.RecordID() {
 				continue
 			}
 			if known, err := w.knownVersion(ctx, &earlier); known == nil {
@@ -128,9 +125,6 @@ func (w *Store[Tx]) isHeldBack(ctx context.Context, d *DeadMessage, checked int6
 		}
 	}
 }
-
-// holdsBack reports whether the later replays of d's key must wait for d.
-func (w *Store[Tx]) holdsBack(d DeadMessage) bool { return isReplay(d) && !w.mayPass(d) }
 
 // markReplay begins the replay of a dead message, or leaves it to another process. It reports false
 // if another one has been faster.
@@ -143,18 +137,5 @@ func (w *Store[Tx]) markReplay(
 		Consumer: d.Consumer, Event: d.ID, Version: d.Version, Replaying: replaying,
 		Error: errorAfterReplay(d, text),
 	})
-	if errors.Is(err, storage.ErrUnsupported) { // generated before there was one
-		return true, nil
-	}
 	return r.Changed, err
-}
-
-// mayPass reports whether later replays of a key may start before d, whose replay was requested.
-// With older code they pass a replay that has failed, or that began more than upkeepTimeout ago.
-func (w *Store[Tx]) mayPass(d DeadMessage) bool {
-	if !w.inbox.IsOlder() || d.Blocking || d.Replaying {
-		return false
-	}
-	return !replaymark.Parse(d.Error).Begun ||
-		w.replayAges.Unchanged(d.ID, d.Replays) > upkeepTimeout
 }

@@ -73,9 +73,8 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
 		return false, err
 	}
-	// If a claim cannot check its row, only the mark shows that a replay has not been withdrawn.
 	k.isCareful = k.isCareful || replaymark.Parse(head.Error).Starts > 0
-	if (k.isCareful || !k.holds.checksRows.Load()) && len(rows) > 1 {
+	if k.isCareful && len(rows) > 1 {
 		rows, isLast = rows[:1], false
 	}
 	page, err := k.entries(ctx, rows)
@@ -171,7 +170,7 @@ func (k *keyReplay[Tx]) runnable(
 	k.unknown = nil
 	for _, d := range rows {
 		d = asDelivered(d)
-		if !d.Replaying && !k.holdsBack(d) {
+		if !d.Replaying && !isReplay(d) {
 			continue
 		}
 		switch known, err := k.knownVersion(ctx, &d); {
@@ -225,8 +224,8 @@ func (k *keyReplay[Tx]) settle(ctx context.Context, tried []*entry) (more bool, 
 		case e.Outcome == inboxstore.OutcomeIgnored:
 			all = errors.Join(all, k.withdraw(saving, e.Row))
 		case e.Err != nil:
-			mayPass, err := k.settleFailure(ctx, e, n == 0)
-			more, all = more && mayPass, errors.Join(all, err)
+			more = false
+			all = errors.Join(all, k.settleFailure(ctx, e, n == 0))
 		}
 	}
 	if len(tried) == 1 && len(applied) == 1 {
@@ -253,10 +252,8 @@ func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
 }
 
 // settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later
-// search or another process. It reports whether later replays of the key may start.
-func (k *keyReplay[Tx]) settleFailure(
-	ctx context.Context, e *entry, isMarked bool,
-) (mayPass bool, err error) {
+// search or another process.
+func (k *keyReplay[Tx]) settleFailure(ctx context.Context, e *entry, isMarked bool) (err error) {
 	d := *e.Row
 	costsAttempt, cause := k.inbox.Blame(ctx, e.Err)
 	if !costsAttempt {
@@ -264,9 +261,9 @@ func (k *keyReplay[Tx]) settleFailure(
 			err = k.undoStart(ctx, d)
 		}
 		if errors.Is(e.Err, ErrInFlight) || errors.Is(e.Err, ErrUnknownVersion) {
-			return false, err
+			return err
 		}
-		return false, errors.Join(e.Err, err)
+		return errors.Join(e.Err, err)
 	}
 	for _, version := range k.versionsOf(e) {
 		_, failure := k.markReplay(ctx, *version, false, ErrVersionParked.Error())
@@ -281,7 +278,7 @@ func (k *keyReplay[Tx]) settleFailure(
 	if !errors.Is(failure, ErrRowChanged) {
 		err = cmp.Or(err, failure)
 	}
-	return k.inbox.IsOlder() && !d.Blocking, err // see Store.mayPass
+	return err
 }
 
 // versionsOf returns the unknown versions of e's event in the page.

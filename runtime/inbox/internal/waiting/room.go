@@ -15,7 +15,7 @@ const maxStreak = 1000
 
 var (
 	errMixed = errors.New("inbox: a replica that ignores waiting messages ran in the last " +
-		"minute; regenerate and deploy all replicas")
+		"minute; upgrade all replicas")
 	errAllFail = errors.New("inbox: every key fails; fix the handler")
 	errNoHolds = errors.New("inbox: the table inbox_hold is not available; " +
 		"run outboxgen generate, migrate, and grant the consumer's role its rights")

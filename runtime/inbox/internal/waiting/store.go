@@ -10,7 +10,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
-	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -36,12 +35,11 @@ type Store[Tx any] struct {
 	scheduler *schedule.Scheduler
 	inbox     Inbox
 
-	holds      holds
-	lone       *lone[Tx] // nil for older generated code
-	dead       deadSearch
-	replays    replays
-	replayAges presence.Stopwatch[outbox.ID] // see mayPass
-	swept      int64                         // the last dead message that Sweep checked
+	holds   holds
+	lone    *lone[Tx] // nil if a wrapper of the store hides its statements
+	dead    deadSearch
+	replays replays
+	swept   int64 // the last dead message that Sweep checked
 }
 
 // New returns a consumer's Store. The configuration may change until messages are handled.
@@ -68,8 +66,6 @@ type Inbox struct {
 	HandlesVersion func(*outbox.Message) bool
 	// AcceptsSource reports whether the consumer accepts a message's source.
 	AcceptsSource func(*outbox.Message) bool
-	// IsOlder reports whether the rules for older generated code apply.
-	IsOlder func() bool
 
 	// CheckPause reports whether the consumer is paused.
 	CheckPause func(context.Context) (bool, error)

@@ -26,10 +26,9 @@ func (w *Store[Tx]) IsUnknownVersion(m *outbox.Message) bool {
 
 // IgnoresStored reports whether PolicyIgnore applies to a stored message in an unknown version. It
 // does not if a handler has failed on the message, since another release then knows the version.
-// Older generated code cannot withdraw a replay.
 func (w *Store[Tx]) IgnoresStored(p Pass) bool {
 	return w.config.Unknown == inboxstore.PolicyIgnore && p.Row != nil && p.Row.Attempts == 0 &&
-		!(p.IsReplay && (w.inbox.IsOlder() || p.Row.Blocking))
+		!(p.IsReplay && p.Row.Blocking)
 }
 
 // otherVersion returns another stored version of m's event that matches, or nil.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -20,7 +20,7 @@ func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (names []string, _ 
 		return nil, nil
 	}
 	for _, name := range r.Survey.ConsumerNames() {
-		found, err := claims.Handled(ctx, inbox.HandledParams{Consumer: name, Event: id})
+		found, err := claims.Handled(ctx, inboxstore.HandledParams{Consumer: name, Event: id})
 		if err != nil {
 			return nil, err
 		}

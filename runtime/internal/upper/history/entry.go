@@ -111,8 +111,8 @@ func (s *search) addEvent(row storage.EventStatus) {
 	}
 }
 
-// place records the earliest position that an event has had in its key. Stores that release 0.6 or
-// earlier generated for MySQL and SQLite do not give the seq that a published event had.
+// place records the earliest position that an event has had in its key. On MySQL and SQLite, a row
+// may lack the seq that its published event had.
 func (s *search) place(e *Entry, row storage.EventStatus) {
 	table := tableOutbox
 	_, isPostgres := s.Store.(pgcatalog.Store)

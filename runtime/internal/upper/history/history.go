@@ -14,7 +14,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/generation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -127,9 +126,6 @@ func (r Reader) Effects(ctx context.Context, id outbox.ID, created time.Time) (*
 func (s *search) finish() (*Story, error) {
 	if s.err != nil {
 		return nil, s.err
-	}
-	if _, hasJobs := s.Store.(jobs.Store); hasJobs && generation.Warning(s.Store) != "" {
-		s.Notes = append(s.Notes, "To see the causes of jobs, run outboxgen generate.")
 	}
 	sortEntries(s.Entries)
 	story := s.Story // a copy, which does not keep the other rows in memory

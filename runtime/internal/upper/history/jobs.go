@@ -34,7 +34,7 @@ func (s *search) readJobs(ctx context.Context, key string, from time.Time) {
 	if isComplete && (after == 0 || key == "") {
 		return
 	}
-	if _, isIndexed := store.JobStore().(jobstore.Finder); isIndexed && key != "" {
+	if key != "" {
 		s.scanJobs(ctx, "jobs of the key", jobs.Filter{Key: key}, key)
 	}
 	for _, state := range []jobs.State{

@@ -2,12 +2,12 @@ package history
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -31,7 +31,7 @@ func (s *search) read(ctx context.Context, rows string, f func(context.Context) 
 		limited = ctx
 	}
 	switch err := f(limited); {
-	case err == nil, errors.Is(err, storage.ErrUnsupported):
+	case err == nil:
 	case limited.Err() != nil && ctx.Err() == nil:
 		s.Bounds, s.TimedOut = append(s.Bounds, timeout), true
 	case handlertx.IsDenied(err):
@@ -145,7 +145,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 	const rows = "parked and waiting messages"
 	admit := s.counter(rows, f.Key)
 	var found []inbox.DeadMessage
-	p := inbox.ListDeadMessagesParams{
+	p := inboxstore.ListDeadMessagesParams{
 		Filter: inbox.Filter{Filter: f, State: inbox.StateAny}, Limit: pageSize,
 	}
 	s.read(ctx, rows, func(ctx context.Context) error {

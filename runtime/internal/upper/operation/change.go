@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -137,13 +138,12 @@ func heldMessages(eligible func(inbox.DeadMessage) bool) selectFunc {
 func messagesWhere(
 	ctx context.Context, o storage.Operator, s Selection, eligible func(inbox.DeadMessage) bool,
 ) (rows []Row, err error) {
-	p := inbox.ListDeadMessagesParams{Filter: s.Messages(), Limit: BatchSize}
+	p := inboxstore.ListDeadMessagesParams{Filter: s.Messages(), Limit: BatchSize}
 	for {
 		page, err := o.(inbox.Operator).ListDeadMessages(ctx, p)
 		for _, m := range page.Messages {
 			p.After = m.Number
-			// Older stores ignore the state.
-			if !eligible(m) || s.MessageState == inbox.StateWaiting && !m.Waiting() {
+			if !eligible(m) {
 				continue
 			}
 			rows = append(rows, Row{
@@ -159,7 +159,7 @@ func messagesWhere(
 
 func replayMessages(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
 	r, err := o.(inbox.Operator).ReplayDeadMessages(ctx,
-		inbox.ReplayDeadMessagesParams{Numbers: column(rows, number)})
+		inboxstore.ReplayDeadMessagesParams{Numbers: column(rows, number)})
 	return r.Replaying, err
 }
 
@@ -169,7 +169,7 @@ func retryMessages(ctx context.Context, o storage.Operator, rows []Row) (int, er
 		return 0, err
 	}
 	r, err := o.(inbox.Operator).RetryWaitingMessages(ctx,
-		inbox.WaitingMessagesParams{Numbers: numbers})
+		inboxstore.WaitingMessagesParams{Numbers: numbers})
 	return r.Changed, err
 }
 
@@ -193,7 +193,7 @@ func waitingJobs(ctx context.Context, o storage.Operator, s Selection) ([]Row, e
 	waiting, err := jobsIn(jobs.StateReady, func(j jobs.Status, _ Selection) bool {
 		return j.State == jobs.StateReady && j.At.After(now) && (j.Attempts > 0 || anyDelay)
 	})(ctx, o, s)
-	if err != nil || anyDelay || db.Editor() == nil {
+	if err != nil || anyDelay {
 		return waiting, err
 	}
 	var rows []Row

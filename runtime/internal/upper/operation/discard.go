@@ -3,10 +3,10 @@ package operation
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
@@ -50,7 +50,7 @@ func reservedAmong(
 	if lists == nil {
 		return nil, nil
 	}
-	keyOfNotice, notices := map[inbox.ReadAttemptsParams]messageKey{}, map[string][]outbox.ID{}
+	keyOfNotice, notices := map[inboxstore.ReadAttemptsParams]messageKey{}, map[string][]outbox.ID{}
 	for _, key := range keys {
 		m := key.message()
 		if notice := presence.Reservation(&m); keyOfNotice[notice] != key {
@@ -62,13 +62,13 @@ func reservedAmong(
 	for consumer, ids := range notices {
 		for some := range slices.Chunk(ids, BatchSize) {
 			found, err := lists.ListAttempts(ctx, consumer, some)
-			if presence.IsUnavailable(err) {
+			if handlertx.IsDenied(err) {
 				return nil, nil
 			} else if err != nil {
 				return nil, err
 			}
 			for id, r := range found {
-				notice := inbox.ReadAttemptsParams{Consumer: consumer, Event: id}
+				notice := inboxstore.ReadAttemptsParams{Consumer: consumer, Event: id}
 				reserved[keyOfNotice[notice]] = presence.IsReserved(r)
 			}
 		}
@@ -125,7 +125,8 @@ func discardMessages(
 			return discarded, err
 		}
 		r, err := o.(inbox.Operator).DiscardDeadMessages(ctx,
-			inbox.DiscardDeadMessagesParams{Numbers: column(rows, number), SkipReplays: round == 1})
+			inboxstore.DiscardDeadMessagesParams{Numbers: column(rows, number),
+				SkipReplays: round == 1})
 		discarded += r.Discarded
 		if err != nil {
 			return discarded, err
@@ -141,7 +142,7 @@ func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
 	if len(messages) > 0 {
 		_, err = parkMessages(ctx, o, rows, messages)
 	}
-	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
+	if handlertx.IsDenied(err) {
 		return nil
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -106,7 +107,7 @@ func messagesOf(
 	sortRows(rows)
 	for some := range slices.Chunk(rows, BatchSize) { // MySQL limits the length of a filter
 		numbers := column(some, number)
-		p := inbox.ListDeadMessagesParams{After: numbers[0] - 1, Limit: len(some)}
+		p := inboxstore.ListDeadMessagesParams{After: numbers[0] - 1, Limit: len(some)}
 		p.Filter.IDs, p.Filter.State = column(some, id), inbox.StateAny
 		for more := true; more; {
 			page, err := o.ListDeadMessages(ctx, p)

@@ -2,11 +2,11 @@ package operation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -35,7 +35,7 @@ func parkMessages(
 	if err == nil {
 		err = deleteApplied(ctx, o, applied)
 	}
-	if errors.Is(err, storage.ErrUnsupported) || handlertx.IsDenied(err) {
+	if handlertx.IsDenied(err) {
 		err = nil // the consumer removes them
 	}
 	return max(0, parked-len(applied)), err
@@ -45,7 +45,7 @@ func parkMessages(
 func deleteApplied(ctx context.Context, o storage.Operator, numbers []int64) (err error) {
 	if len(numbers) > 0 {
 		_, err = o.(inbox.Operator).DiscardDeadMessages(ctx,
-			inbox.DiscardDeadMessagesParams{Numbers: numbers})
+			inboxstore.DiscardDeadMessagesParams{Numbers: numbers})
 	}
 	return err
 }
@@ -55,7 +55,7 @@ func parkInParts(
 	ctx context.Context, store inbox.Operator, rows []Row, size int,
 ) (parked int, _ error) {
 	for part := range slices.Chunk(column(rows, number), size) {
-		r, err := store.ParkWaitingMessages(ctx, inbox.WaitingMessagesParams{Numbers: part})
+		r, err := store.ParkWaitingMessages(ctx, inboxstore.WaitingMessagesParams{Numbers: part})
 		parked += r.Changed
 		if err != nil {
 			return parked, err
@@ -107,6 +107,7 @@ func awaitHandler(ctx context.Context, o storage.Operator, m inbox.DeadMessage) 
 	if claims == nil {
 		return false, nil
 	}
-	r, err := claims.Handled(ctx, inbox.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
+	r, err := claims.Handled(ctx,
+		inboxstore.HandledParams{Consumer: m.Consumer, Event: m.RecordID()})
 	return r.Handled, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -66,8 +67,8 @@ func (s *parkingStore) RecordAction(
 }
 
 func (s *parkingStore) ListDeadMessages(
-	ctx context.Context, _ inbox.ListDeadMessagesParams,
-) (r inbox.ListDeadMessagesResult, err error) {
+	ctx context.Context, _ inboxstore.ListDeadMessagesParams,
+) (r inboxstore.ListDeadMessagesResult, err error) {
 	if s.list != nil {
 		err = s.list(ctx)
 	}
@@ -75,12 +76,12 @@ func (s *parkingStore) ListDeadMessages(
 }
 
 func (s *parkingStore) ParkWaitingMessages(
-	ctx context.Context, p inbox.WaitingMessagesParams,
-) (r inbox.WaitingMessagesResult, _ error) {
+	ctx context.Context, p inboxstore.WaitingMessagesParams,
+) (r inboxstore.WaitingMessagesResult, _ error) {
 	if err := s.park(ctx, p.Numbers); err != nil {
 		return r, err
 	}
-	return inbox.WaitingMessagesResult{Changed: len(p.Numbers)}, nil
+	return inboxstore.WaitingMessagesResult{Changed: len(p.Numbers)}, nil
 }
 
 // parkKey parks a key with n messages, and checks the result and whether the key is still reserved.

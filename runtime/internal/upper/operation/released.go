@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -19,8 +20,8 @@ import (
 // dead letter. The stored message must stay as it is, because a consumer would skip the replayed
 // dead letter of a parked message.
 func ListMessages(
-	ctx context.Context, o storage.Operator, p inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
+	ctx context.Context, o storage.Operator, p inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
 	page, err := o.(inbox.Operator).ListDeadMessages(ctx, p)
 
 	blocked := map[outbox.ID][]*inbox.DeadMessage{} // by the id of the event, and of its copy

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
@@ -30,9 +29,6 @@ func (e *Entry) Add(ctx context.Context, n int) error {
 	defer cancel()
 	e.Events += n
 	_, err := e.Store.RecordAction(ctx, storage.RecordActionParams{Action: e.Action})
-	if errors.Is(err, storage.ErrUnsupported) {
-		return fmt.Errorf("%w; run outboxgen generate and apply the migration", err)
-	}
 	return err
 }
 

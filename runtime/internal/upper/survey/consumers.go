@@ -2,12 +2,12 @@ package survey
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
@@ -72,9 +72,7 @@ func (r *Reader) countDeadMessages(ctx context.Context, s *Survey) (names []stri
 
 func (r *Reader) readConsumers(ctx context.Context, s *Survey, store inbox.Operator) error {
 	counted, err := r.countDeadMessages(ctx, s)
-	if errors.Is(err, storage.ErrUnsupported) {
-		return nil
-	} else if err != nil {
+	if err != nil {
 		s.DeadMessages.Err = err
 		return err
 	}
@@ -135,7 +133,7 @@ func (c *Consumer) readMessages(
 	for _, n := range r.Counts {
 		c.Retrying += n.Retrying
 		c.Waiting.Count += n.Waiting
-		if n.Waiting > 0 { // older stores ignore the state
+		if n.Waiting > 0 {
 			c.Waiting.Oldest = max(c.Waiting.Oldest, s.Now.Sub(n.Oldest))
 		}
 	}
@@ -171,7 +169,7 @@ func isReserved(ctx context.Context, store inbox.Operator, d *inbox.DeadMessage)
 func firstMessage(
 	ctx context.Context, store inbox.Operator, f inbox.Filter,
 ) (*inbox.DeadMessage, error) {
-	r, err := store.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Filter: f, Limit: 1})
+	r, err := store.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{Filter: f, Limit: 1})
 	if len(r.Messages) == 0 {
 		return new(inbox.DeadMessage), err
 	}
@@ -182,7 +180,7 @@ func firstMessage(
 	const maxVersions = 100
 	f.IDs = []storage.ID{first.ID}
 	r, err = store.ListDeadMessages(ctx,
-		inbox.ListDeadMessagesParams{Filter: f, Limit: maxVersions})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: maxVersions})
 	for _, version := range r.Messages {
 		if !operation.HasUnknownVersion(&version) {
 			return &version, err

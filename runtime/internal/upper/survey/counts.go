@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -36,16 +37,17 @@ const parkedReuse = 2 * time.Minute
 // as for census.Count.
 func (r *Reader) countMessages(
 	ctx context.Context, f inbox.Filter, limit int,
-) (inbox.CountDeadMessagesResult, error) {
+) (inboxstore.CountDeadMessagesResult, error) {
 	reuse := parkedReuse
 	if f.State == inbox.StateWaiting {
 		reuse = 0
 	}
 	subject := fmt.Sprint("messages ", f.Consumer, " ", f.State)
 	return census.CountAtMostEvery(ctx, &r.census, reuse, subject, limit,
-		func(ctx context.Context, limit int) (_ inbox.CountDeadMessagesResult, rows int, _ error) {
+		func(ctx context.Context, limit int) (_ inboxstore.CountDeadMessagesResult, rows int,
+			_ error) {
 			found, err := r.store.(inbox.Operator).CountDeadMessages(ctx,
-				inbox.CountDeadMessagesParams{Filter: f, Limit: limit})
+				inboxstore.CountDeadMessagesParams{Filter: f, Limit: limit})
 			for _, c := range found.Counts {
 				rows += c.Messages
 			}

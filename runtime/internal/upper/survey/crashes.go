@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobcrash"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -21,7 +22,7 @@ func (c *Consumer) readSuspects(ctx context.Context, store inbox.Operator) error
 	f := inbox.Filter{Consumer: c.Name, State: inbox.StateWaiting}
 	f.Error = inbox.ErrInterrupted.Error()
 	r, err := store.ListDeadMessages(ctx,
-		inbox.ListDeadMessagesParams{Filter: f, Limit: maxSuspects})
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: maxSuspects})
 	c.suspects = r.Messages
 	return err
 }
@@ -49,7 +50,7 @@ func (c Consumer) crashProblems(isJobSuspected bool) (all []Problem) {
 
 // readSuspects finds the jobs that were interrupted twice in a row, those with most attempts first.
 func (q *Queue) readSuspects(ctx context.Context, db jobstore.DB) error {
-	if db.Editor() == nil || q.Ready+q.Delayed+q.Running == 0 {
+	if q.Ready+q.Delayed+q.Running == 0 {
 		return nil
 	}
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {

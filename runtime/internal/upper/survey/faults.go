@@ -27,7 +27,7 @@ const lowestPriority = jobcrash.Priority + 3
 // seconds after such a failure.
 func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) error {
 	editor := store.JobStore().Editor()
-	if editor == nil || q.Ready+q.Delayed+q.Running == 0 {
+	if q.Ready+q.Delayed+q.Running == 0 {
 		return nil
 	}
 

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -37,7 +36,7 @@ func (r *Reader) ReadOutbox(ctx context.Context, s *Survey, states ...storage.St
 		s.Events = append(s.Events, counts...)
 	}
 	unreachable, err := r.store.ListUnreachable(ctx, storage.ListUnreachableParams{})
-	if err != nil && !errors.Is(err, storage.ErrUnsupported) && !s.Relays.Unknown {
+	if err != nil && !s.Relays.Unknown {
 		return err
 	}
 	s.Unreachable = unreachable.Topics

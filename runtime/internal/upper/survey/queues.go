@@ -147,10 +147,7 @@ func (q *Queue) readRetrying(
 	ctx context.Context, c *census.Census, store operation.JobStore, now time.Time, limit int,
 ) error {
 	db := store.JobStore()
-	counter, ok := db.(interface {
-		CountRetrying(context.Context, jobstore.Scan) (jobstore.Retrying, error)
-	})
-	if !ok || q.Ready+q.Delayed+q.Running == 0 {
+	if q.Ready+q.Delayed+q.Running == 0 {
 		return nil
 	}
 	name := q.Queue // count may outlast this call
@@ -158,7 +155,7 @@ func (q *Queue) readRetrying(
 	for _, state := range []jobs.State{jobs.StateReady, jobs.StateRunning} {
 		count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
 			scan := jobstore.Scan{Queue: name, State: state, Limit: limit}
-			n, err := counter.CountRetrying(ctx, scan)
+			n, err := db.CountRetrying(ctx, scan)
 			return n, rows[state], err
 		}
 		var first []jobstore.Job
@@ -187,7 +184,7 @@ func (q *Queue) readRetrying(
 
 func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) error {
 	db := store.JobStore()
-	if db.Editor() == nil || q.Cancelled == 0 {
+	if q.Cancelled == 0 {
 		return nil
 	}
 	failing, err := jobrows.DeathsFailing(ctx, db.Editor(), q.Queue)
@@ -227,7 +224,7 @@ func firstError(ctx context.Context, store operation.JobStore, f jobs.Filter) st
 const longPostponed = time.Hour
 
 func (q *Queue) readPostponed(ctx context.Context, db jobstore.DB) error {
-	if db.Editor() == nil || q.Ready+q.Delayed+q.Running+q.Blocked == 0 {
+	if q.Ready+q.Delayed+q.Running+q.Blocked == 0 {
 		return nil
 	}
 	seq, age, err := db.Editor().Postponed(ctx, q.Queue)

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
@@ -28,7 +29,8 @@ func pendingReplays(
 	ctx context.Context, store inbox.Operator, consumer string,
 ) (all []PendingReplay, _ error) {
 	reader := features.Of(store).Waiting
-	p, seen := inbox.ReadWaitingParams{Consumer: consumer, Limit: replayPage}, map[string]bool{}
+	p, seen := inboxstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
+		map[string]bool{}
 	for page := 0; reader != nil && page < maxReplayPages && len(all) == 0; page++ {
 		r, err := reader.ReadWaiting(ctx, p)
 		for _, d := range r.Messages {
@@ -54,7 +56,7 @@ func earlierReplay(
 	if d.Key == "" {
 		return nil, nil
 	}
-	p := inbox.ListDeadMessagesParams{
+	p := inboxstore.ListDeadMessagesParams{
 		Filter: inbox.Filter{Filter: storage.Filter{Key: d.Key}, Consumer: d.Consumer}, Limit: 100,
 	}
 	for range Limit / p.Limit {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -94,7 +95,7 @@ func (c Consumer) LongestWait() time.Duration {
 }
 
 // addFirstAttempts counts the wait of stored messages from their first attempts, as far as the
-// processes have reported those. A store of an older release knows only when it stored a message.
+// processes have reported those. An older row holds only the time when it was stored.
 func (c *Consumer) addFirstAttempts(
 	ctx context.Context, store inbox.Operator, processes []Process,
 ) error {
@@ -112,11 +113,10 @@ func (c *Consumer) addFirstAttempts(
 	if len(f.IDs) == 0 {
 		return nil
 	}
-	r, err := store.ListDeadMessages(ctx, inbox.ListDeadMessagesParams{Filter: f, Limit: Limit})
+	r, err := store.ListDeadMessages(ctx,
+		inboxstore.ListDeadMessagesParams{Filter: f, Limit: Limit})
 	for _, d := range r.Messages {
-		if d.Waiting() { // older stores ignore the state
-			c.Waiting.Oldest = max(c.Waiting.Oldest, waits[d.ID])
-		}
+		c.Waiting.Oldest = max(c.Waiting.Oldest, waits[d.ID])
 	}
 	return err
 }

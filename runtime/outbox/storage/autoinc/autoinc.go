@@ -1,5 +1,7 @@
 // Package autoinc computes the watermark of an outbox whose seqs come from AUTO_INCREMENT.
 // Generated stores use it.
+//
+// The package serves generated code, and is outside the compatibility promise.
 package autoinc
 
 import (

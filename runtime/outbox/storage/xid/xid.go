@@ -1,6 +1,8 @@
 // Package xid computes an outbox's watermark from transaction snapshots, such as those of
 // PostgreSQL's pg_current_snapshot. Generated stores use it.
 //
+// The package serves generated code, and is outside the compatibility promise.
+//
 // Events become visible in commit order, not seq order, so reading only past the last seq would
 // miss late commits. A Mark (S, N) guarantees that every event up to S belongs to a transaction
 // below N. Once a Snapshot shows that all those transactions have ended, every event up to S is

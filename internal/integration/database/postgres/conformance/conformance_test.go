@@ -14,30 +14,30 @@ import (
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/storetest"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 func TestPlainStore(t *testing.T) {
 	t.Parallel()
-	conformance.TestStore(t, plainStore)
-	conformance.TestStorePolicies(t, plainStore)
+	storesuite.TestStore(t, plainStore)
+	storesuite.TestStorePolicies(t, plainStore)
 	storetest.TestMixedEnqueues(t, plainStore)
-	conformance.TestOperator(t, plainStore)
-	conformance.TestStoreOverlap(t, plainStore)
+	storesuite.TestOperator(t, plainStore)
+	storesuite.TestStoreOverlap(t, plainStore)
 }
 
-func plainStore(t *testing.T) conformance.Harness {
+func plainStore(t *testing.T) storesuite.Harness {
 	pool := openPlain(t)
 	s := events.NewStore(pool)
-	return harness(pool, s, func(tx pgx.Tx) conformance.Tx { return plainTx{tx, s} })
+	return harness(pool, s, func(tx pgx.Tx) storesuite.Tx { return plainTx{tx, s} })
 }
 
-func prefixedStore(t *testing.T) conformance.Harness {
+func prefixedStore(t *testing.T) storesuite.Harness {
 	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)
-	return harness(pool, s, func(tx pgx.Tx) conformance.Tx { return prefixedTx{tx, s} })
+	return harness(pool, s, func(tx pgx.Tx) storesuite.Tx { return prefixedTx{tx, s} })
 }
 
 var plainTables = postgresenv.Template{
@@ -76,11 +76,11 @@ func openPlain(t *testing.T) *pgxpool.Pool {
 }
 
 func harness(
-	pool *pgxpool.Pool, store conformance.Store, wrap func(pgx.Tx) conformance.Tx,
-) conformance.Harness {
-	return conformance.Harness{
+	pool *pgxpool.Pool, store storesuite.Store, wrap func(pgx.Tx) storesuite.Tx,
+) storesuite.Harness {
+	return storesuite.Harness{
 		Store: store,
-		Begin: func(ctx context.Context) (conformance.Tx, error) {
+		Begin: func(ctx context.Context) (storesuite.Tx, error) {
 			tx, err := pool.Begin(ctx)
 			return wrap(tx), err
 		},
@@ -98,11 +98,11 @@ func (tx plainTx) Enqueue(
 	converted := make([]events.Event, len(list))
 	for i, e := range list {
 		switch e := e.(type) {
-		case conformance.StrictEvent:
+		case storesuite.StrictEvent:
 			converted[i] = events.StrictHappenedV1(e)
-		case conformance.LooseEvent:
+		case storesuite.LooseEvent:
 			converted[i] = events.LooseHappenedV1(e)
-		case conformance.BriefEvent:
+		case storesuite.BriefEvent:
 			converted[i] = events.BriefHappenedV1(e)
 		case outboxtest.Event:
 			converted[i] = events.ThingHappenedV1(e)

@@ -7,36 +7,36 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/prefixed/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 // store is what all generated stores have in common.
 type store interface {
-	conformance.Store
+	storesuite.Store
 	inbox.Store[pgx.Tx]
 }
 
 func TestPlainInbox(t *testing.T) {
 	t.Parallel()
-	conformance.TestInbox(t, plainInbox)
-	conformance.TestDeadInbox(t, plainInbox)
-	conformance.TestWaitingInbox(t, plainInbox)
-	conformance.TestInboxOverlap(t, plainInbox)
-	conformance.TestDeadInboxOverlap(t, plainInbox)
+	storesuite.TestInbox(t, plainInbox)
+	storesuite.TestDeadInbox(t, plainInbox)
+	storesuite.TestWaitingInbox(t, plainInbox)
+	storesuite.TestInboxOverlap(t, plainInbox)
+	storesuite.TestDeadInboxOverlap(t, plainInbox)
 }
 
 // TestWhatIsEnqueuedIsListed is for users' tests.
 func TestWhatIsEnqueuedIsListed(t *testing.T) {
 	t.Parallel()
-	for name, open := range map[string]func(t *testing.T) conformance.InboxHarness[pgx.Tx]{
+	for name, open := range map[string]func(t *testing.T) storesuite.InboxHarness[pgx.Tx]{
 		"plain": plainInbox, "prefixed": prefixedInbox,
 	} {
 		t.Run(name, func(t *testing.T) {
-			conformance.TestEnqueued(t, open)
-			conformance.TestEnqueuedOverlap(t, open)
+			storesuite.TestEnqueued(t, open)
+			storesuite.TestEnqueuedOverlap(t, open)
 		})
 	}
 }
@@ -51,7 +51,7 @@ func TestWhatIsCopiedIsListed(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = tx.Rollback(t.Context()) }()
-	list := make([]events.Event, 2*outbox.CopyThreshold)
+	list := make([]events.Event, 32)
 	want := make([]outbox.Event, len(list))
 	for n := range list {
 		e := events.ThingHappenedV1{Entity: "key", N: int64(n)}
@@ -63,19 +63,19 @@ func TestWhatIsCopiedIsListed(t *testing.T) {
 	outboxtest.RequireEnqueued(t, s, tx, want...)
 }
 
-func plainInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
+func plainInbox(t *testing.T) storesuite.InboxHarness[pgx.Tx] {
 	s := events.NewStore(openPlain(t))
-	return inboxHarness(s, func(tx pgx.Tx) conformance.Tx { return plainTx{tx, s} })
+	return inboxHarness(s, func(tx pgx.Tx) storesuite.Tx { return plainTx{tx, s} })
 }
 
-func prefixedInbox(t *testing.T) conformance.InboxHarness[pgx.Tx] {
+func prefixedInbox(t *testing.T) storesuite.InboxHarness[pgx.Tx] {
 	pool := open(t, &prefixedTables)
 	s := prefixed.NewStore(pool)
-	return inboxHarness(s, func(tx pgx.Tx) conformance.Tx { return prefixedTx{tx, s} })
+	return inboxHarness(s, func(tx pgx.Tx) storesuite.Tx { return prefixedTx{tx, s} })
 }
 
-func inboxHarness(s store, wrap func(pgx.Tx) conformance.Tx) conformance.InboxHarness[pgx.Tx] {
-	return conformance.InboxHarness[pgx.Tx]{
+func inboxHarness(s store, wrap func(pgx.Tx) storesuite.Tx) storesuite.InboxHarness[pgx.Tx] {
+	return storesuite.InboxHarness[pgx.Tx]{
 		Store:  s,
 		Outbox: s,
 		Enqueue: func(ctx context.Context, tx pgx.Tx, e outboxtest.Event,

@@ -5,29 +5,29 @@ package conformance_test
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 )
 
 func TestPrefixedStore(t *testing.T) {
 	t.Parallel()
-	conformance.TestStore(t, prefixedStore)
-	conformance.TestRetention(t, prefixedStore)
-	conformance.TestStoreOverlap(t, prefixedStore)
+	storesuite.TestStore(t, prefixedStore)
+	storesuite.TestRetention(t, prefixedStore)
+	storesuite.TestStoreOverlap(t, prefixedStore)
 }
 
 func TestPrefixedInbox(t *testing.T) {
 	t.Parallel()
-	conformance.TestInbox(t, prefixedInbox)
-	conformance.TestDeadInbox(t, prefixedInbox)
-	conformance.TestInboxOverlap(t, prefixedInbox)
-	conformance.TestDeadInboxOverlap(t, prefixedInbox)
+	storesuite.TestInbox(t, prefixedInbox)
+	storesuite.TestDeadInbox(t, prefixedInbox)
+	storesuite.TestInboxOverlap(t, prefixedInbox)
+	storesuite.TestDeadInboxOverlap(t, prefixedInbox)
 }
 
 // TestTheDocumentedRightsOfConsumersSuffice runs the suites as a role that has the rights which
 // docs/operations/operating.md names, and no others.
 func TestTheDocumentedRightsOfConsumersSuffice(t *testing.T) {
 	t.Parallel()
-	conformance.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
-	conformance.TestWaitingInbox(t,
+	storesuite.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
+	storesuite.TestWaitingInbox(t,
 		openWithRights("inbox_attempt, inbox_dead, inbox_hold, inbox_horizon"))
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 )
 
-func openWithRights(tables string) func(*testing.T) conformance.InboxHarness[pgx.Tx] {
-	return func(t *testing.T) conformance.InboxHarness[pgx.Tx] {
+func openWithRights(tables string) func(*testing.T) storesuite.InboxHarness[pgx.Tx] {
+	return func(t *testing.T) storesuite.InboxHarness[pgx.Tx] {
 		pool := openPlain(t)
 		role := "outboxgen_test_" + strings.ToLower(rand.Text()[:12])
 		if _, err := pool.Exec(t.Context(), `CREATE ROLE `+role+`;
@@ -40,7 +40,7 @@ func openWithRights(tables string) func(*testing.T) conformance.InboxHarness[pgx
 		}
 		t.Cleanup(limited.Close)
 		s := events.NewStore(limited)
-		h := inboxHarness(s, func(tx pgx.Tx) conformance.Tx { return plainTx{tx, s} })
+		h := inboxHarness(s, func(tx pgx.Tx) storesuite.Tx { return plainTx{tx, s} })
 		h.Outbox = events.NewStore(pool)
 		return h
 	}

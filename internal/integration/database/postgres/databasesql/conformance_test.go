@@ -11,12 +11,12 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/storetest"
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
+	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
-	"github.com/outboxgen/outboxgen/runtime/outboxtest/conformance"
 )
 
 // share divides a suite's cases among the drivers, which send the same SQL.
@@ -29,32 +29,32 @@ func (r route) share(t *testing.T) {
 func TestServersStoreConforms(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		r.share(t)
-		open := func(t *testing.T) conformance.Harness {
+		open := func(t *testing.T) storesuite.Harness {
 			w := r.create(t)
 			if r.driver != "pgx" {
 				w.store.SetListenURL(w.url)
 			}
-			begin := func(ctx context.Context) (conformance.Tx, error) {
+			begin := func(ctx context.Context) (storesuite.Tx, error) {
 				tx, err := w.db.BeginTx(context.WithoutCancel(ctx), nil)
 				return producer{tx, w.store}, err
 			}
-			return conformance.Harness{Store: w.store, Begin: begin}
+			return storesuite.Harness{Store: w.store, Begin: begin}
 		}
-		conformance.TestStore(t, open)
-		conformance.TestStorePolicies(t, open)
+		storesuite.TestStore(t, open)
+		storesuite.TestStorePolicies(t, open)
 		storetest.TestMixedEnqueues(t, open)
-		conformance.TestOperator(t, open)
-		conformance.TestRetention(t, open)
-		conformance.TestStoreOverlap(t, open)
+		storesuite.TestOperator(t, open)
+		storesuite.TestRetention(t, open)
+		storesuite.TestStoreOverlap(t, open)
 	}, direct, bun)
 }
 
 func TestServersInboxConforms(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		r.share(t)
-		open := func(t *testing.T) conformance.InboxHarness[*sql.Tx] {
+		open := func(t *testing.T) storesuite.InboxHarness[*sql.Tx] {
 			s := r.create(t).store
-			return conformance.InboxHarness[*sql.Tx]{
+			return storesuite.InboxHarness[*sql.Tx]{
 				Store: s, Outbox: s,
 				Enqueue: func(ctx context.Context, tx *sql.Tx, e outboxtest.Event,
 					opts ...outbox.EnqueueOption) (outbox.ID, error) {
@@ -63,21 +63,21 @@ func TestServersInboxConforms(t *testing.T) {
 				Break: func(tx *sql.Tx) { _, _ = tx.Exec(terminate) },
 			}
 		}
-		conformance.TestInbox(t, open)
-		conformance.TestDeadInbox(t, open)
-		conformance.TestWaitingInbox(t, open)
-		conformance.TestInboxOverlap(t, open)
-		conformance.TestDeadInboxOverlap(t, open)
-		conformance.TestEnqueued(t, open)
-		conformance.TestEnqueuedOverlap(t, open)
+		storesuite.TestInbox(t, open)
+		storesuite.TestDeadInbox(t, open)
+		storesuite.TestWaitingInbox(t, open)
+		storesuite.TestInboxOverlap(t, open)
+		storesuite.TestDeadInboxOverlap(t, open)
+		storesuite.TestEnqueued(t, open)
+		storesuite.TestEnqueuedOverlap(t, open)
 	}, direct, bun)
 }
 
 func TestServersEndpointsConform(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
-		conformance.TestIdempotency(t, func(t *testing.T) conformance.KeyDatabase[*sql.Tx] {
+		storesuite.TestIdempotency(t, func(t *testing.T) storesuite.KeyDatabase[*sql.Tx] {
 			w := r.create(t, serializable)
-			return conformance.KeyDatabase[*sql.Tx]{
+			return storesuite.KeyDatabase[*sql.Tx]{
 				DB: w.db, Exec: execIn,
 				NewStore: func() idempotency.Store[*sql.Tx] { return w.connect(3).store },
 			}
@@ -88,9 +88,9 @@ func TestServersEndpointsConform(t *testing.T) {
 func TestServersJobsConform(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		r.share(t)
-		open := func(t *testing.T) conformance.JobHarness {
+		open := func(t *testing.T) storesuite.JobHarness {
 			w := r.create(t, serializable)
-			return conformance.JobHarness{
+			return storesuite.JobHarness{
 				Integers: w.integers,
 				Transact: func(ctx context.Context, f func(any) error) error {
 					return w.transact(ctx, func(tx *sql.Tx) error { return f(tx) })
@@ -104,8 +104,8 @@ func TestServersJobsConform(t *testing.T) {
 				},
 			}
 		}
-		conformance.TestJobs(t, open)
-		conformance.TestJobsOverlap(t, open)
+		storesuite.TestJobs(t, open)
+		storesuite.TestJobsOverlap(t, open)
 	}, direct, bun)
 }
 
@@ -136,11 +136,11 @@ func convert(list ...outbox.Event) []events.Event {
 	converted := make([]events.Event, len(list))
 	for i, e := range list {
 		switch e := e.(type) {
-		case conformance.StrictEvent:
+		case storesuite.StrictEvent:
 			converted[i] = events.StrictHappenedV1(e)
-		case conformance.LooseEvent:
+		case storesuite.LooseEvent:
 			converted[i] = events.LooseHappenedV1(e)
-		case conformance.BriefEvent:
+		case storesuite.BriefEvent:
 			converted[i] = events.BriefHappenedV1(e)
 		case outboxtest.Event:
 			if converted[i] = events.ThingHappenedV1(e); e.Entity == "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 var errRefused = errors.New("refused")
@@ -49,12 +50,13 @@ func TestHandlerFailuresAreClassified(t *testing.T) {
 				return execIn(ctx, tx, "SELECT pg_sleep(60)")
 			}},
 		} {
-			_, err := w.store.InTx(t.Context(), inbox.InTxParams[*sql.Tx]{Run: c.run})
+			_, err := w.store.InTx(t.Context(), inboxstore.InTxParams[*sql.Tx]{Run: c.run})
 			if err == nil || errors.Is(err, inbox.ErrTxEnded) != c.ended ||
 				errors.Is(err, inbox.ErrConnectionLost) != c.lost {
 				t.Errorf("%s: got %v, want ended %v and lost %v", name, err, c.ended, c.lost)
 			}
-			_, err = w.store.InTx(t.Context(), inbox.InTxParams[*sql.Tx]{Run: after("SELECT", nil)})
+			_, err = w.store.InTx(t.Context(),
+				inboxstore.InTxParams[*sql.Tx]{Run: after("SELECT", nil)})
 			if err != nil {
 				t.Errorf("after %s: %v", name, err)
 			}
@@ -85,7 +87,7 @@ func TestHandlerSkipsConnectionsThatBrokeWhileIdle(t *testing.T) {
 		w := r.create(t)
 		for range 2 {
 			_, err := w.store.InTx(t.Context(),
-				inbox.InTxParams[*sql.Tx]{Run: after("INSERT INTO effect VALUES (1)", nil)})
+				inboxstore.InTxParams[*sql.Tx]{Run: after("INSERT INTO effect VALUES (1)", nil)})
 			w.must(err)
 			w.connect(1).exec(`SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity
 				WHERE datname = current_database() AND pid <> pg_backend_pid()`)
@@ -98,13 +100,14 @@ func TestIdleTimeoutIsReportedWithItsCode(t *testing.T) {
 	each(t, func(t *testing.T, r route) {
 		w := r.create(t)
 		const idle = "SET LOCAL idle_in_transaction_session_timeout = 1"
-		_, err := w.store.InTx(t.Context(), inbox.InTxParams[*sql.Tx]{Run: func(tx *sql.Tx) error {
-			w.must(execIn(t.Context(), tx, idle))
-			w.exec(`DO $$ BEGIN FOR i IN 1..6000 LOOP
+		_, err := w.store.InTx(t.Context(),
+			inboxstore.InTxParams[*sql.Tx]{Run: func(tx *sql.Tx) error {
+				w.must(execIn(t.Context(), tx, idle))
+				w.exec(`DO $$ BEGIN FOR i IN 1..6000 LOOP
 				EXIT WHEN NOT EXISTS (SELECT FROM pg_stat_activity WHERE query = '` + idle + `');
 				PERFORM pg_sleep(0.01), pg_stat_clear_snapshot(); END LOOP; END $$`)
-			return execIn(t.Context(), tx, "SELECT 1")
-		}})
+				return execIn(t.Context(), tx, "SELECT 1")
+			}})
 		var server interface{ SQLState() string }
 		if !errors.As(err, &server) || server.SQLState() != "25P03" {
 			t.Errorf("got %v, want the code that charges the message an attempt", err)

@@ -23,7 +23,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -145,9 +144,9 @@ func TestReconcileRepairsMissingEvents(t *testing.T) {
 			func(_ context.Context, _ *sql.Tx, key string) (events.ChargeCreatedV1, error) {
 				return events.ChargeCreatedV1{ID: uuid.MustParse(key)}, nil
 			})
-		servicetest.Command(t, operate.Config{
-			Store: w.store, Types: events.PayloadTypes(), Repairs: []reconcile.Repair{repair},
-		}, "reconcile --repair --write --reason test")
+		program := servicetest.OnStore(w.store, events.PayloadTypes()...)
+		program.Repairs = []reconcile.Repair{repair}
+		servicetest.Command(t, program, "reconcile --repair --write --reason test")
 		outboxtest.RequirePublished(t, w.store, events.ChargeCreatedV1{ID: id})
 	}, direct)
 }

@@ -10,12 +10,11 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 )
 
 func (w *world) command(url, line string) string {
 	store := drivers["pgx"].connect(w.T, url).store
-	output, _ := servicetest.Try(w, operate.Config{Store: store}, line)
+	output, _ := servicetest.Try(w, servicetest.OnStore(store), line)
 	return output
 }
 

@@ -23,8 +23,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 // world is a server of the test's own, with one migrated database.
@@ -103,7 +103,7 @@ func (w *world) cancelWaiters() { w.exec("SELECT pg_cancel_backend(pid) FROM " +
 // client is a store on any driver, with one call for each kind of work.
 type client struct {
 	store interface {
-		operate.Store
+		service.Store
 		jobs.Store
 	}
 	enqueueEvent func(context.Context) error
@@ -148,7 +148,7 @@ func nativeClient(s *events.Store) client {
 }
 
 type fullStore[Tx any] interface {
-	operate.Store
+	service.Store
 	jobs.Store
 	inbox.Store[Tx]
 	idempotency.Store[Tx]

@@ -60,7 +60,7 @@ func pooledStore(t *testing.T, url string) operate.Config {
 	pool, err := pgxpool.New(t.Context(), pgbouncerenv.New(t, url)+"&default_query_exec_mode=exec")
 	must(t, err)
 	t.Cleanup(pool.Close)
-	return operate.Config{Store: events.NewStore(pool)}
+	return servicetest.OnStore(events.NewStore(pool))
 }
 
 // copyRows gives each table that has a sequence a row numbered 5000, as logical replication would.
@@ -84,7 +84,7 @@ func TestOneCommandRaisesEverySequenceAfterAMove(t *testing.T) {
 		url := postgresenv.New(t).URL
 		db := open(t, "postgres", url)
 		exec(t, db, fixtures.Schema("postgresql/"+fixture))
-		c := operate.Config{Store: pgsql.NewStore(db)}
+		c := servicetest.OnStore(pgsql.NewStore(db))
 		if fixture == "payments" {
 			c = pooledStore(t, url)
 		}

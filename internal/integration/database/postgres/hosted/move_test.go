@@ -21,7 +21,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 
@@ -43,7 +42,7 @@ func newMoved(t *testing.T, driver string) *moved {
 		m.config = pooledStore(t, url)
 	} else {
 		m.exec(fixtures.Schema("postgresql/databasesql"))
-		m.config.Store = pgsql.NewStore(open(t, driver, url))
+		m.config.Service.Store = pgsql.NewStore(open(t, driver, url))
 	}
 	m.setSequences(5000)
 	return m
@@ -99,7 +98,7 @@ func (m *moved) insert(statement, steps string) {
 // publish returns the steps that a relay publishes, or else the relay's error.
 func (m *moved) publish() (steps string) {
 	var p outboxtest.RecordingPublisher
-	relay, err := outbox.NewRelay(m.config.Store.(storage.Store), &p,
+	relay, err := outbox.NewRelay(m.config.Service.Store, &p,
 		outbox.Config{Lease: eventually.Patience, Logger: slog.New(slog.DiscardHandler)})
 	must(m.T, err)
 	if _, err := relay.RunOnce(m.Context()); err != nil {
@@ -208,7 +207,7 @@ func TestRepairReportsAFailedCommit(t *testing.T) {
 
 // enqueueJobs is like insert for jobs. It may be called from a handler.
 func (m *moved) enqueueJobs(steps string) {
-	store := m.config.Store.(*events.Store)
+	store := m.config.Service.Store.(*events.Store)
 	for _, step := range []byte(steps) {
 		job := events.PaymentCaptureV1{AccountID: uuid.UUID{1}, ChargeID: uuid.UUID{step}}
 		err := store.Transact(m.Context(), func(tx pgx.Tx) error {
@@ -234,7 +233,7 @@ func (m *moved) newRunner(during func()) func() string {
 		ran <- step
 		return nil, nil
 	}
-	runner, err := jobs.NewRunner(m.config.Store.(*events.Store),
+	runner, err := jobs.NewRunner(m.config.Service.Store.(*events.Store),
 		jobs.Config{Lease: eventually.Patience, Logger: slog.New(slog.DiscardHandler)},
 		jobs.Queue{Name: "billing", Routes: []jobs.Route{route}})
 	must(m.T, err)

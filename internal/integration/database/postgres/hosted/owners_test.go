@@ -43,7 +43,7 @@ func TestPartitionsOutliveTheLoginThatCreatedThem(t *testing.T) {
 	must(t, err)
 	exec(t, admin, "ALTER TABLE outbox_dead OWNER TO "+login)
 	verify := func() string { // Its exit code is 1, because the service's own tables are missing.
-		return command(t, operate.Config{Store: events.NewStore(admin)}, "verify",
+		return command(t, servicetest.OnStore(events.NewStore(admin)), "verify",
 			operate.ExitProblems)
 	}
 	output := verify()

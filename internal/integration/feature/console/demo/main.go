@@ -13,8 +13,10 @@ import (
 	"syscall"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 func main() {
@@ -49,7 +51,7 @@ func run() (code int, err error) {
 	fmt.Println("A shop is taking orders, and a few of them fail. Stop it with Ctrl-C.")
 	fmt.Println("Search for", sample.StoryKey, "to follow one order.")
 	code = operate.Run(ctx, operate.Config{
-		Store: shop.Store, Types: sample.Types(),
+		Service: service.Config{Store: shop.Store, Handlers: binding.Set{Types: sample.Types()}},
 		Console: console.Config{Service: "shop/demo", Consumers: sample.Consumers},
 	}, operate.Process{
 		Args:   append([]string{"ui", "--write", "--reveal"}, os.Args[1:]...),

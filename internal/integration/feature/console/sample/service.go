@@ -19,8 +19,8 @@ import (
 	retained "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/service"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 
@@ -86,7 +86,7 @@ func (o Order) EventKey() string { return o.Key }
 
 // Service is a migrated database. EnqueueJob and Consumer are nil if the fixture lacks them.
 type Service struct {
-	Store      operate.Store
+	Store      service.Store
 	Enqueue    func(context.Context, Order, ...outbox.EnqueueOption) (outbox.ID, error)
 	EnqueueJob func(context.Context, jobs.Args) (jobs.Ref, error)
 	// Consumer returns an inbox for order.received.
@@ -151,7 +151,7 @@ func openMySQL(ctx context.Context, fixture, address string) (*Service, error) {
 }
 
 func bind[Tx, Event any](
-	store operate.Store,
+	store service.Store,
 	enqueue func(context.Context, Tx, []Event, ...outbox.EnqueueOption) (outbox.ID, error),
 	transact func(context.Context, func(Tx) error) error, disconnect func(),
 ) *Service {

@@ -15,7 +15,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -161,7 +160,7 @@ func TestInboxTryExplainsASample(t *testing.T) {
 	} {
 		file := filepath.Join(t.TempDir(), "sample.json")
 		check(t, os.WriteFile(file, []byte(c.body), 0o600))
-		config := operate.Config{Store: store, Types: events.PayloadTypes()}
+		config := servicetest.OnStore(store, events.PayloadTypes()...)
 		out, code := servicetest.Try(t, config, "inbox try "+c.flags+" "+file)
 		got := strings.Join(strings.Fields(out), " ")
 		if code != c.code || !strings.Contains(got, c.want) ||

@@ -16,7 +16,6 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -71,7 +70,7 @@ func (w *world) send(records ...record) {
 // operate runs an operator command and returns its output.
 func (w *world) operate(command string) string {
 	w.t.Helper()
-	config := operate.Config{Store: w.store, Types: events.PayloadTypes()}
+	config := servicetest.OnStore(w.store, events.PayloadTypes()...)
 	return servicetest.Command(w.t, config, command)
 }
 

@@ -28,6 +28,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
@@ -115,7 +116,7 @@ func consume[Tx any](t *testing.T, b broker, store inbox.Store[Tx]) {
 	if want := []string{"1", "2", "4", `"last"`, "new topic"}; !slices.Equal(applied, want) {
 		t.Errorf("applied %q, want %q", applied, want)
 	}
-	dead, err := store.ListDeadMessages(t.Context(), inbox.ListDeadMessagesParams{Limit: 10})
+	dead, err := store.ListDeadMessages(t.Context(), inboxstore.ListDeadMessagesParams{Limit: 10})
 	if err != nil || len(dead.Messages) != 2 {
 		t.Errorf("got dead messages %v, %v, want 2", dead.Messages, err)
 	}
@@ -157,10 +158,9 @@ func openNATS(t *testing.T, h inbox.Handler) func(context.Context) error {
 		_, err := js.Publish(t.Context(), topic, []byte(body))
 		check(t, err)
 	}
-	consumer, err := outboxnats.EnsureConsumer(t.Context(), js, "S",
-		jetstream.ConsumerConfig{Durable: "claims"})
-	check(t, err)
-	s, err := outboxnats.NewSubscriber(consumer, h, config)
+	s, err := outboxnats.NewOrderedSubscriber(t.Context(), js, h, outboxnats.OrderedConfig{
+		Stream: "S", Consumer: jetstream.ConsumerConfig{Durable: "claims"}, Subscriber: config,
+	})
 	check(t, err)
 	return s.Run
 }
