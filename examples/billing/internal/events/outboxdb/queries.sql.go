@@ -310,46 +310,6 @@ func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (int64, 
 	return result.RowsAffected()
 }
 
-const claimEvents = `-- name: ClaimEvents :many
-INSERT INTO "inbox" (consumer, event_id)
-SELECT CAST(?1 AS TEXT), unhex(e.value) FROM json_each(CAST(?2 AS TEXT)) AS e
-WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(?3 AS TEXT))
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
-ON CONFLICT DO NOTHING
-RETURNING event_id
-`
-
-type ClaimEventsParams struct {
-	Consumer string
-	Ids      string
-	Service  string
-}
-
-// Claims several events and returns the new ones.
-func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([][]byte, error) {
-	rows, err := q.db.QueryContext(ctx, claimEvents, arg.Consumer, arg.Ids, arg.Service)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items [][]byte
-	for rows.Next() {
-		var event_id []byte
-		if err := rows.Scan(&event_id); err != nil {
-			return nil, err
-		}
-		items = append(items, event_id)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const claimUnheld = `-- name: ClaimUnheld :execrows
 INSERT INTO "inbox" (consumer, event_id)
 SELECT CAST(?1 AS TEXT), CAST(?2 AS BLOB)
@@ -1024,39 +984,6 @@ func (q *Queries) DueEvents(ctx context.Context, count int64) ([]int64, error) {
 			return nil, err
 		}
 		items = append(items, number)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
-const dueKeys = `-- name: DueKeys :many
-SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT ?1
-`
-
-type DueKeysRow struct {
-	Number int64
-	Key    string
-}
-
-// Kept for programs that call it. The store does not.
-func (q *Queries) DueKeys(ctx context.Context, count int64) ([]*DueKeysRow, error) {
-	rows, err := q.db.QueryContext(ctx, dueKeys, count)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []*DueKeysRow
-	for rows.Next() {
-		var i DueKeysRow
-		if err := rows.Scan(&i.Number, &i.Key); err != nil {
-			return nil, err
-		}
-		items = append(items, &i)
 	}
 	if err := rows.Close(); err != nil {
 		return nil, err

@@ -51,18 +51,6 @@ func (q *Queries) BlockKey(ctx context.Context, arg BlockKeyParams) (int64, erro
 	return result.RowsAffected()
 }
 
-const cancelJobs = `-- name: CancelJobs :execrows
-UPDATE "job" SET cancel = true WHERE id IN (SELECT unhex(v.value) FROM json_each(CAST(?1 AS TEXT)) AS v) AND state IN ('ready', 'running', 'blocked')
-`
-
-func (q *Queries) CancelJobs(ctx context.Context, ids string) (int64, error) {
-	result, err := q.db.ExecContext(ctx, cancelJobs, ids)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
-}
-
 const checkRelay = `-- name: CheckRelay :one
 SELECT EXISTS (SELECT 1 FROM "outbox_relay" r WHERE r.relay = ?1 AND NOT r.expired AND r.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS alive,
        (SELECT count(*) FROM "outbox_relay" a WHERE a.expires_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND NOT a.expired) AS relays,
@@ -729,39 +717,6 @@ func (q *Queries) DueEvents(ctx context.Context, count int64) ([]int64, error) {
 	return items, nil
 }
 
-const dueKeys = `-- name: DueKeys :many
-SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT ?1
-`
-
-type DueKeysRow struct {
-	Number int64
-	Key    string
-}
-
-// Kept for programs that call it. The store does not.
-func (q *Queries) DueKeys(ctx context.Context, count int64) ([]*DueKeysRow, error) {
-	rows, err := q.db.QueryContext(ctx, dueKeys, count)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []*DueKeysRow
-	for rows.Next() {
-		var i DueKeysRow
-		if err := rows.Scan(&i.Number, &i.Key); err != nil {
-			return nil, err
-		}
-		items = append(items, &i)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const editBlocking = `-- name: EditBlocking :execrows
 UPDATE "outbox" SET payload = ?1 WHERE seq = ?2 AND id = ?3 AND died_at IS NOT NULL
 `
@@ -828,38 +783,6 @@ WHERE NOT expired AND (expires_at <= CAST(unixepoch('subsec') * 1000000 AS INTEG
 func (q *Queries) ExpireRelays(ctx context.Context) error {
 	_, err := q.db.ExecContext(ctx, expireRelays)
 	return err
-}
-
-const findDuplicateJob = `-- name: FindDuplicateJob :many
-SELECT j.id FROM "job" j WHERE j.id = ?1 OR j.unique_key = ?2
-`
-
-type FindDuplicateJobParams struct {
-	ID        []byte
-	UniqueKey []byte
-}
-
-func (q *Queries) FindDuplicateJob(ctx context.Context, arg FindDuplicateJobParams) ([][]byte, error) {
-	rows, err := q.db.QueryContext(ctx, findDuplicateJob, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items [][]byte
-	for rows.Next() {
-		var id []byte
-		if err := rows.Scan(&id); err != nil {
-			return nil, err
-		}
-		items = append(items, id)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
 }
 
 const findEvents = `-- name: FindEvents :many
@@ -1505,27 +1428,6 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 		return nil, err
 	}
 	return items, nil
-}
-
-const holdDuplicateJob = `-- name: HoldDuplicateJob :execrows
-UPDATE "job" SET retention_us = max(retention_us, CAST(?1 AS INTEGER)),
-    available_at = CASE WHEN state = 'done' THEN max(available_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?1 AS INTEGER)) ELSE available_at END
-WHERE id = ?2 OR unique_key = ?3
-`
-
-type HoldDuplicateJobParams struct {
-	RetentionUs int64
-	ID          []byte
-	UniqueKey   []byte
-}
-
-// Locks the duplicate until the caller commits, and extends its retention.
-func (q *Queries) HoldDuplicateJob(ctx context.Context, arg HoldDuplicateJobParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, holdDuplicateJob, arg.RetentionUs, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
 }
 
 const holdJob = `-- name: HoldJob :many

@@ -216,11 +216,6 @@ WHERE o.seq = sqlc.arg(seq) AND (o.id = sqlc.arg(id) OR LEFT(o.id, 0) = sqlc.arg
 SELECT number, `key` FROM `outbox_delayed` FORCE INDEX (outbox_delayed_due)
 WHERE due_at >= CAST(sqlc.arg(since) AS SIGNED) AND due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) ORDER BY due_at, number LIMIT ?;
 
--- name: DueKeys :many
--- Kept for programs that call it. The store does not.
-SELECT number, `key` FROM `outbox_delayed` FORCE INDEX (outbox_delayed_due)
-WHERE due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) ORDER BY due_at, number LIMIT ?;
-
 -- name: LockDelayed :many
 SELECT number FROM `outbox_delayed` FORCE INDEX (PRIMARY)
 WHERE number IN (sqlc.slice(numbers)) AND due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) FOR UPDATE SKIP LOCKED;

@@ -1304,40 +1304,6 @@ func (q *Queries) DiscardDeadMessages(ctx context.Context, arg DiscardDeadMessag
 	return result.RowsAffected()
 }
 
-const dueKeys = `-- name: DueKeys :many
-SELECT number, ` + "`" + `key` + "`" + ` FROM ` + "`" + `outbox_delayed` + "`" + ` FORCE INDEX (outbox_delayed_due)
-WHERE due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) ORDER BY due_at, number LIMIT ?
-`
-
-type DueKeysRow struct {
-	Number int64
-	Key    string
-}
-
-// Kept for programs that call it. The store does not.
-func (q *Queries) DueKeys(ctx context.Context, limit int64) ([]*DueKeysRow, error) {
-	rows, err := q.db.QueryContext(ctx, dueKeys, limit)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []*DueKeysRow
-	for rows.Next() {
-		var i DueKeysRow
-		if err := rows.Scan(&i.Number, &i.Key); err != nil {
-			return nil, err
-		}
-		items = append(items, &i)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const editBlocking = `-- name: EditBlocking :exec
 UPDATE ` + "`" + `outbox` + "`" + ` SET payload = ? WHERE id = ? AND seq = ? AND died_at IS NOT NULL
 `

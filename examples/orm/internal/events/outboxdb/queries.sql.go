@@ -349,44 +349,6 @@ func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (*ClaimE
 	return &i, err
 }
 
-const ClaimEvents = `-- name: ClaimEvents :many
-WITH locked AS MATERIALIZED (
-    SELECT e.id FROM (SELECT DISTINCT unnest(($3::text[])::uuid[]) AS id) AS e
-    WHERE pg_try_advisory_xact_lock(hashtextextended(e.id::text || ($1::text), 1400582460939333212))
-)
-INSERT INTO "inbox" (consumer, event_id) SELECT $1::text, l.id FROM locked l
-WHERE EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = $2::text)
-ON CONFLICT DO NOTHING
-RETURNING event_id
-`
-
-type ClaimEventsParams struct {
-	Consumer string
-	Service  string
-	EventIds []string
-}
-
-// Claims several events and returns the new ones. The state of the others is unknown.
-func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([]pgtype.UUID, error) {
-	rows, err := q.db.Query(ctx, ClaimEvents, arg.Consumer, arg.Service, arg.EventIds)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []pgtype.UUID
-	for rows.Next() {
-		var event_id pgtype.UUID
-		if err := rows.Scan(&event_id); err != nil {
-			return nil, err
-		}
-		items = append(items, event_id)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const ClaimFresh = `-- name: ClaimFresh :execrows
 INSERT INTO "inbox" (consumer, event_id)
 SELECT $1::text, $2::uuid
@@ -1207,40 +1169,6 @@ func (q *Queries) EndOfChunk(ctx context.Context, arg EndOfChunkParams) ([]pgtyp
 			return nil, err
 		}
 		items = append(items, event_id)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
-const EnqueueDue = `-- name: EnqueueDue :many
-WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715) # COALESCE((SELECT n.tableoid::bigint FROM "outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)) AS mine), due AS (
-    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
-        SELECT d.number FROM "outbox_delayed" d
-        WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT $1::integer))
-    RETURNING xid, number, due_at, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy
-)
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
-SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
-FROM due ORDER BY due_at, number
-RETURNING id
-`
-
-// Deprecated: use MoveDueEvents, which does not wait for locked rows.
-func (q *Queries) EnqueueDue(ctx context.Context, count int32) ([]pgtype.UUID, error) {
-	rows, err := q.db.Query(ctx, EnqueueDue, count)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []pgtype.UUID
-	for rows.Next() {
-		var id pgtype.UUID
-		if err := rows.Scan(&id); err != nil {
-			return nil, err
-		}
-		items = append(items, id)
 	}
 	if err := rows.Err(); err != nil {
 		return nil, err
@@ -4367,7 +4295,7 @@ type RingDoorbellParams struct {
 	Message string
 }
 
-// Wakes relays in other processes.
+// Sends a listener's probe, which shows that notifications arrive.
 func (q *Queries) RingDoorbell(ctx context.Context, arg RingDoorbellParams) error {
 	_, err := q.db.Exec(ctx, RingDoorbell, arg.Channel, arg.Message)
 	return err
@@ -4431,7 +4359,7 @@ func (q *Queries) SchemaVersions(ctx context.Context) ([]*OutboxSchema, error) {
 }
 
 const SendWakeup = `-- name: SendWakeup :exec
-SELECT pg_notify($1::text, $2::text), pg_notify($1::text, ''), set_config('synchronous_commit', 'off', true)
+SELECT pg_notify($1::text, $2::text), set_config('synchronous_commit', 'off', true)
 `
 
 type SendWakeupParams struct {
@@ -4439,7 +4367,7 @@ type SendWakeupParams struct {
 	Message string
 }
 
-// Names the shards and queues to read. The empty notification that follows wakes earlier releases.
+// Names the shards and queues to read.
 func (q *Queries) SendWakeup(ctx context.Context, arg SendWakeupParams) error {
 	_, err := q.db.Exec(ctx, SendWakeup, arg.Channel, arg.Message)
 	return err

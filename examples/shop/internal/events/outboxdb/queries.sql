@@ -175,10 +175,6 @@ SELECT number FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1
 SELECT number, key FROM "outbox_delayed"
 WHERE due_at >= CAST(@since AS INTEGER) AND due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
 
--- name: DueKeys :many
--- Kept for programs that call it. The store does not.
-SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
-
 -- name: CopyFromDelayed :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
 SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
@@ -484,16 +480,6 @@ WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS T
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
 ON CONFLICT DO NOTHING;
-
--- name: ClaimEvents :many
--- Claims several events and returns the new ones.
-INSERT INTO "inbox" (consumer, event_id)
-SELECT CAST(@consumer AS TEXT), unhex(e.value) FROM json_each(CAST(@ids AS TEXT)) AS e
-WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS TEXT))
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
-ON CONFLICT DO NOTHING
-RETURNING event_id;
 
 -- name: IsHandled :one
 SELECT EXISTS (SELECT 1 FROM "inbox" i WHERE i.consumer = @consumer AND i.event_id = @event_id) AS handled;
@@ -872,15 +858,6 @@ VALUES (@id, @queue, @type, @version, @priority, @key, @unique_key, @unique_whil
         max(CAST(@due_at AS INTEGER), CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@delay_us AS INTEGER)))
 ON CONFLICT DO NOTHING;
 
--- name: HoldDuplicateJob :execrows
--- Locks the duplicate until the caller commits, and extends its retention.
-UPDATE "job" SET retention_us = max(retention_us, CAST(@retention_us AS INTEGER)),
-    available_at = CASE WHEN state = 'done' THEN max(available_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@retention_us AS INTEGER)) ELSE available_at END
-WHERE id = @id OR unique_key = @unique_key;
-
--- name: FindDuplicateJob :many
-SELECT j.id FROM "job" j WHERE j.id = @id OR j.unique_key = @unique_key;
-
 -- name: ClaimJobs :many
 UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(@fence AS INTEGER) + seq, due_at = available_at,
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@lease_us AS INTEGER),
@@ -989,9 +966,6 @@ RETURNING seq;
 
 -- name: CompleteJob :execrows
 DELETE FROM "job" WHERE seq = @seq AND fence = @fence AND state = 'running' AND retention_us = 0;
-
--- name: CancelJobs :execrows
-UPDATE "job" SET cancel = true WHERE id IN (SELECT unhex(v.value) FROM json_each(CAST(@ids AS TEXT)) AS v) AND state IN ('ready', 'running', 'blocked');
 
 -- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,

@@ -234,18 +234,6 @@ func (q *Queries) BlockKey(ctx context.Context, arg BlockKeyParams) (int64, erro
 	return result.RowsAffected()
 }
 
-const cancelJobs = `-- name: CancelJobs :execrows
-UPDATE "job" SET cancel = true WHERE id IN (SELECT unhex(v.value) FROM json_each(CAST(?1 AS TEXT)) AS v) AND state IN ('ready', 'running', 'blocked')
-`
-
-func (q *Queries) CancelJobs(ctx context.Context, ids string) (int64, error) {
-	result, err := q.db.ExecContext(ctx, cancelJobs, ids)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
-}
-
 const checkDeadMessages = `-- name: CheckDeadMessages :many
 SELECT d.number, EXISTS (SELECT 1 FROM "inbox" i
     WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)) AS handled
@@ -337,46 +325,6 @@ func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (int64, 
 		return 0, err
 	}
 	return result.RowsAffected()
-}
-
-const claimEvents = `-- name: ClaimEvents :many
-INSERT INTO "inbox" (consumer, event_id)
-SELECT CAST(?1 AS TEXT), unhex(e.value) FROM json_each(CAST(?2 AS TEXT)) AS e
-WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(?3 AS TEXT))
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
-ON CONFLICT DO NOTHING
-RETURNING event_id
-`
-
-type ClaimEventsParams struct {
-	Consumer string
-	Ids      string
-	Service  string
-}
-
-// Claims several events and returns the new ones.
-func (q *Queries) ClaimEvents(ctx context.Context, arg ClaimEventsParams) ([][]byte, error) {
-	rows, err := q.db.QueryContext(ctx, claimEvents, arg.Consumer, arg.Ids, arg.Service)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items [][]byte
-	for rows.Next() {
-		var event_id []byte
-		if err := rows.Scan(&event_id); err != nil {
-			return nil, err
-		}
-		items = append(items, event_id)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
 }
 
 const claimJobs = `-- name: ClaimJobs :many
@@ -1295,39 +1243,6 @@ func (q *Queries) DueEvents(ctx context.Context, count int64) ([]int64, error) {
 	return items, nil
 }
 
-const dueKeys = `-- name: DueKeys :many
-SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT ?1
-`
-
-type DueKeysRow struct {
-	Number int64
-	Key    string
-}
-
-// Kept for programs that call it. The store does not.
-func (q *Queries) DueKeys(ctx context.Context, count int64) ([]*DueKeysRow, error) {
-	rows, err := q.db.QueryContext(ctx, dueKeys, count)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []*DueKeysRow
-	for rows.Next() {
-		var i DueKeysRow
-		if err := rows.Scan(&i.Number, &i.Key); err != nil {
-			return nil, err
-		}
-		items = append(items, &i)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const editBlocking = `-- name: EditBlocking :execrows
 UPDATE "outbox" SET payload = ?1 WHERE seq = ?2 AND id = ?3 AND died_at IS NOT NULL
 `
@@ -1443,38 +1358,6 @@ type FailWaitingMessageParams struct {
 func (q *Queries) FailWaitingMessage(ctx context.Context, arg FailWaitingMessageParams) error {
 	_, err := q.db.ExecContext(ctx, failWaitingMessage, arg.Attempts, arg.LastError, arg.Number)
 	return err
-}
-
-const findDuplicateJob = `-- name: FindDuplicateJob :many
-SELECT j.id FROM "job" j WHERE j.id = ?1 OR j.unique_key = ?2
-`
-
-type FindDuplicateJobParams struct {
-	ID        []byte
-	UniqueKey []byte
-}
-
-func (q *Queries) FindDuplicateJob(ctx context.Context, arg FindDuplicateJobParams) ([][]byte, error) {
-	rows, err := q.db.QueryContext(ctx, findDuplicateJob, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items [][]byte
-	for rows.Next() {
-		var id []byte
-		if err := rows.Scan(&id); err != nil {
-			return nil, err
-		}
-		items = append(items, id)
-	}
-	if err := rows.Close(); err != nil {
-		return nil, err
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
 }
 
 const findEvents = `-- name: FindEvents :many
@@ -2205,27 +2088,6 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 		return nil, err
 	}
 	return items, nil
-}
-
-const holdDuplicateJob = `-- name: HoldDuplicateJob :execrows
-UPDATE "job" SET retention_us = max(retention_us, CAST(?1 AS INTEGER)),
-    available_at = CASE WHEN state = 'done' THEN max(available_at, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?1 AS INTEGER)) ELSE available_at END
-WHERE id = ?2 OR unique_key = ?3
-`
-
-type HoldDuplicateJobParams struct {
-	RetentionUs int64
-	ID          []byte
-	UniqueKey   []byte
-}
-
-// Locks the duplicate until the caller commits, and extends its retention.
-func (q *Queries) HoldDuplicateJob(ctx context.Context, arg HoldDuplicateJobParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, holdDuplicateJob, arg.RetentionUs, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected()
 }
 
 const holdJob = `-- name: HoldJob :many

@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/examples/charges/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 type (
@@ -114,7 +114,7 @@ func (s *Store) handlerMayQueue() bool { return true }
 
 // claimKey needs no lock on the key, since the transaction holds the only write lock.
 func (s *Store) claimKey(ctx context.Context, p keyParams) error {
-	return s.file.InTx(ctx, inbox.InTxParams[Tx]{Options: p.Options, Run: func(tx Tx) error {
+	return s.file.InTx(ctx, inboxstore.InTxParams[Tx]{Options: p.Options, Run: func(tx Tx) error {
 		key := keyQueries(ctx, queriesOn(tx), p)
 		key.Undo = func() error { return s.file.UndoHandler(ctx, tx) }
 		key.Check = func() error { return s.file.CheckHandlerTx(ctx, tx) }

@@ -182,10 +182,6 @@ SELECT number FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1
 SELECT number, key FROM "outbox_delayed"
 WHERE due_at >= CAST(@since AS INTEGER) AND due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
 
--- name: DueKeys :many
--- Kept for programs that call it. The store does not.
-SELECT number, key FROM "outbox_delayed" WHERE due_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER) ORDER BY due_at, number LIMIT @count;
-
 -- name: CopyFromDelayed :exec
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
 SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
@@ -558,16 +554,6 @@ WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS T
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
   AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
 ON CONFLICT DO NOTHING;
-
--- name: ClaimEvents :many
--- Claims several events and returns the new ones.
-INSERT INTO "inbox" (consumer, event_id)
-SELECT CAST(@consumer AS TEXT), unhex(e.value) FROM json_each(CAST(@ids AS TEXT)) AS e
-WHERE EXISTS (SELECT 1 FROM "outbox_meta" m WHERE m.service = CAST(@service AS TEXT))
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'outbox' AND 3 BETWEEN v.min_compatible AND v.version)
-  AND EXISTS (SELECT 1 FROM "outbox_schema" v WHERE v.feature = 'inbox' AND 3 BETWEEN v.min_compatible AND v.version)
-ON CONFLICT DO NOTHING
-RETURNING event_id;
 
 -- name: IsHandled :one
 SELECT EXISTS (SELECT 1 FROM "inbox" i WHERE i.consumer = @consumer AND i.event_id = @event_id) AS handled;

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 type (
@@ -124,7 +124,7 @@ func (s *Store) handlerMayQueue() bool { return s.server.Busy() }
 func (s *Store) claimKey(ctx context.Context, p keyParams) error {
 	p.Options.Idle = p.Idle
 	locked := false
-	err := s.server.InTx(ctx, inbox.InTxParams[Tx]{Options: p.Options, Run: func(tx Tx) error {
+	err := s.server.InTx(ctx, inboxstore.InTxParams[Tx]{Options: p.Options, Run: func(tx Tx) error {
 		db := queriesOn(tx)
 		n, err := db.TryLock(ctx, outboxdb.TryLockParams{LockName: fmt.Sprintf("key %x", p.ID)})
 		if locked = n == 1; !locked {

@@ -8,16 +8,17 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // AddDeadMessage implements inbox.Store.
 func (s *Store) AddDeadMessage(
-	ctx context.Context, tx Tx, p inbox.AddDeadMessageParams,
-) (inbox.AddDeadMessageResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.AddDeadMessageParams,
+) (inboxstore.AddDeadMessageResult, error) {
 	err := queriesOn(tx).AddDeadMessage(ctx, deadRowOf(&p.Dead))
-	return inbox.AddDeadMessageResult{}, failed("inbox: add a dead message", err)
+	return inboxstore.AddDeadMessageResult{}, failed("inbox: add a dead message", err)
 }
 
 func deadRowOf(d *inbox.DeadMessage) outboxdb.AddDeadMessageParams {
@@ -56,8 +57,8 @@ func deadMessageOf[R deadRows](row *R) inbox.DeadMessage {
 
 // ListDeadMessages implements inbox.Operator.
 func (s *Store) ListDeadMessages(
-	ctx context.Context, p inbox.ListDeadMessagesParams,
-) (inbox.ListDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.ListDeadMessagesParams,
+) (inboxstore.ListDeadMessagesResult, error) {
 	f := p.Filter.Stored()
 	since, before := f.Times()
 	rows, err := s.search.ListDeadMessages(ctx, outboxdb.ListDeadMessagesParams{
@@ -66,14 +67,14 @@ func (s *Store) ListDeadMessages(
 		MessageState: toInt(int(f.State)),
 		After:        p.After, Count: toInt(p.Limit), Payloads: toBool(p.Payloads),
 	})
-	return inbox.ListDeadMessagesResult{Messages: adapter.Map(rows, deadMessageOf)},
+	return inboxstore.ListDeadMessagesResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: list dead messages", err)
 }
 
 // CountDeadMessages implements inbox.Operator.
 func (s *Store) CountDeadMessages(
-	ctx context.Context, p inbox.CountDeadMessagesParams,
-) (inbox.CountDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.CountDeadMessagesParams,
+) (inboxstore.CountDeadMessagesResult, error) {
 	f := p.Filter.Stored()
 	since, before := f.Times()
 	rows, err := s.search.CountDeadMessages(ctx, outboxdb.CountDeadMessagesParams{
@@ -89,13 +90,14 @@ func (s *Store) CountDeadMessages(
 			Waiting: int(r.Waiting), Retrying: int(r.Retrying), Oldest: fromTime(r.Oldest),
 		}
 	})
-	return inbox.CountDeadMessagesResult{Counts: counts}, failed("inbox: count dead messages", err)
+	return inboxstore.CountDeadMessagesResult{Counts: counts},
+		failed("inbox: count dead messages", err)
 }
 
 // CheckDeadMessages implements inbox.Store.
 func (s *Store) CheckDeadMessages(
-	ctx context.Context, p inbox.CheckDeadMessagesParams,
-) (inbox.CheckDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.CheckDeadMessagesParams,
+) (inboxstore.CheckDeadMessagesResult, error) {
 	rows, err := s.db.CheckDeadMessages(ctx, outboxdb.CheckDeadMessagesParams{
 		Consumer: p.Consumer, After: p.After, Count: toInt(p.Limit),
 	})
@@ -103,51 +105,51 @@ func (s *Store) CheckDeadMessages(
 	for _, r := range rows {
 		handled[r.Number] = r.Handled
 	}
-	return inbox.CheckDeadMessagesResult{Handled: handled},
+	return inboxstore.CheckDeadMessagesResult{Handled: handled},
 		failed("inbox: check dead messages", err)
 }
 
 // ReadWaiting implements inbox.Store.
 func (s *Store) ReadWaiting(
-	ctx context.Context, p inbox.ReadWaitingParams,
-) (inbox.ReadWaitingResult, error) {
+	ctx context.Context, p inboxstore.ReadWaitingParams,
+) (inboxstore.ReadWaitingResult, error) {
 	rows, err := s.db.ListWaitingMessages(ctx, outboxdb.ListWaitingMessagesParams{
 		Consumer: p.Consumer, After: p.After, Count: toInt(p.Limit),
 	})
-	return inbox.ReadWaitingResult{Messages: adapter.Map(rows, deadMessageOf)},
+	return inboxstore.ReadWaitingResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: read blocking and replayed messages", err)
 }
 
 // ReplayDeadMessages implements inbox.Operator.
 func (s *Store) ReplayDeadMessages(
-	ctx context.Context, p inbox.ReplayDeadMessagesParams,
-) (inbox.ReplayDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.ReplayDeadMessagesParams,
+) (inboxstore.ReplayDeadMessagesResult, error) {
 	n, err := change(ctx, s, (*queries).ReplayDeadMessages, outboxdb.ReplayDeadMessagesParams{
 		Consumer: p.Consumer, Ids: toIDs(p.IDs), Numbers: toList(p.Numbers),
 	})
-	return inbox.ReplayDeadMessagesResult{Replaying: affected(n)},
+	return inboxstore.ReplayDeadMessagesResult{Replaying: affected(n)},
 		failed("inbox: replay dead messages", err)
 }
 
 // MarkReplay implements inbox.Store.
 func (s *Store) MarkReplay(
-	ctx context.Context, p inbox.MarkReplayParams,
-) (inbox.MarkReplayResult, error) {
+	ctx context.Context, p inboxstore.MarkReplayParams,
+) (inboxstore.MarkReplayResult, error) {
 	n, err := change(ctx, s, (*queries).MarkReplay, outboxdb.MarkReplayParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 		Replaying: toBool(p.Replaying), LastError: p.Error,
 	})
-	return inbox.MarkReplayResult{Changed: n == 1}, failed("inbox: mark a replay", err)
+	return inboxstore.MarkReplayResult{Changed: n == 1}, failed("inbox: mark a replay", err)
 }
 
 // DiscardDeadMessages implements inbox.Operator.
 func (s *Store) DiscardDeadMessages(
-	ctx context.Context, p inbox.DiscardDeadMessagesParams,
-) (inbox.DiscardDeadMessagesResult, error) {
+	ctx context.Context, p inboxstore.DiscardDeadMessagesParams,
+) (inboxstore.DiscardDeadMessagesResult, error) {
 	n, err := change(ctx, s, discardDeadMessages, outboxdb.DiscardDeadMessagesParams{
 		Consumer: p.Consumer, Ids: toIDs(p.IDs), Numbers: toList(p.Numbers),
 		SkipReplays: toBool(p.SkipReplays),
 	})
-	return inbox.DiscardDeadMessagesResult{Discarded: affected(n)},
+	return inboxstore.DiscardDeadMessagesResult{Discarded: affected(n)},
 		failed("inbox: discard dead messages", err)
 }

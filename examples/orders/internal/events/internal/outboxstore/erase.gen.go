@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -117,7 +118,8 @@ func (e erasure) ClearSent(ctx context.Context, r erasestore.Row) (found bool, e
 }
 
 func (e erasure) Messages(ctx context.Context, after int64, limit int) ([]inbox.DeadMessage, error) {
-	found, err := (&Store{search: e.search}).ListDeadMessages(ctx, inbox.ListDeadMessagesParams{
+	found,
+		err := (&Store{search: e.search}).ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
 		Filter: inbox.Filter{State: inbox.StateAny}, After: after, Limit: limit, Payloads: true,
 	})
 	return found.Messages, err
@@ -136,7 +138,7 @@ func (e erasure) DiscardMessage(ctx context.Context, d inbox.DeadMessage) (found
 	if e.tx != nil {
 		err = run(e.tx)
 	} else {
-		_, err = e.s.InTx(ctx, inbox.InTxParams[Tx]{Run: run})
+		_, err = e.s.InTx(ctx, inboxstore.InTxParams[Tx]{Run: run})
 	}
 	return found, err
 }

@@ -11,17 +11,18 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-func unheldClaim(p inbox.ClaimParams) outboxdb.ClaimUnheldParams {
+func unheldClaim(p inboxstore.ClaimParams) outboxdb.ClaimUnheldParams {
 	return outboxdb.ClaimUnheldParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold), Service: service,
 	}
 }
 
 // LockHold implements inbox.Store.
-func (s *Store) LockHold(ctx context.Context, tx Tx, h inbox.Hold) (inbox.Hold, error) {
+func (s *Store) LockHold(ctx context.Context, tx Tx, h inboxstore.Hold) (inboxstore.Hold, error) {
 	db, id := queriesOn(tx), toID(h.ID)
 	err := db.LockHold(ctx, outboxdb.LockHoldParams{Consumer: h.Consumer, ID: id, Key: h.Key})
 	if err != nil {
@@ -45,8 +46,8 @@ func (s *Store) ReadRetry(
 
 // SaveHold implements inbox.Store.
 func (s *Store) SaveHold(
-	ctx context.Context, tx Tx, p inbox.SaveHoldParams,
-) (result inbox.SaveHoldResult, err error) {
+	ctx context.Context, tx Tx, p inboxstore.SaveHoldParams,
+) (result inboxstore.SaveHoldResult, err error) {
 	if db, h := queriesOn(tx), p.Hold; h.Head == 0 {
 		err = db.DeleteHold(ctx, outboxdb.DeleteHoldParams{Consumer: h.Consumer, ID: toID(h.ID)})
 	} else {
@@ -60,26 +61,26 @@ func (s *Store) SaveHold(
 
 // ReadHeld implements inbox.Store.
 func (s *Store) ReadHeld(
-	ctx context.Context, tx Tx, p inbox.ReadHeldParams,
-) (inbox.ReadHeldResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.ReadHeldParams,
+) (inboxstore.ReadHeldResult, error) {
 	db, h := queriesOn(tx), p.Hold
 	if p.Key == "" {
 		rows, err := db.ListHeldByEvent(ctx,
 			outboxdb.ListHeldByEventParams{Consumer: h.Consumer, EventID: toID(h.ID)})
-		return inbox.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
+		return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 			failed("inbox: read waiting messages", err)
 	}
 	rows, err := db.ListHeldByKey(ctx, outboxdb.ListHeldByKeyParams{
 		Consumer: h.Consumer, Topic: p.Topic, Key: p.Key, Head: h.Head, Count: toInt(p.Limit),
 	})
-	return inbox.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
+	return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: read waiting messages", err)
 }
 
 // ChangeHeld implements inbox.Store.
 func (s *Store) ChangeHeld(
-	ctx context.Context, tx Tx, p inbox.ChangeHeldParams,
-) (result inbox.ChangeHeldResult, err error) {
+	ctx context.Context, tx Tx, p inboxstore.ChangeHeldParams,
+) (result inboxstore.ChangeHeldResult, err error) {
 	db := queriesOn(tx)
 	if p.Lock != 0 {
 		if err := db.LockStoredMessage(ctx, p.Lock); err != nil {
@@ -116,59 +117,59 @@ func (s *Store) ChangeHeld(
 
 // ReadStates implements inbox.Store.
 func (s *Store) ReadStates(
-	ctx context.Context, tx Tx, p inbox.WaitingMessagesParams,
-) (inbox.ReadHeldResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.WaitingMessagesParams,
+) (inboxstore.ReadHeldResult, error) {
 	rows, err := queriesOn(tx).ReadMessageStates(ctx, toList(p.Numbers))
 	states := adapter.Map(rows, func(r *outboxdb.ReadMessageStatesRow) inbox.DeadMessage {
 		return inbox.DeadMessage{
 			Number: r.Number, Blocking: fromBool(r.Blocking), Replays: int32(r.Replays),
 		}
 	})
-	return inbox.ReadHeldResult{Messages: states}, failed("inbox: check stored messages", err)
+	return inboxstore.ReadHeldResult{Messages: states}, failed("inbox: check stored messages", err)
 }
 
 // ListHolds implements inbox.Store.
 func (s *Store) ListHolds(
-	ctx context.Context, p inbox.ListHoldsParams,
-) (inbox.ListHoldsResult, error) {
+	ctx context.Context, p inboxstore.ListHoldsParams,
+) (inboxstore.ListHoldsResult, error) {
 	rows, err := s.db.ListHolds(ctx,
 		outboxdb.ListHoldsParams{Consumer: p.Consumer, Count: toInt(p.Limit)})
-	holds := adapter.Map(rows, func(r *outboxdb.ListHoldsRow) inbox.Hold {
-		return inbox.Hold{Consumer: p.Consumer, ID: fromID(r.ID), Due: fromBool(r.Due)}
+	holds := adapter.Map(rows, func(r *outboxdb.ListHoldsRow) inboxstore.Hold {
+		return inboxstore.Hold{Consumer: p.Consumer, ID: fromID(r.ID), Due: fromBool(r.Due)}
 	})
-	return inbox.ListHoldsResult{Holds: holds}, failed("inbox: list holds", err)
+	return inboxstore.ListHoldsResult{Holds: holds}, failed("inbox: list holds", err)
 }
 
 // ListResolvedHeads implements inbox.Store.
 func (s *Store) ListResolvedHeads(
-	ctx context.Context, p inbox.HoldsParams,
-) (inbox.ListResolvedHeadsResult, error) {
+	ctx context.Context, p inboxstore.HoldsParams,
+) (inboxstore.ListResolvedHeadsResult, error) {
 	numbers, err := s.db.ListResolvedHeads(ctx, p.Consumer)
-	return inbox.ListResolvedHeadsResult{Numbers: numbers}, failed("inbox: check holds", err)
+	return inboxstore.ListResolvedHeadsResult{Numbers: numbers}, failed("inbox: check holds", err)
 }
 
 // MeasureHolds implements inbox.Store.
 func (s *Store) MeasureHolds(
-	ctx context.Context, p inbox.HoldsParams,
-) (inbox.MeasureHoldsResult, error) {
+	ctx context.Context, p inboxstore.HoldsParams,
+) (inboxstore.MeasureHoldsResult, error) {
 	r, err := s.db.MeasureHolds(ctx,
 		outboxdb.MeasureHoldsParams{Consumer: p.Consumer, Holder: p.Consumer})
-	return inbox.MeasureHoldsResult{Holds: r.Holds, Messages: r.Messages, Bytes: r.Bytes},
+	return inboxstore.MeasureHoldsResult{Holds: r.Holds, Messages: r.Messages, Bytes: r.Bytes},
 		failed("inbox: measure waiting messages", err)
 }
 
 // RetryWaitingMessages implements inbox.Operator.
 func (s *Store) RetryWaitingMessages(
-	ctx context.Context, p inbox.WaitingMessagesParams,
-) (inbox.WaitingMessagesResult, error) {
+	ctx context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.WaitingMessagesResult, error) {
 	n, err := change(ctx, s, (*queries).HurryHolds, toList(p.Numbers))
-	return inbox.WaitingMessagesResult{Changed: int(n)}, failed("inbox: retry messages", err)
+	return inboxstore.WaitingMessagesResult{Changed: int(n)}, failed("inbox: retry messages", err)
 }
 
 // ParkWaitingMessages implements inbox.Operator.
 func (s *Store) ParkWaitingMessages(
-	ctx context.Context, p inbox.WaitingMessagesParams,
-) (inbox.WaitingMessagesResult, error) {
+	ctx context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.WaitingMessagesResult, error) {
 	n, err := change(ctx, s, (*queries).ParkHeldMessages, toList(p.Numbers))
-	return inbox.WaitingMessagesResult{Changed: int(n)}, failed("inbox: park messages", err)
+	return inboxstore.WaitingMessagesResult{Changed: int(n)}, failed("inbox: park messages", err)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -23,11 +24,11 @@ func (s *Store) ReadLoneMessages(
 // LockHolds is for package inbox.
 func (s *Store) LockHolds(
 	ctx context.Context, tx Tx, consumer string, ids []outbox.ID,
-) ([]inbox.Hold, error) {
+) ([]inboxstore.Hold, error) {
 	rows, err := queriesOn(tx).LockHolds(ctx,
 		outboxdb.LockHoldsParams{Consumer: consumer, Ids: toIDs(ids)})
-	return adapter.Map(rows, func(r *outboxdb.LockHoldsRow) inbox.Hold {
-		return inbox.Hold{
+	return adapter.Map(rows, func(r *outboxdb.LockHoldsRow) inboxstore.Hold {
+		return inboxstore.Hold{
 			Consumer: consumer, ID: fromID(r.ID), Key: r.Key, Head: r.Head,
 			Failures: int(r.Failures), Due: fromBool(r.Due),
 		}
@@ -64,12 +65,12 @@ func (s *Store) BeginReplays(
 // ListAttempts is for package inbox.
 func (s *Store) ListAttempts(
 	ctx context.Context, consumer string, events []outbox.ID,
-) (map[outbox.ID]inbox.ReadAttemptsResult, error) {
+) (map[outbox.ID]inboxstore.ReadAttemptsResult, error) {
 	rows, err := s.db.ListAttempts(ctx,
 		outboxdb.ListAttemptsParams{Consumer: consumer, Ids: toIDs(events)})
-	found := map[outbox.ID]inbox.ReadAttemptsResult{}
+	found := map[outbox.ID]inboxstore.ReadAttemptsResult{}
 	for _, r := range rows {
-		found[fromID(r.EventID)] = inbox.ReadAttemptsResult{
+		found[fromID(r.EventID)] = inboxstore.ReadAttemptsResult{
 			Attempts: int32(r.Attempts), Age: fromMicros(r.AgeUs),
 		}
 	}

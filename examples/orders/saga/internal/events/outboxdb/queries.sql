@@ -422,19 +422,6 @@ WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715
 )
 SELECT (SELECT count(*) FROM seen) AS seen, (SELECT count(*) FROM due) AS moved;
 
--- name: EnqueueDue :many
--- Deprecated: use MoveDueEvents, which does not wait for locked rows.
-WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715) # COALESCE((SELECT n.tableoid::bigint FROM "outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)) AS mine), due AS (
-    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
-        SELECT d.number FROM "outbox_delayed" d
-        WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT @count::integer))
-    RETURNING *
-)
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
-SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
-FROM due ORDER BY due_at, number
-RETURNING id;
-
 -- name: FindEvents :many
 -- Returns a page of events in one state. It is planned on each call, so only that state's branches
 -- run, each scanning one index in page order. OFFSET 0 forces lookups by id to come first, whatever
@@ -751,12 +738,12 @@ ORDER BY d.number;
 SELECT pg_backend_pid()::integer AS pid;
 
 -- name: RingDoorbell :exec
--- Wakes relays in other processes.
+-- Sends a listener's probe, which shows that notifications arrive.
 SELECT pg_notify(@channel::text, @message::text), set_config('synchronous_commit', 'off', true);
 
 -- name: SendWakeup :exec
--- Names the shards and queues to read. The empty notification that follows wakes earlier releases.
-SELECT pg_notify(@channel::text, @message::text), pg_notify(@channel::text, ''), set_config('synchronous_commit', 'off', true);
+-- Names the shards and queues to read.
+SELECT pg_notify(@channel::text, @message::text), set_config('synchronous_commit', 'off', true);
 
 -- name: JobClock :one
 SELECT (extract(epoch FROM statement_timestamp()) * 1000000)::bigint AS now_us;
@@ -767,15 +754,6 @@ INSERT INTO "job" (id, queue, type, version, priority, key, unique_key, unique_w
 VALUES (@id, @queue, @type, @version, @priority, @key, @unique_key, @unique_while, @payload, @headers, @retention_us,
         greatest((@due_at::timestamptz), statement_timestamp() + (@delay_us::bigint) * interval '1 microsecond'))
 ON CONFLICT DO NOTHING;
-
--- name: HoldDuplicateJob :execrows
--- Locks the duplicate until the caller commits, and extends its retention.
-UPDATE "job" SET retention_us = greatest(retention_us, (@retention_us::bigint)),
-    available_at = CASE WHEN state = 'done' THEN greatest(available_at, statement_timestamp() + (@retention_us::bigint) * interval '1 microsecond') ELSE available_at END
-WHERE id = @id OR unique_key = @unique_key;
-
--- name: FindDuplicateJob :many
-SELECT j.id FROM "job" j WHERE j.id = @id OR j.unique_key = @unique_key;
 
 -- name: ClaimJobs :many
 -- Using ctid saves a second index search. A row that changes meanwhile is skipped, like a locked one.
@@ -921,9 +899,6 @@ RETURNING seq;
 
 -- name: CompleteJob :execrows
 DELETE FROM "job" WHERE seq = @seq AND fence = @fence AND (state = 'running') IS TRUE AND retention_us = 0;
-
--- name: CancelJobs :execrows
-UPDATE "job" SET cancel = true WHERE id = ANY ((@ids::text[])::uuid[]) AND state IN ('ready', 'running', 'blocked');
 
 -- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
@@ -1113,13 +1088,6 @@ SELECT bool_and(has_table_privilege(t.name, c.privilege) AND (NOT row_security_a
       AND EXISTS (SELECT FROM unnest(p.polroles) AS r WHERE r = 0 OR pg_has_role(r, 'USAGE')))))::boolean AS usable
 FROM unnest(ARRAY['"job"', '"job_control"']) AS t(name),
      (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(cmd, privilege);
-
--- name: ReadJobSession :one
--- Kept for programs that call it. The store does not.
-SELECT format('SET CONSTRAINTS ALL IMMEDIATE; SET role = %L; %s; SET LOCAL enable_seqscan = off', current_setting('role'),
-    CASE WHEN s.setting = s.reset_val THEN 'RESET search_path'
-         ELSE format('SELECT set_config(%L, %L, false)', s.name, s.setting) END)::text AS statements
-FROM pg_catalog.pg_settings s WHERE s.name = 'search_path';
 
 -- name: TrackJobs :exec
 -- The value is the last member named unique in the headers. A cast to json would fail on text that it cannot convert.

@@ -65,18 +65,6 @@ func (q *Queries) BlockKeys(ctx context.Context, arg BlockKeysParams) (int64, er
 	return result.RowsAffected(), nil
 }
 
-const CancelJobs = `-- name: CancelJobs :execrows
-UPDATE "job" SET cancel = true WHERE id = ANY (($1::text[])::uuid[]) AND state IN ('ready', 'running', 'blocked')
-`
-
-func (q *Queries) CancelJobs(ctx context.Context, ids []string) (int64, error) {
-	result, err := q.db.Exec(ctx, CancelJobs, ids)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected(), nil
-}
-
 const CheckRelay = `-- name: CheckRelay :one
 SELECT COALESCE(pg_sequence_last_value('"outbox_seq"'::regclass), 0)::bigint AS last_seq,
        (COALESCE(pg_relation_filenode('"outbox"'::regclass)::bigint, 0) << 32
@@ -792,40 +780,6 @@ func (q *Queries) EndHoldingDelay(ctx context.Context, seq int64) error {
 	return err
 }
 
-const EnqueueDue = `-- name: EnqueueDue :many
-WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715) # COALESCE((SELECT n.tableoid::bigint FROM "outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)) AS mine), due AS (
-    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
-        SELECT d.number FROM "outbox_delayed" d
-        WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT $1::integer))
-    RETURNING xid, number, due_at, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy
-)
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
-SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
-FROM due ORDER BY due_at, number
-RETURNING id
-`
-
-// Deprecated: use MoveDueEvents, which does not wait for locked rows.
-func (q *Queries) EnqueueDue(ctx context.Context, count int32) ([]pgtype.UUID, error) {
-	rows, err := q.db.Query(ctx, EnqueueDue, count)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []pgtype.UUID
-	for rows.Next() {
-		var id pgtype.UUID
-		if err := rows.Scan(&id); err != nil {
-			return nil, err
-		}
-		items = append(items, id)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
-}
-
 const ExpireRelays = `-- name: ExpireRelays :exec
 WITH forgotten AS (
     DELETE FROM "outbox_relay" WHERE relay IN (
@@ -843,35 +797,6 @@ UPDATE "outbox_relay" SET expired = true WHERE relay IN (
 func (q *Queries) ExpireRelays(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, ExpireRelays)
 	return err
-}
-
-const FindDuplicateJob = `-- name: FindDuplicateJob :many
-SELECT j.id FROM "job" j WHERE j.id = $1 OR j.unique_key = $2
-`
-
-type FindDuplicateJobParams struct {
-	ID        pgtype.UUID
-	UniqueKey pgtype.UUID
-}
-
-func (q *Queries) FindDuplicateJob(ctx context.Context, arg FindDuplicateJobParams) ([]pgtype.UUID, error) {
-	rows, err := q.db.Query(ctx, FindDuplicateJob, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return nil, err
-	}
-	defer rows.Close()
-	var items []pgtype.UUID
-	for rows.Next() {
-		var id pgtype.UUID
-		if err := rows.Scan(&id); err != nil {
-			return nil, err
-		}
-		items = append(items, id)
-	}
-	if err := rows.Err(); err != nil {
-		return nil, err
-	}
-	return items, nil
 }
 
 const FindEvents = `-- name: FindEvents :many
@@ -1519,27 +1444,6 @@ func (q *Queries) GuardJob(ctx context.Context, n int32) (*GuardJobRow, error) {
 	var i GuardJobRow
 	err := row.Scan(&i.Locked, &i.HasSnapshot)
 	return &i, err
-}
-
-const HoldDuplicateJob = `-- name: HoldDuplicateJob :execrows
-UPDATE "job" SET retention_us = greatest(retention_us, ($1::bigint)),
-    available_at = CASE WHEN state = 'done' THEN greatest(available_at, statement_timestamp() + ($1::bigint) * interval '1 microsecond') ELSE available_at END
-WHERE id = $2 OR unique_key = $3
-`
-
-type HoldDuplicateJobParams struct {
-	RetentionUs int64
-	ID          pgtype.UUID
-	UniqueKey   pgtype.UUID
-}
-
-// Locks the duplicate until the caller commits, and extends its retention.
-func (q *Queries) HoldDuplicateJob(ctx context.Context, arg HoldDuplicateJobParams) (int64, error) {
-	result, err := q.db.Exec(ctx, HoldDuplicateJob, arg.RetentionUs, arg.ID, arg.UniqueKey)
-	if err != nil {
-		return 0, err
-	}
-	return result.RowsAffected(), nil
 }
 
 const HoldJob = `-- name: HoldJob :many
@@ -3772,21 +3676,6 @@ func (q *Queries) ReadJobNote(ctx context.Context, seq int64) ([]*ReadJobNoteRow
 	return items, nil
 }
 
-const ReadJobSession = `-- name: ReadJobSession :one
-SELECT format('SET CONSTRAINTS ALL IMMEDIATE; SET role = %L; %s; SET LOCAL enable_seqscan = off', current_setting('role'),
-    CASE WHEN s.setting = s.reset_val THEN 'RESET search_path'
-         ELSE format('SELECT set_config(%L, %L, false)', s.name, s.setting) END)::text AS statements
-FROM pg_catalog.pg_settings s WHERE s.name = 'search_path'
-`
-
-// Kept for programs that call it. The store does not.
-func (q *Queries) ReadJobSession(ctx context.Context) (string, error) {
-	row := q.db.QueryRow(ctx, ReadJobSession)
-	var statements string
-	err := row.Scan(&statements)
-	return statements, err
-}
-
 const ReadKeys = `-- name: ReadKeys :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
@@ -4402,7 +4291,7 @@ type RingDoorbellParams struct {
 	Message string
 }
 
-// Wakes relays in other processes.
+// Sends a listener's probe, which shows that notifications arrive.
 func (q *Queries) RingDoorbell(ctx context.Context, arg RingDoorbellParams) error {
 	_, err := q.db.Exec(ctx, RingDoorbell, arg.Channel, arg.Message)
 	return err
@@ -4536,7 +4425,7 @@ func (q *Queries) SchemaVersions(ctx context.Context) ([]*OutboxSchema, error) {
 }
 
 const SendWakeup = `-- name: SendWakeup :exec
-SELECT pg_notify($1::text, $2::text), pg_notify($1::text, ''), set_config('synchronous_commit', 'off', true)
+SELECT pg_notify($1::text, $2::text), set_config('synchronous_commit', 'off', true)
 `
 
 type SendWakeupParams struct {
@@ -4544,7 +4433,7 @@ type SendWakeupParams struct {
 	Message string
 }
 
-// Names the shards and queues to read. The empty notification that follows wakes earlier releases.
+// Names the shards and queues to read.
 func (q *Queries) SendWakeup(ctx context.Context, arg SendWakeupParams) error {
 	_, err := q.db.Exec(ctx, SendWakeup, arg.Channel, arg.Message)
 	return err

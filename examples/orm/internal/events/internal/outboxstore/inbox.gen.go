@@ -9,115 +9,112 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
-
-type inboxBase struct{ inbox.BaseStore[Tx] }
 
 // Consumers is the number of consumers. Each one's file counts itself, so that branches merge.
 var Consumers int
 
 // InTx implements inbox.Store.
-func (s *Store) InTx(ctx context.Context, p inbox.InTxParams[Tx]) (inbox.InTxResult, error) {
-	return inbox.InTxResult{}, s.inTx(ctx, p)
+func (s *Store) InTx(
+	ctx context.Context, p inboxstore.InTxParams[Tx],
+) (inboxstore.InTxResult, error) {
+	return inboxstore.InTxResult{}, s.inTx(ctx, p)
 }
 
 // Claim implements inbox.Store.
-func (s *Store) Claim(ctx context.Context, tx Tx, p inbox.ClaimParams) (inbox.ClaimResult, error) {
+func (s *Store) Claim(
+	ctx context.Context, tx Tx, p inboxstore.ClaimParams,
+) (inboxstore.ClaimResult, error) {
 	db, keyed := queriesOn(inTx(tx)), p.Hold != outbox.ID{}
 	if keyed {
 		if fresh, err := s.claimUnheld(ctx, db, p); err != nil || fresh {
-			return inbox.ClaimResult{Claim: inbox.ClaimFresh}, failed("inbox: claim", err)
+			return inboxstore.ClaimResult{Claim: inboxstore.ClaimFresh}, failed("inbox: claim", err)
 		}
 	}
 	claim, err := s.claimEvent(ctx, db,
 		outboxdb.ClaimEventParams{Consumer: p.Consumer, EventID: toID(p.Event), Service: service})
-	if keyed && claim == inbox.ClaimFresh {
-		claim = inbox.ClaimHeld
+	if keyed && claim == inboxstore.ClaimFresh {
+		claim = inboxstore.ClaimHeld
 	}
-	return inbox.ClaimResult{Claim: claim}, failed("inbox: claim", err)
-}
-
-// ClaimAll implements inbox.Store.
-func (s *Store) ClaimAll(
-	ctx context.Context, tx Tx, p inbox.ClaimAllParams,
-) (inbox.ClaimAllResult, error) {
-	fresh, err := s.claimEvents(ctx, queriesOn(inTx(tx)), p)
-	return inbox.ClaimAllResult{Fresh: adapter.Map(fresh, fromID)}, failed("inbox: claim", err)
+	return inboxstore.ClaimResult{Claim: claim}, failed("inbox: claim", err)
 }
 
 // Handled implements inbox.Store.
-func (s *Store) Handled(ctx context.Context, p inbox.HandledParams) (inbox.HandledResult, error) {
+func (s *Store) Handled(
+	ctx context.Context, p inboxstore.HandledParams,
+) (inboxstore.HandledResult, error) {
 	handled, err := s.db.IsHandled(ctx,
 		outboxdb.IsHandledParams{Consumer: p.Consumer, EventID: toID(p.Event)})
-	return inbox.HandledResult{Handled: handled}, failed("inbox: look for an earlier delivery", err)
+	return inboxstore.HandledResult{Handled: handled},
+		failed("inbox: look for an earlier delivery", err)
 }
 
 // Redispatch implements inbox.Store.
 func (s *Store) Redispatch(
-	ctx context.Context, tx Tx, p inbox.RedispatchParams,
-) (inbox.RedispatchResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.RedispatchParams,
+) (inboxstore.RedispatchResult, error) {
 	n, err := queriesOn(inTx(tx)).RedispatchCaused(ctx, toID(p.Causation))
-	return inbox.RedispatchResult{Due: int(n)}, failed("inbox: redispatch", err)
+	return inboxstore.RedispatchResult{Due: int(n)}, failed("inbox: redispatch", err)
 }
 
 // CountFailure implements inbox.Store.
 func (s *Store) CountFailure(
-	ctx context.Context, tx Tx, p inbox.CountFailureParams,
-) (inbox.CountFailureResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.CountFailureParams,
+) (inboxstore.CountFailureResult, error) {
 	n, err := queriesOn(inTx(tx)).CountFailure(ctx, outboxdb.CountFailureParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 	})
-	return inbox.CountFailureResult{Attempts: int32(n)}, failed("inbox: count a failure", err)
+	return inboxstore.CountFailureResult{Attempts: int32(n)}, failed("inbox: count a failure", err)
 }
 
 // BeginAttempt implements inbox.Store.
 func (s *Store) BeginAttempt(
-	ctx context.Context, p inbox.BeginAttemptParams,
-) (inbox.BeginAttemptResult, error) {
+	ctx context.Context, p inboxstore.BeginAttemptParams,
+) (inboxstore.BeginAttemptResult, error) {
 	n, err := change(ctx, s, (*queries).BeginAttempt, outboxdb.BeginAttemptParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 		Below: toInt(p.Below),
 	})
-	return inbox.BeginAttemptResult{Begun: n == 1}, failed("inbox: begin an attempt", err)
+	return inboxstore.BeginAttemptResult{Begun: n == 1}, failed("inbox: begin an attempt", err)
 }
 
 // EndAttempt implements inbox.Store.
 func (s *Store) EndAttempt(
-	ctx context.Context, tx Tx, p inbox.EndAttemptParams,
-) (inbox.EndAttemptResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.EndAttemptParams,
+) (inboxstore.EndAttemptResult, error) {
 	err := queriesOn(inTx(tx)).EndAttempt(ctx, outboxdb.EndAttemptParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 	})
-	return inbox.EndAttemptResult{}, failed("inbox: end an attempt", err)
+	return inboxstore.EndAttemptResult{}, failed("inbox: end an attempt", err)
 }
 
 // ReadAttempts implements inbox.Store.
 func (s *Store) ReadAttempts(
-	ctx context.Context, p inbox.ReadAttemptsParams,
-) (inbox.ReadAttemptsResult, error) {
+	ctx context.Context, p inboxstore.ReadAttemptsParams,
+) (inboxstore.ReadAttemptsResult, error) {
 	return readAttempts(ctx, s.db, p)
 }
 
 // ReadAttemptsIn implements inbox.Store.
 func (s *Store) ReadAttemptsIn(
-	ctx context.Context, tx Tx, p inbox.ReadAttemptsParams,
-) (inbox.ReadAttemptsResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.ReadAttemptsParams,
+) (inboxstore.ReadAttemptsResult, error) {
 	return readAttempts(ctx, queriesOn(inTx(tx)), p)
 }
 
 func readAttempts(
-	ctx context.Context, db *queries, p inbox.ReadAttemptsParams,
-) (inbox.ReadAttemptsResult, error) {
+	ctx context.Context, db *queries, p inboxstore.ReadAttemptsParams,
+) (inboxstore.ReadAttemptsResult, error) {
 	rows, err := db.ReadAttempts(ctx, outboxdb.ReadAttemptsParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Version: toInt(p.Version),
 	})
-	var result inbox.ReadAttemptsResult
+	var result inboxstore.ReadAttemptsResult
 	for _, r := range rows { // at most one
 		result.Attempts, result.Age = int32(r.Attempts), fromMicros(r.AgeUs)
 	}
@@ -126,32 +123,34 @@ func readAttempts(
 
 // CountHandled implements inbox.Operator.
 func (s *Store) CountHandled(
-	ctx context.Context, p inbox.CountHandledParams,
-) (inbox.CountHandledResult, error) {
+	ctx context.Context, p inboxstore.CountHandledParams,
+) (inboxstore.CountHandledResult, error) {
 	rows, err := s.search.CountHandled(ctx, p.Retention.Microseconds())
 	counts := adapter.Map(rows, func(r *outboxdb.CountHandledRow) inbox.HandledCount {
 		return inbox.HandledCount{Consumer: r.Consumer, Events: int(r.Events)}
 	})
-	return inbox.CountHandledResult{Counts: counts}, failed("inbox: count handled events", err)
+	return inboxstore.CountHandledResult{Counts: counts}, failed("inbox: count handled events", err)
 }
 
 // Forget implements inbox.Operator.
-func (s *Store) Forget(ctx context.Context, p inbox.ForgetParams) (inbox.ForgetResult, error) {
+func (s *Store) Forget(
+	ctx context.Context, p inboxstore.ForgetParams,
+) (inboxstore.ForgetResult, error) {
 	err := s.write(ctx, func(db *queries) error { return db.ForgetAttempts(ctx) })
 	if err != nil || p.Retention == 0 {
-		return inbox.ForgetResult{}, err
+		return inboxstore.ForgetResult{}, err
 	}
 	return s.forget(ctx, p)
 }
 
 func (s *Store) forgetInOrder(
-	ctx context.Context, p inbox.ForgetParams,
-) (inbox.ForgetResult, error) {
+	ctx context.Context, p inboxstore.ForgetParams,
+) (inboxstore.ForgetResult, error) {
 	next, err := endOfChunk(s.db, ctx, outboxdb.EndOfChunkParams{
 		Consumer: p.Consumer, After: toID(p.After), Count: toInt(p.Limit - 1),
 	})
 	if err != nil {
-		return inbox.ForgetResult{}, err
+		return inboxstore.ForgetResult{}, err
 	}
 	highest := outbox.ID(slices.Repeat([]byte{0xff}, len(next)))
 	q := outboxdb.ForgetEventsParams{
@@ -159,10 +158,10 @@ func (s *Store) forgetInOrder(
 		RetentionUs: p.Retention.Microseconds(), Service: service,
 	}
 	if err := adapter.UnlessDenied(s.advanceHorizon(ctx, q)); err != nil {
-		return inbox.ForgetResult{}, err
+		return inboxstore.ForgetResult{}, err
 	}
 	n, err := change(ctx, s, (*queries).ForgetEvents, q)
-	return inbox.ForgetResult{Forgotten: int(n), Next: next}, err
+	return inboxstore.ForgetResult{Forgotten: int(n), Next: next}, err
 }
 
 // advanceHorizon precedes a deletion. It includes the records that may expire in between.
@@ -182,27 +181,27 @@ func (s *Store) advanceHorizon(ctx context.Context, q outboxdb.ForgetEventsParam
 
 // ReadHorizon implements inbox.Store.
 func (s *Store) ReadHorizon(
-	ctx context.Context, tx Tx, p inbox.ReadHorizonParams,
-) (inbox.ReadHorizonResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.ReadHorizonParams,
+) (inboxstore.ReadHorizonResult, error) {
 	rows, err := queriesOn(inTx(tx)).ReadHorizon(ctx, p.Consumer)
-	return inbox.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
+	return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
 		failed("inbox: look for forgotten events", err)
 }
 
 // SetAttempts implements inbox.Store.
 func (s *Store) SetAttempts(
-	ctx context.Context, tx Tx, p inbox.SetAttemptsParams,
-) (inbox.SetAttemptsResult, error) {
+	ctx context.Context, tx Tx, p inboxstore.SetAttemptsParams,
+) (inboxstore.SetAttemptsResult, error) {
 	err := queriesOn(inTx(tx)).SetAttempts(ctx, outboxdb.SetAttemptsParams{
 		Consumer: p.Consumer, EventID: toID(p.Event), Attempts: toInt(p.Attempts),
 	})
-	return inbox.SetAttemptsResult{}, failed("inbox: set a count", err)
+	return inboxstore.SetAttemptsResult{}, failed("inbox: set a count", err)
 }
 
 // CopyEvent enqueues the relay's copies of an event for independent in-process consumers. It does
 // nothing if the event has left the outbox since the relay read it, as after an erasure.
 func (s *Store) CopyEvent(ctx context.Context, of *storage.Item, rows []outbox.Row) error {
-	_, err := s.InTx(ctx, inbox.InTxParams[Tx]{Run: func(tx Tx) error {
+	_, err := s.InTx(ctx, inboxstore.InTxParams[Tx]{Run: func(tx Tx) error {
 		// The insert comes first, because SQLite may refuse a write that follows a read.
 		if err := s.insertCopiesOf(ctx, tx, of, rows); err != nil {
 			return err
@@ -244,39 +243,33 @@ func (s *Store) insertCopiesOf(
 
 var errEventGone = errors.New("the event has left the outbox")
 
-// InsertCopies is CopyEvent without its check, for earlier releases of the runtime.
-func (s *Store) InsertCopies(ctx context.Context, rows []outbox.Row) error {
-	_, err := s.InTx(ctx, inbox.InTxParams[Tx]{
-		Run: func(tx Tx) error { return s.insert(ctx, tx, rows) },
-	})
-	return failed("outbox: copy an event", err)
-}
-
 // claimEvent tries the common case first: an event that the consumer has not handled yet.
 func (s *Store) claimEvent(
 	ctx context.Context, db *queries, q outboxdb.ClaimEventParams,
-) (inbox.Claim, error) {
+) (inboxstore.Claim, error) {
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return 0, err
 	}
 	n, err := db.ClaimFresh(ctx,
 		outboxdb.ClaimFreshParams{Consumer: q.Consumer, EventID: q.EventID, Service: service})
 	if err != nil || n == 1 {
-		return inbox.ClaimFresh, err
+		return inboxstore.ClaimFresh, err
 	}
 	c, err := db.ClaimEvent(ctx, q)
 	switch err := cmp.Or(err, adapter.CheckOwner(c.Service, service)); {
 	case err != nil:
 		return 0, err
 	case !c.Locked:
-		return inbox.ClaimInFlight, nil
+		return inboxstore.ClaimInFlight, nil
 	case c.Fresh:
-		return inbox.ClaimFresh, nil
+		return inboxstore.ClaimFresh, nil
 	}
-	return inbox.ClaimDuplicate, nil
+	return inboxstore.ClaimDuplicate, nil
 }
 
-func (s *Store) claimUnheld(ctx context.Context, db *queries, p inbox.ClaimParams) (bool, error) {
+func (s *Store) claimUnheld(
+	ctx context.Context, db *queries, p inboxstore.ClaimParams,
+) (bool, error) {
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return false, err
 	}
@@ -284,21 +277,10 @@ func (s *Store) claimUnheld(ctx context.Context, db *queries, p inbox.ClaimParam
 	return n == 1, err
 }
 
-func (s *Store) claimEvents(
-	ctx context.Context, db *queries, p inbox.ClaimAllParams,
-) ([]pgtype.UUID, error) {
-	if err := s.checkRegularly(ctx, db); err != nil {
-		return nil, err
-	}
-	return db.ClaimEvents(ctx, outboxdb.ClaimEventsParams{
-		Consumer: p.Consumer, EventIds: toIDs(p.Events), Service: service,
-	})
-}
-
 // ClaimSet implements inbox.Store.
 func (s *Store) ClaimSet(
-	ctx context.Context, tx Tx, p inbox.ClaimSetParams,
-) (result inbox.ClaimSetResult, err error) {
+	ctx context.Context, tx Tx, p inboxstore.ClaimSetParams,
+) (result inboxstore.ClaimSetResult, err error) {
 	db := queriesOn(inTx(tx))
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return result, err
@@ -308,12 +290,12 @@ func (s *Store) ClaimSet(
 		q.EventIds, q.Holds = append(q.EventIds, e.Event.String()), append(q.Holds, e.Hold.String())
 	}
 	rows, err := db.ClaimSet(ctx, q)
-	result.Claims = make(map[outbox.ID]inbox.Claim, len(rows))
+	result.Claims = make(map[outbox.ID]inboxstore.Claim, len(rows))
 	var duplicates []outbox.ID
 	for _, r := range rows {
 		id := fromID(r.ID)
-		if result.Claims[id] = inbox.ClaimFresh; !r.Fresh {
-			result.Claims[id], duplicates = inbox.ClaimDuplicate, append(duplicates, id)
+		if result.Claims[id] = inboxstore.ClaimFresh; !r.Fresh {
+			result.Claims[id], duplicates = inboxstore.ClaimDuplicate, append(duplicates, id)
 		}
 	}
 	if err != nil || len(duplicates) == 0 {
@@ -326,14 +308,14 @@ func (s *Store) ClaimSet(
 
 // BeginBatch implements inbox.Store.
 func (s *Store) BeginBatch(
-	ctx context.Context, tx Tx, p inbox.BeginBatchParams,
-) (result inbox.BeginBatchResult, err error) {
+	ctx context.Context, tx Tx, p inboxstore.BeginBatchParams,
+) (result inboxstore.BeginBatchResult, err error) {
 	db := queriesOn(inTx(tx))
 	if err := s.checkRegularly(ctx, db); err != nil {
 		return result, err
 	}
 	reset, err := s.pool.BeginBatch(ctx, tx, p.Settings)
-	result.Next = func(ctx context.Context, p inbox.ClaimParams) (bool, error) {
+	result.Next = func(ctx context.Context, p inboxstore.ClaimParams) (bool, error) {
 		if err := reset(ctx); err != nil {
 			return false, err
 		}
@@ -356,8 +338,8 @@ func endOfChunk(db *queries, ctx context.Context, q outboxdb.EndOfChunkParams) (
 
 // forget reads consecutive pages if it may, since records of the same age are stored together.
 func (s *Store) forget(
-	ctx context.Context, p inbox.ForgetParams,
-) (result inbox.ForgetResult, err error) {
+	ctx context.Context, p inboxstore.ForgetParams,
+) (result inboxstore.ForgetResult, err error) {
 	if !p.AnyOrder {
 		return s.forgetInOrder(ctx, p)
 	}
@@ -391,7 +373,7 @@ func (s *Store) forget(
 
 var discardDeadMessages = (*queries).DiscardDeadMessages
 
-func (s *Store) inTx(ctx context.Context, p inbox.InTxParams[Tx]) error {
+func (s *Store) inTx(ctx context.Context, p inboxstore.InTxParams[Tx]) error {
 	return s.pool.InTx(ctx, p)
 }
 

@@ -85,22 +85,6 @@ func newJob(j jobstore.NewJob) outboxdb.InsertJobParams {
 	}
 }
 
-func (q jobQueries) Duplicate(
-	ctx context.Context, j jobstore.NewJob, lock bool,
-) (id outbox.ID, err error) {
-	p := outboxdb.FindDuplicateJobParams{ID: toID(j.ID), UniqueKey: toNullID(j.Unique)}
-	if lock {
-		n, err := changeJobs(ctx, q, (*queries).HoldDuplicateJob, outboxdb.HoldDuplicateJobParams{
-			ID: p.ID, UniqueKey: p.UniqueKey, RetentionUs: j.Retention.Microseconds(),
-		})
-		if n == 0 {
-			return id, failed("jobs: enqueue", err)
-		}
-	}
-	ids, err := q.db.FindDuplicateJob(ctx, p)
-	return cmp.Or(adapter.Map(ids, fromID)...), failed("jobs: enqueue", err)
-}
-
 func (q jobQueries) Claim(ctx context.Context, c jobstore.Claim) ([]jobstore.Claimed, error) {
 	rows, err := changeJobs(ctx, q, (*queries).ClaimJobs, outboxdb.ClaimJobsParams{
 		Queue: c.Queue, Priority: toInt(c.Priority), Types: toList(c.Types), Count: toInt(c.Limit),
@@ -246,11 +230,6 @@ func (q jobQueries) Complete(ctx context.Context, j jobstore.Ref) (bool, error) 
 	n, err := changeJobs(ctx, q, (*queries).CompleteJob,
 		outboxdb.CompleteJobParams{Seq: j.Seq, Fence: j.Fence})
 	return n == 1, failed("jobs: complete", err)
-}
-
-func (q jobQueries) Cancel(ctx context.Context, ids []outbox.ID) (int, error) {
-	n, err := changeJobs(ctx, q, (*queries).CancelJobs, toIDs(ids))
-	return int(n), failed("jobs: cancel", err)
 }
 
 func (q jobQueries) Get(

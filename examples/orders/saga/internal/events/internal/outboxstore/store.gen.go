@@ -17,12 +17,16 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/outboxgen/outboxgen/examples/orders/saga/internal/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/examples/orders/saga/internal/events/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/adapter/overflow"
 	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
+
+// The import makes Go compile the check of the runtime's version before this package.
+const _ = handshake.Supported
 
 const (
 	service       = "shop/checkout"
@@ -46,16 +50,13 @@ type Tx = pgx.Tx
 
 // Store implements the runtime's storage interfaces. Call Init before using it.
 type Store struct {
-	storage.BaseStore
+	storage.Defaults
 	engine
 	db       *queries // for reads; writes go through change or write
 	search   *queries // for reads with optional filters
 	doorbell storage.Doorbell
 	overflow overflow.Conn
 }
-
-// CodeGeneration lets the runtime warn if this code is older than the runtime.
-func (*Store) CodeGeneration() int { return 9 }
 
 // Atomically runs f in the transaction that ctx comes from, or else in a new one.
 func (s *Store) Atomically(ctx context.Context, f func(ctx context.Context, tx Tx) error) error {

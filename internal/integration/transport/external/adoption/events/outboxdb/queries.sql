@@ -438,19 +438,6 @@ WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715
 )
 SELECT (SELECT count(*) FROM seen) AS seen, (SELECT count(*) FROM due) AS moved;
 
--- name: EnqueueDue :many
--- Deprecated: use MoveDueEvents, which does not wait for locked rows.
-WITH lock AS MATERIALIZED (SELECT pg_try_advisory_xact_lock((7081850437016264715) # COALESCE((SELECT n.tableoid::bigint FROM "outbox_schema" n WHERE n.feature = 'store' AND n.version = 2), 0)) AS mine), due AS (
-    DELETE FROM "outbox_delayed" WHERE number = ANY (ARRAY(
-        SELECT d.number FROM "outbox_delayed" d
-        WHERE d.due_at <= now() AND (SELECT lock.mine FROM lock) ORDER BY d.due_at, d.number LIMIT @count::integer))
-    RETURNING *
-)
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, created_at)
-SELECT shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, due_at
-FROM due ORDER BY due_at, number
-RETURNING id;
-
 -- name: FindEvents :many
 -- Returns a page of events in one state. It is planned on each call, so only that state's branches
 -- run, each scanning one index in page order. OFFSET 0 forces lookups by id to come first, whatever
@@ -846,12 +833,12 @@ FROM "outbox_maintain"((@retention_us::bigint) * interval '1 microsecond') AS m;
 SELECT pg_backend_pid()::integer AS pid;
 
 -- name: RingDoorbell :exec
--- Wakes relays in other processes.
+-- Sends a listener's probe, which shows that notifications arrive.
 SELECT pg_notify(@channel::text, @message::text), set_config('synchronous_commit', 'off', true);
 
 -- name: SendWakeup :exec
--- Names the shards and queues to read. The empty notification that follows wakes earlier releases.
-SELECT pg_notify(@channel::text, @message::text), pg_notify(@channel::text, ''), set_config('synchronous_commit', 'off', true);
+-- Names the shards and queues to read.
+SELECT pg_notify(@channel::text, @message::text), set_config('synchronous_commit', 'off', true);
 
 -- name: ClaimFresh :execrows
 -- Claims an event in the handler's transaction. One row means that the event is new. No row is
@@ -875,17 +862,6 @@ WITH lock AS MATERIALIZED (
 SELECT lock.locked::boolean AS locked, EXISTS (SELECT FROM claimed) AS fresh,
        COALESCE((SELECT m.service FROM "outbox_meta" m), '')::text AS service
 FROM lock;
-
--- name: ClaimEvents :many
--- Claims several events and returns the new ones. The state of the others is unknown.
-WITH locked AS MATERIALIZED (
-    SELECT e.id FROM (SELECT DISTINCT unnest((@event_ids::text[])::uuid[]) AS id) AS e
-    WHERE pg_try_advisory_xact_lock(hashtextextended(e.id::text || (@consumer::text), 1400582460939333212))
-)
-INSERT INTO "inbox" (consumer, event_id) SELECT @consumer::text, l.id FROM locked l
-WHERE EXISTS (SELECT FROM "outbox_meta" m WHERE m.service = @service::text)
-ON CONFLICT DO NOTHING
-RETURNING event_id;
 
 -- name: LockEvents :many
 -- Locks the events of a batch without waiting, and returns those that it locked.
