@@ -21,6 +21,7 @@
 //   - [Main] runs the command that the program's arguments name, such as run, status or verify.
 //   - [Config] describes the program. Set its fields Service and Migrate.
 //   - [Run] and [Process] run a command without exiting, for a test or another command line.
+//
 // docs/operations/operating.md is the guide, and docs/reference/cli.md lists the commands.
 package operate
 
