@@ -356,7 +356,7 @@ func (k *checker) applyDefaultPolicies() {
 		}
 		switch {
 		case e.Ordering == "" && e.keyWord.isSet():
-			e.Ordering = OrderingKey
+			e.Ordering = OrderingStrict
 		case e.Ordering == "":
 			e.Ordering = OrderingNone
 		case e.Ordering != OrderingNone && !e.keyWord.isSet():

@@ -89,6 +89,12 @@ const (
 
 var orderings = []string{OrderingNone, OrderingKey, OrderingStrict}
 
+// The values of on_failure. The first of each list is the default.
+var (
+	consumerFailurePolicies = []string{"hold", "park", "block"}
+	jobFailurePolicies      = []string{"hold", "park"}
+)
+
 // maxPayload is the largest payload that every database stores.
 const maxPayload = 1 << 29
 
@@ -179,9 +185,9 @@ var consumerTable = table[consumerDraft]{what: "a consumer", keys: []key[consume
 			consumerRetryTable.decode(d, p.Value, p.Key.Pos, &c.retry)
 		}},
 	{"on_failure", kindText, false,
-		"the policy for a message that keeps failing: park (the default) or block",
+		"the policy for a message that keeps failing: hold (the default), park or block",
 		func(d *decoder, p source.Pair, c *consumerDraft) {
-			d.choose(p, []string{"park", "block"}, &c.OnFailure)
+			d.choose(p, consumerFailurePolicies, &c.OnFailure)
 		}},
 	{"unknown", kindText, false,
 		"the policy for unknown versions: wait (the default), ignore or park",

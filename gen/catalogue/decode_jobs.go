@@ -114,6 +114,11 @@ var jobTable = table[jobDraft]{what: "a job", keys: []key[jobDraft]{
 		}},
 	{"key", kindText, false, "the argument whose jobs run one at a time, in order",
 		func(_ *decoder, p source.Pair, j *jobDraft) { j.keyWord = wordOf(p.Value) }},
+	{"on_failure", kindText, false,
+		"whether later jobs of its key wait behind a dead job: hold (the default) or park",
+		func(d *decoder, p source.Pair, j *jobDraft) {
+			d.choose(p, jobFailurePolicies, &j.OnFailure)
+		}},
 	{"subject", kindTexts, false, subjectHelp,
 		func(d *decoder, p source.Pair, j *jobDraft) { j.subjectWords = d.subjects(p) }},
 	{"unique", kindMapping, false, "when a job is a duplicate, such as {by: [charge_id]}",

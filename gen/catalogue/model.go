@@ -407,7 +407,7 @@ type Consumer struct {
 	// The following settings are zero if the catalogue leaves them at their defaults.
 
 	MaxAttempts int
-	OnFailure   string   // park or block
+	OnFailure   string   // hold, park or block; "" for the default
 	Unknown     string   // wait, ignore or park
 	Sources     []string // the services whose events it accepts
 	Retention   time.Duration

@@ -86,7 +86,7 @@ func Schema() []byte {
 		"consumer": consumerTable.schema(map[string]schema{
 			"isolation":  oneOf(isolations),
 			"retry":      consumerRetryTable.schema(nil),
-			"on_failure": {"enum": []string{"park", "block"}},
+			"on_failure": oneOf(consumerFailurePolicies),
 			"unknown":    {"enum": []string{"wait", "ignore", "park"}},
 		}),
 		"fields": named(snakePattern.String(), schema{"anyOf": []schema{
@@ -148,7 +148,7 @@ func jobSchema() schema {
 		"isolation": oneOf(isolations),
 		"args":      refTo("fields"), "result": refTo("fields"), "priority": oneOf(priorities),
 		"retry": retryTable.schema(nil), "unique": uniqueTable.schema(nil),
-		"on_dead":  onDeadTable.schema(nil),
+		"on_dead": onDeadTable.schema(nil), "on_failure": oneOf(jobFailurePolicies),
 		"schedule": scheduleTable.schema(map[string]schema{"missed": oneOf(missedTicks)}),
 	})
 }

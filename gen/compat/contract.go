@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/internal/escape"
 )
@@ -36,7 +37,7 @@ func Contract(m lock.Model) []string {
 		if e.Key != "" {
 			about = append(about, "key "+e.Key)
 		}
-		if e.Ordering != "" {
+		if e.Ordering != "" && e.Ordering != catalogue.OrderingStrict {
 			about = append(about, "ordering "+e.Ordering)
 		}
 		if e.MaxBytes > 0 {

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
@@ -265,7 +266,7 @@ func (c *comparer) compareEvent(o owner, old, next lock.Event) {
 				"each other", name,
 				was(old.Key, next.Key)), keepKey)
 	}
-	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
+	if changesOrdering(old, next) {
 		c.addViolation(diag.OrderingSame, Topology, below(at, "ordering"), name,
 			fmt.Sprintf("the ordering of %s is %s", name,
 				was(orKey(old.Ordering), orKey(next.Ordering))),
@@ -381,6 +382,18 @@ func (c *comparer) compareFormerNames(name string, at []string, old, next lock.E
 		c.addCompatible(below(at, "previous_names"), name,
 			fmt.Sprintf("%s is also known as %s", name, list(added)))
 	}
+}
+
+// changesOrdering reports whether an event keeps a key but has another ordering. An older lock does
+// not say whether key was chosen or was the default, so neither key nor today's default changes it.
+func changesOrdering(old, next lock.Event) bool {
+	if old.Key == "" || next.Key == "" {
+		return false
+	}
+	if old.Ordering == "" {
+		return next.Ordering == catalogue.OrderingNone
+	}
+	return old.Ordering != orKey(next.Ordering)
 }
 
 func orKey(ordering string) string {

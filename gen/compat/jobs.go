@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,6 +68,7 @@ func (d declaration) compareJob(old, next lock.Job) {
 	d.compareSafe("isolation", old.Isolation, next.Isolation)
 	d.compareSafe("timeout", plain(old.Timeout), plain(next.Timeout))
 	d.compareSafe("retry", retry(old.Retry), retry(next.Retry))
+	d.compareSafe("on_failure", cmp.Or(old.OnFailure, holds), cmp.Or(next.OnFailure, holds))
 	d.compareSafe("priority", old.Priority, next.Priority)
 	d.compareSafe("retention", plain(old.Retention), plain(next.Retention))
 	d.compareSafe("schedule", old.Schedule, next.Schedule)

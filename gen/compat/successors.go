@@ -123,7 +123,7 @@ func (c *comparer) compareRouting(before, name string, old, next lock.Event) {
 		report(diag.TopicSame, "topic", "topic", old.Topic, next.Topic, unordered,
 			"keep the topic; or subscribe consumers to both and add an exception (breaking.allow)")
 	}
-	if old.Ordering != next.Ordering && old.Key != "" && next.Key != "" {
+	if changesOrdering(old, next) {
 		report(diag.OrderingSame, "ordering", "ordering", orKey(old.Ordering),
 			orKey(next.Ordering), "", "")
 	}

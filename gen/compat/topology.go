@@ -345,7 +345,7 @@ func isTarget(renamed map[string]string, name string) bool {
 }
 
 // The defaults of a consumer's on_failure and unknown keys.
-const parks, waits = "park", "wait"
+const holds, waits = "hold", "wait"
 
 // handled returns the events that a consumer receives: those that it handles, and those that it
 // lifts to a later version.
@@ -391,7 +391,7 @@ func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer)
 	for _, s := range []struct{ key, old, next string }{
 		{"max_attempts", number(old.MaxAttempts), number(next.MaxAttempts)},
 		{"retry", old.Backoff, next.Backoff},
-		{"on_failure", cmp.Or(old.OnFailure, parks), cmp.Or(next.OnFailure, parks)},
+		{"on_failure", cmp.Or(old.OnFailure, holds), cmp.Or(next.OnFailure, holds)},
 		{"unknown", cmp.Or(old.Unknown, waits), cmp.Or(next.Unknown, waits)},
 		{"isolation", old.Isolation, next.Isolation},
 		{"cancel_slow_after", old.CancelSlowAfter, next.CancelSlowAfter},

@@ -102,8 +102,8 @@ func eventDoc(e *catalogue.Event) []string {
 	case catalogue.OrderingNone:
 		order = "Events with the same " + strings.Join(goNames(e.Key), ".") +
 			" go to one partition, in any order."
-	case catalogue.OrderingStrict:
-		order += " A dead letter blocks its key until an operator replays or discards it."
+	case catalogue.OrderingKey:
+		order += " Later events pass a dead letter."
 	}
 	if strings.Contains(doc, "\n") {
 		return []string{doc, order}
@@ -124,7 +124,7 @@ func goNames(fields []*catalogue.Field) []string {
 //	// EventType implements outbox.Event.
 //	func (OrderPlacedV1) EventType() outbox.EventType {
 //		return outbox.EventType{
-//			Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingKey,
+//			Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
 //		}
 //	}
 func (g *generator) eventType(e *catalogue.Event) jen.Code {

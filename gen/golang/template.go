@@ -210,7 +210,7 @@ func (h templateData) needs(name string) bool {
 	switch name {
 	case "inbox", "dead_inbox", "holds", "lone":
 		return h.Consumers
-	case "job", "job_edit", "job_tracked", "jobs":
+	case "job", "job_edit", "job_hold", "job_tracked", "jobs":
 		return h.Jobs
 	case "idempotency":
 		return h.Keys

@@ -93,7 +93,7 @@ type Event struct {
 	GoName     string           `json:"go_name"`
 	Topic      string           `json:"topic"`
 	Key        string           `json:"key,omitempty"`      // a dotted path
-	Ordering   string           `json:"ordering,omitempty"` // omitted for the default
+	Ordering   string           `json:"ordering,omitempty"` // see normaliseOrdering
 	Retry      *Retry           `json:"retry,omitempty"`
 	MaxBytes   int              `json:"max_bytes,omitempty"`
 	Deprecated string           `json:"deprecated,omitempty"`
@@ -261,9 +261,10 @@ func Normalise(c *catalogue.Catalogue) Model {
 	return m
 }
 
-// normaliseOrdering returns "" for the default.
+// normaliseOrdering returns "" for an event without a key. In a lock of release 0.8 or earlier, an
+// event with a key also has "" if its ordering was key, whether by default or by choice.
 func normaliseOrdering(e *catalogue.Event) string {
-	if e.Ordering == catalogue.OrderingKey || len(e.Key) == 0 {
+	if len(e.Key) == 0 {
 		return ""
 	}
 	return e.Ordering

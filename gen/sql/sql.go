@@ -113,7 +113,7 @@ func Channel(db catalogue.Database) string {
 // queryFiles lists each engine's query templates in the order in which they are written.
 var queryFiles = []string{
 	"enqueue", "relay", "operator", "upkeep", "inbox", "dead_inbox", "holds", "lone", "jobs",
-	"jobs_tracked", "idempotency", "identity", "store_list",
+	"jobs_hold", "jobs_tracked", "idempotency", "identity", "store_list",
 }
 
 // renderQueries joins the query templates, which may use each other's definitions.

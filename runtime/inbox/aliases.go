@@ -38,6 +38,7 @@ const (
 	PolicyDefault = inboxstore.PolicyDefault
 	PolicyPark    = inboxstore.PolicyPark
 	PolicyBlock   = inboxstore.PolicyBlock
+	PolicyHold    = inboxstore.PolicyHold
 	PolicyWait    = inboxstore.PolicyWait
 	PolicyIgnore  = inboxstore.PolicyIgnore
 )

@@ -39,7 +39,9 @@ func (i *Inbox[Tx]) HandleUnreadable(
 	if i.routes[m.TypeName()] == nil || !i.acceptsSource(m) {
 		return i.Handle(ctx, m) // which calls no handler in these cases
 	}
-	if i.config.OnFailure != PolicyBlock { // parking need not wait for the key
+	// A message that is never retried need not wait for its key. One that holds the key takes its
+	// place behind the stored messages.
+	if i.failurePolicy(m) != PolicyBlock {
 		ctx = i.stored.PassingHold(ctx, m)
 	}
 	outcome, err := i.applyOrRecordFailure(ctx, m,

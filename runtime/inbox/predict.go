@@ -28,7 +28,8 @@ func (i *Inbox[Tx]) Predict(m *outbox.Message, unreadable error) (result, reason
 		return results[i.config.Unknown], "this release does not know the event or its version"
 	case unreadable == nil:
 		return "handled", ""
-	case i.config.OnFailure == PolicyBlock && !errors.Is(unreadable, external.ErrUnreadable):
+	case i.failurePolicy(m) == PolicyHold,
+		i.failurePolicy(m) == PolicyBlock && !errors.Is(unreadable, external.ErrUnreadable):
 		return "blocked", unreadable.Error()
 	}
 	return "parked", unreadable.Error()

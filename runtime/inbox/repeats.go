@@ -28,7 +28,7 @@ var (
 //     original would make the correction a duplicate. For a message that follows others in a run,
 //     withoutSuperseded makes that search.
 //   - A blocked message fails if a command has reserved its key, because the command may be about
-//     to discard the message.
+//     to discard the message. Under PolicyHold it always fails.
 //
 // If the search fails, m is handled, unless its id is known to be stored. The returned context
 // marks a blocked message as a redelivery, because it may have crashed the process, and a relay
@@ -38,7 +38,7 @@ func (i *Inbox[Tx]) checkRepeat(
 ) (_ context.Context, _ Outcome, isSettled bool, _ error) {
 	info := delivery.From(ctx)
 	staysParked := m.OnlyFor == "" && info.Shared
-	mayBeBlocked := i.config.OnFailure == PolicyBlock && (info.Shared || info.Redelivered) &&
+	mayBeBlocked := (info.Shared || info.Redelivered) && i.failurePolicy(m) != PolicyPark &&
 		!i.stored.IsStored(ctx)
 	mayBeCorrected := i.stored.MayBeSuperseded(ctx, m) && !p.follows()
 	if !staysParked && !mayBeBlocked && !mayBeCorrected {
@@ -76,6 +76,9 @@ func (i *Inbox[Tx]) checkRepeat(
 	case row.Blocking && mayBeBlocked && i.stored.IsReserved(ctx, row):
 		return ctx, OutcomeFailed, true, i.failure(m, false, i.markBlocked(m, errStaysBlocked))
 	case row.Blocking && mayBeBlocked:
+		if err := i.refuseIfHeld(ctx, m, row); err != nil {
+			return ctx, OutcomeFailed, true, err
+		}
 		ctx = ContextWithRedelivery(ctx)
 	}
 	return ctx, OutcomeFailed, false, nil

@@ -96,6 +96,14 @@ package jobs
 // state. A claim that finds the stored error runs only the hook. The job holds its key while a
 // failing hook is retried. A hook that ends its transaction is logged and not retried.
 //
+// # Held keys
+//
+// Before a runner stores the death of a job that has a key, it writes a row to job_hold. The row
+// blocks the key's later jobs only while its job is dead with the same fence, so every way of
+// replaying, erasing or deleting the job ends the hold at once. releaseKeys then makes the key's
+// next job ready and deletes the row. Commands call it, and runners call it every minute. Runners
+// of release 0.8 ignore the table, and so let a key continue.
+//
 // # Unique jobs
 //
 // At most one job holds each unique value, which a unique index enforces for every release. Waiting

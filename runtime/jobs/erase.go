@@ -20,6 +20,29 @@ import (
 // prevent duplicates. A job that is not done becomes done with a Failure, without running or
 // calling its OnDead hook. A running job is only cancelled.
 func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, err error) {
+	erased, mayHaveHold, err := eraseJob(ctx, store, tx, seq)
+	if err != nil || !mayHaveHold {
+		return erased, err
+	}
+
+	// A hold has a copy of the key, and the key's later jobs wait for it.
+	if tx == nil {
+		defer wakeRunners(ctx, store)
+		_, err = releaseKeys(ctx, store.JobStore(), operatorIdle)
+		return erased, err
+	}
+	c, err := callerOf(ctx, store, tx)
+	if err != nil {
+		return erased, err
+	}
+	defer store.Doorbell().Ring()
+	return erased, releaseKeysAsOnlyWriter(ctx, c.Statements)
+}
+
+// eraseJob is Erase for the job's own row.
+func eraseJob(
+	ctx context.Context, store Store, tx any, seq int64,
+) (erased, mayHaveHold bool, err error) {
 	var ended outbox.ID
 	var queue string
 	apply := func(s jobstore.Statements) error {
@@ -33,6 +56,7 @@ func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, er
 		if !erased {
 			return r.cancel(ctx, s.Editor(), true)
 		}
+		mayHaveHold = mayHaveHold || r.Key != "" && r.Error != ""
 		err = r.erase(ctx, s)
 		if r.State == jobstore.Ended {
 			ended, queue = r.ID, r.Queue
@@ -45,27 +69,27 @@ func Erase(ctx context.Context, store Store, tx any, seq int64) (erased bool, er
 			err = apply(c.Statements)
 		}
 		if err != nil || ended == uuid.Nil {
-			return erased, err
+			return erased, mayHaveHold, err
 		}
 		defer c.wrote(queue)
 		for n := 1; n > 0 && err == nil; { // tx is the only writer, so it needs no queue lock
 			n, err = finishEnded(ctx, c.Statements, endedIn(queue))
 		}
 		if err != nil {
-			return true, err
+			return true, mayHaveHold, err
 		}
-		return true, apply(c.Statements)
+		return true, mayHaveHold, apply(c.Statements)
 	}
 	db := store.JobStore()
 	if err := db.Transact(ctx, operatorIdle, apply); err != nil || ended == uuid.Nil {
-		return erased, err
+		return erased, mayHaveHold, err
 	}
 	// The key can be removed once its next job has been released.
 	defer wakeRunners(ctx, store)
 	if _, err := finalised(ctx, db, []outbox.ID{ended}); err != nil {
-		return true, err
+		return true, mayHaveHold, err
 	}
-	return true, db.Transact(ctx, operatorIdle, apply)
+	return true, mayHaveHold, db.Transact(ctx, operatorIdle, apply)
 }
 
 // erase clears a locked job that is not running.

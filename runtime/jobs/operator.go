@@ -40,11 +40,17 @@ func Cancel(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
 	return n, err
 }
 
-// Discard deletes dead jobs, and returns how many.
+// Discard deletes dead jobs, and returns how many. The keys that they hold continue.
 func Discard(ctx context.Context, store Store, ids ...outbox.ID) (int, error) {
 	db := store.JobStore()
-	return changeDead(ctx, db, ids,
+	n, err := changeDead(ctx, db, ids,
 		func(jobs []jobstore.Ref) ([]int64, error) { return db.Delete(ctx, jobs, StateDead) })
+
+	released, releaseErr := releaseKeys(ctx, db, operatorIdle)
+	if released > 0 {
+		wakeRunners(ctx, store)
+	}
+	return n, cmp.Or(err, releaseErr)
 }
 
 func changeDead(

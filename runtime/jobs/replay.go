@@ -15,7 +15,8 @@ import (
 
 // Replay makes dead jobs ready with fresh attempts, and returns how many. They keep their id, their
 // cursor and their place in their key's order. A job that was cancelled before it started keeps its
-// due time. A unique job stays dead, and is not counted, if it would be a duplicate.
+// due time. A unique job stays dead, and is not counted, if it would be a duplicate. It then
+// keeps holding its key until it is discarded.
 func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err error) {
 	defer wakeRunners(ctx, store)
 	db := store.JobStore()
@@ -27,7 +28,7 @@ func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err erro
 		return 0, err
 	}
 	slices.SortFunc(found, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
-	return edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
+	n, err = edit(ctx, db, found, func(s jobstore.Statements, r *record) (bool, error) {
 		if cmp.Or(r.Outcome, r.State) != StateDead {
 			return false, nil
 		}
@@ -40,6 +41,10 @@ func Replay(ctx context.Context, store Store, ids ...outbox.ID) (n int, err erro
 		r.meta.Due, r.meta.Withdrawn, r.meta.Replace = time.Time{}, false, false
 		return true, r.save(ctx, s.Editor())
 	})
+	if err == nil {
+		_, err = releaseKeys(ctx, db, operatorIdle) // the ready jobs now keep their keys' order
+	}
+	return n, err
 }
 
 // regainValue makes a dead job the holder of its unique value. It returns false if another job

@@ -37,6 +37,9 @@ func (q *queue) sweepDead(ctx context.Context) (int, error) {
 		q.r.config.Logger.WarnContext(ctx, "jobs: dead jobs were deleted, because they are older "+
 			"than dead_retention", "queue", q.Name, "jobs", lost)
 	}
+	if len(deleted) > 0 {
+		q.r.nextHoldCheck = time.Time{} // the same round of upkeep releases their keys
+	}
 	return len(deleted), err
 }
 

@@ -39,7 +39,7 @@ type Config struct {
 	MinReadInterval time.Duration
 	// MaxAttempts is the number of rejections after which an event becomes a dead letter. Failures
 	// to reach the broker are not counted. With Unlimited, only Permanent rejections create dead
-	// letters. Defaults to 12.
+	// letters. Without a broker, a handler's errors count only if this is set. Defaults to 12.
 	MaxAttempts int
 	// MinRetryDelay and MaxRetryDelay control the backoff after a rejection. Each delay is random,
 	// with an upper bound that starts at MinRetryDelay and doubles up to MaxRetryDelay. They
@@ -69,6 +69,8 @@ type Config struct {
 	Logger *slog.Logger
 	// Observer, if not nil, receives the relay's metrics.
 	Observer metrics.Observer
+
+	isMaxAttemptsSet bool // the limit then applies to the failures of consumers too
 }
 
 // Unlimited is the value of Config.MaxAttempts for relays that never give up on an event.
@@ -89,6 +91,7 @@ func (c Config) withDefaults(publisher Publisher) Config {
 	setDefault(&c.PollInterval, time.Second)
 	setDefault(&c.MinReadInterval, 15*time.Millisecond)
 	c.MinReadInterval = min(c.MinReadInterval, c.PollInterval)
+	c.isMaxAttemptsSet = c.MaxAttempts != 0
 	setDefault(&c.MaxAttempts, 12)
 	setDefault(&c.MinRetryDelay, time.Second)
 	setDefault(&c.MaxRetryDelay, max(c.MinRetryDelay, 15*time.Minute))

@@ -21,7 +21,7 @@ const (
 	// one is retried its successors wait; once it is a dead letter they are published.
 	OrderingKey
 	// OrderingStrict is like OrderingKey, but a dead letter also blocks its key until an operator
-	// replays or discards it.
+	// replays or discards it. It is the catalogue's default for an event with a key.
 	OrderingStrict
 )
 

@@ -85,6 +85,7 @@ func ledgerConfig(config Config, publisher Publisher) ledger.Config {
 	}
 	if config.MaxAttempts != Unlimited {
 		c.MaxAttempts = int32(min(config.MaxAttempts, math.MaxInt32))
+		c.IsMaxAttemptsSet = config.isMaxAttemptsSet
 	}
 	if _, ok := publisher.(BatchPublisher); ok {
 		c.BatchSize = batchSize

@@ -24,7 +24,7 @@ type Stats struct {
 	// are in the dead inbox.
 	Parked int64
 	// Blocked counts deliveries that the consumer gave up on, and that block their key
-	// (inbox.PolicyBlock).
+	// (inbox.PolicyHold and inbox.PolicyBlock).
 	Blocked int64
 	// Retried counts deliveries whose handler failed, or whose event was already being handled.
 	Retried int64

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -50,8 +51,11 @@ func copyOf(d *Delivery) *Delivery {
 // shouldStore reports whether a failed delivery should move to the database. It will have been
 // failing for wait by its next attempt.
 func (s *Subscriber) shouldStore(l *lanes, d *Delivery, cause error, wait time.Duration) bool {
-	if s.config.MaxWaiting < 0 || d.Err != nil {
+	if s.config.MaxWaiting < 0 {
 		return false
+	}
+	if d.Err != nil { // a retry from the database would not know what is wrong with the message
+		return errors.Is(cause, inbox.ErrBlocked) && !declared.OfFailure(s.handler, cause).Blocks
 	}
 	if m, ok := d.Receipt.(*held); ok && d.Attempt > 1 && m.holder.room() <= 0 {
 		return true

@@ -12,16 +12,17 @@ type Config struct {
 	// MaxAttempts is the number of handler failures after which OnFailure applies. Database
 	// outages, concurrent deliveries and shutdowns are not counted. A crash while handling a
 	// redelivered message is counted, since the message may have caused it. Defaults to no limit.
-	// Without a broker, the relay's limit then applies, unless OnFailure is PolicyBlock.
+	// Without a broker, a limit that is set for the event or the relay then applies, unless
+	// OnFailure is PolicyBlock.
 	MaxAttempts int
 	// MinRetryDelay and MaxRetryDelay are the backoff after a handler has failed. The delay is
 	// random, up to a limit that starts at MinRetryDelay and doubles until it reaches
 	// MaxRetryDelay. Set both or neither. They default to the delays of the subscriber or, without
 	// a broker, of the relay.
 	MinRetryDelay, MaxRetryDelay time.Duration
-	// OnFailure is PolicyPark or PolicyBlock. It applies after MaxAttempts, or immediately if the
-	// message cannot be decoded or the handler returns an outbox.Permanent error. Defaults to
-	// PolicyPark.
+	// OnFailure is PolicyHold, PolicyPark or PolicyBlock. It applies after MaxAttempts, or
+	// immediately if the message cannot be decoded or the handler returns an outbox.Permanent
+	// error. Defaults to PolicyHold.
 	OnFailure Policy
 	// Unknown is PolicyWait, PolicyIgnore or PolicyPark. It applies to unknown versions of handled
 	// events, and to the service's own events that are missing from Catalogue. Defaults to
@@ -101,6 +102,10 @@ const (
 	PolicyWait
 	// PolicyIgnore acknowledges the message without applying it.
 	PolicyIgnore
+	// PolicyHold stores the message in the dead inbox, where it blocks the later events of its key
+	// until an operator replays, parks or discards it. It is not retried by itself. A message that
+	// has no key, or whose event is unordered, is parked.
+	PolicyHold
 )
 
 // Format describes how other systems send an event. Generated code fills it in from the catalogue.

@@ -13,7 +13,7 @@ import (
 // is to blame for a failure, so that a short outage of the database does not cause a long delay.
 func Limits(c *inboxstore.Config) relayed.Policy {
 	return relayed.Policy{
-		Blocks: c.OnFailure == inboxstore.PolicyBlock, HasLimit: c.MaxAttempts > 0,
+		Blocks: c.OnFailure == inboxstore.PolicyBlock, HasLimit: c.MaxAttempts > 0, Retries: true,
 	}
 }
 
@@ -45,5 +45,6 @@ func OfFailure(handler any, err error) relayed.Policy {
 	if errors.As(err, &failed) && failed.carrier().isSet {
 		return failed.carrier().policy
 	}
-	return OfHandler(handler) // the message has not reached the inbox
+	// The message has not reached the inbox, which therefore cannot count the failure.
+	return relayed.Policy{Blocks: OfHandler(handler).Blocks}
 }

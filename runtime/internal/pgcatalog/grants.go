@@ -52,7 +52,7 @@ var requiredGrants = []struct {
 		{"SELECT, INSERT", "inbox", ""},
 		{"DELETE", "inbox", WithInboxRetention},
 	}},
-	{"Job runner", []grant{{allPrivileges, "job job_control job_tracked", ""}}},
+	{"Job runner", []grant{{allPrivileges, "job job_control job_hold job_tracked", ""}}},
 	{"Endpoint server", []grant{{allPrivileges, "idempotency_key", ""}}},
 	{"Any role", []grant{
 		{"SELECT, INSERT, UPDATE", "outbox_store_list", WithSeveralStores},

@@ -16,6 +16,9 @@ const HoldingText = "a consumer blocks the key until the event succeeds"
 type Policy struct {
 	Blocks   bool // a consumer has on_failure: block
 	HasLimit bool // a consumer has max_attempts, and counts the attempts itself
+	// Retries reports that an inbox has refused the event. With a broker it would retry the event
+	// for ever, so the relay's default limit does not apply. A limit that a user has set does.
+	Retries bool
 	// MinDelay and MaxDelay are the longest backoff that a consumer has declared, or zero.
 	MinDelay, MaxDelay time.Duration
 	// IsMixed reports that another consumer, which has not declared a backoff, refused too.
@@ -42,6 +45,7 @@ func Join(all ...Policy) (joined Policy) {
 	for _, p := range all {
 		joined.Blocks = joined.Blocks || p.Blocks
 		joined.HasLimit = joined.HasLimit || p.HasLimit
+		joined.Retries = joined.Retries || p.Retries
 		joined.MinDelay = max(joined.MinDelay, p.MinDelay)
 		joined.MaxDelay = max(joined.MaxDelay, p.MaxDelay)
 		joined.IsMixed = joined.IsMixed || p.IsMixed || p.MaxDelay == 0

@@ -75,6 +75,7 @@ type Reserved struct {
 
 // Statements are the operations on the job tables. All times are by the database's clock.
 type Statements interface {
+	holds
 	// Editor returns the statements that read and rewrite single jobs.
 	Editor() Editor
 	// Seeker returns the statements that speed up ordered claims.
@@ -91,7 +92,7 @@ type Statements interface {
 	// Start claims candidates.
 	Start(ctx context.Context, c Claim, seqs []int64) ([]Claimed, error)
 	// Heads returns each key's first blocked job, unless a job of the key is running or an earlier
-	// one is ready.
+	// one is ready or has a Hold in force.
 	Heads(ctx context.Context, queue string, keys []string) ([]Ref, error)
 	// Due returns jobs whose AvailableAt is at most s.Ahead from now.
 	Due(ctx context.Context, s Scan) ([]Ref, error)

@@ -62,7 +62,7 @@ type Claim struct {
 // Candidate is a due job.
 type Candidate struct {
 	Ref
-	Blocked bool // its key has a running job or an earlier unfinished one
+	Blocked bool // its key has a running job or an earlier one that holds it
 	DueAt   time.Time
 }
 

@@ -103,6 +103,9 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 	case reason == waitOtherReplica:
 		err = outbox.Held(fmt.Errorf("%w: the replica lacks a consumer that another one has; "+
 			"if that one serves another URL, give the receivers different names", err))
+	case reason == waitServerFault:
+		err = outbox.Held(fmt.Errorf("%w: the handler met a failure of its database server; "+
+			"the receiver's log has the error", err))
 	case reason != "":
 		err = outbox.Held(fmt.Errorf("%w: the event is blocked or still being handled, "+
 			"it waits for slow handlers, or the replica lacks the event's store", err))

@@ -23,6 +23,7 @@ const (
 	waitUnknownVersion = "unknown-version"
 	waitBlocked        = "blocked"
 	waitPaused         = "paused"
+	waitServerFault    = "server-fault"
 	waitOtherReplica   = "missing-consumer"
 )
 

@@ -28,6 +28,9 @@ func formatPolicy(p relayed.Policy) string {
 	if p.HasLimit {
 		words = append(words, "limit")
 	}
+	if p.Retries {
+		words = append(words, "retry")
+	}
 	if p.MaxDelay > 0 {
 		// Microseconds are written with a letter that is not ASCII.
 		delay := fmt.Sprintf("delay=%v..%v", p.MinDelay, p.MaxDelay)
@@ -49,6 +52,8 @@ func parsePolicy(text string) (p relayed.Policy) {
 			p.Blocks = true
 		case "limit":
 			p.HasLimit = true
+		case "retry":
+			p.Retries = true
 		case "mixed":
 			p.IsMixed = true
 		case "delay":
@@ -63,7 +68,7 @@ func parsePolicy(text string) (p relayed.Policy) {
 	return p
 }
 
-// insistingConsumer is a Receiver's consumer whose policy outlasts the sender's attempts.
+// insistingConsumer is a Receiver's consumer whose policy may outlast the sender's attempts.
 type insistingConsumer struct {
 	handles func(event string) bool
 	policy  relayed.Policy
@@ -72,7 +77,7 @@ type insistingConsumer struct {
 func findInsisting(handlers []inbox.Handler) (all []insistingConsumer) {
 	for _, h := range handlers {
 		c, ok := h.(interface{ Handles(string) bool })
-		if p := declared.OfHandler(h); ok && p.Insists() {
+		if p := declared.OfHandler(h); ok && p.Retries {
 			all = append(all, insistingConsumer{c.Handles, p})
 		}
 	}
@@ -100,8 +105,9 @@ func (r *Receiver) announcePolicy(h http.Header, event string, refusals []refusa
 // answer, as when a handler is slower than the sender's timeout. Such a request costs an attempt
 // only while the endpoint answers others, so the policies are known by then.
 type knownPolicies struct {
-	byEvent sync.Map // from an event's name to its relayed.Policy
-	hasAny  atomic.Bool
+	byEvent  sync.Map    // from an event's name to its relayed.Policy
+	hasAny   atomic.Bool // some consumer insists
+	hasInbox atomic.Bool
 }
 
 // read returns the policy that applies to a response, and remembers it.
@@ -117,8 +123,14 @@ func (k *knownPolicies) read(event string, r *http.Response) relayed.Policy {
 	p := parsePolicy(text)
 	isAccepted := r.StatusCode/100 == 2
 	if isAccepted || p.Insists() { // another refusal says nothing of the other consumers
-		k.byEvent.Store(event, relayed.Policy{Blocks: p.Blocks, HasLimit: p.HasLimit})
+		k.byEvent.Store(event,
+			relayed.Policy{Blocks: p.Blocks, HasLimit: p.HasLimit, Retries: p.Retries})
+	}
+	if p.Insists() {
 		k.hasAny.Store(true)
+	}
+	if p.Retries {
+		k.hasInbox.Store(true)
 	}
 	return p
 }
@@ -129,7 +141,7 @@ func (k *knownPolicies) of(event string) relayed.Policy {
 	if p, ok := k.byEvent.Load(event); ok {
 		return p.(relayed.Policy)
 	}
-	return relayed.Policy{HasLimit: k.hasAny.Load()}
+	return relayed.Policy{HasLimit: k.hasAny.Load(), Retries: k.hasInbox.Load()}
 }
 
 // checkBackoff warns if a consumer's senders may not follow its backoff. The limit is this

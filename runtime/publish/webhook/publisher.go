@@ -169,7 +169,7 @@ func (p *Publisher) Publish(ctx context.Context, m *outbox.Message) error {
 	e.pacer.note(response)
 	policy := e.policies.read(m.Type, response)
 	policy.MaxDelay = min(policy.MaxDelay, p.maxRetryAfter)
-	err = relayed.WithPolicy(p.judge(e, response), policy)
+	err = relayed.WithPolicy(p.markBlocked(p.judge(e, response), e, response), policy)
 	return scrub.Safe(err) // The error quotes only the status.
 }
 

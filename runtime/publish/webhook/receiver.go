@@ -63,6 +63,7 @@ type Receiver struct {
 	consumers []*subscribe.Pushed
 	handlers  []inbox.Handler // of the consumers
 	insisting []insistingConsumer
+	tickets   tickets
 	roster    *presence.Roster
 	names     []string                     // of the consumers whose handlers are inboxes
 	byName    map[string]*subscribe.Pushed // the same consumers
@@ -139,6 +140,9 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set("Allow", "POST, OPTIONS")
 	w.Header().Set(headerMaxBytes, strconv.FormatInt(r.maxBytes, 10))
 	delivery, status := r.read(w, request)
+	if status == http.StatusNoContent && request.Method == http.MethodOptions {
+		r.tickets.answer(w.Header(), request)
+	}
 	if status != http.StatusNoContent || request.Method == http.MethodOptions {
 		w.WriteHeader(status)
 		return
@@ -160,6 +164,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		}
 	}
 	r.announcePolicy(w.Header(), event, refusals)
+	r.tickets.issue(w.Header(), refusals)
 	w.WriteHeader(answer(w.Header(), refusals))
 }
 
@@ -181,7 +186,8 @@ func answer(h http.Header, refusals []refusal) (status int) {
 			paused = &r
 		case errors.Is(r.err, inbox.ErrUnknownVersion):
 			unknown = &r
-		case failed == nil, delivery.GaveWay(failed.err): // it could hide an outage
+		case failed == nil, delivery.GaveWay(failed.err), // it could hide an outage
+			errors.Is(r.err, inbox.ErrBlocked): // the event must not become a dead letter
 			failed = &r
 		}
 	}
@@ -264,6 +270,10 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 		h.Set(headerWait, "in-flight")
 	case errors.Is(err, inbox.ErrBlocked):
 		h.Set(headerWait, waitBlocked)
+	case errors.As(err, &failed) && failed.Called && handlertx.IsServerFault(err):
+		// The handler may be the cause, and a 503 would delay every key of the topic.
+		h.Set(headerWait, waitServerFault)
+		delay = 4 * time.Second
 	case errors.Is(err, subscribe.ErrStopped), errors.Is(err, inbox.ErrConnectionLost),
 		errors.As(err, &failed) && !failed.Called, handlertx.IsServerFault(err):
 		return http.StatusServiceUnavailable

@@ -23,17 +23,22 @@ func ListMessages(
 	ctx context.Context, o storage.Operator, p inboxstore.ListDeadMessagesParams,
 ) (inboxstore.ListDeadMessagesResult, error) {
 	page, err := o.(inbox.Operator).ListDeadMessages(ctx, p)
+	ClearReleased(ctx, o, page.Messages)
+	return page, err
+}
 
+// ClearReleased makes the correction that ListMessages describes.
+func ClearReleased(ctx context.Context, o storage.Operator, messages []inbox.DeadMessage) {
 	blocked := map[outbox.ID][]*inbox.DeadMessage{} // by the id of the event, and of its copy
-	for i, m := range page.Messages {
+	for i, m := range messages {
 		if m.Blocking && !m.Waiting() {
 			for _, id := range []outbox.ID{m.ID, relayed.CopyID(m.RecordID(), m.Consumer)} {
-				blocked[id] = append(blocked[id], &page.Messages[i])
+				blocked[id] = append(blocked[id], &messages[i])
 			}
 		}
 	}
 	if len(blocked) == 0 {
-		return page, err
+		return
 	}
 
 	// A role that may not read dead letters can still list messages, so an error is ignored.
@@ -43,5 +48,4 @@ func ListMessages(
 			m.Blocking = letter.Blocking
 		}
 	})
-	return page, err
 }

@@ -27,6 +27,7 @@ type Consumer struct {
 	Blocking      int
 	Replays       []PendingReplay
 
+	held     BlockedKeys         // by the messages that it has given up on
 	suspects []inbox.DeadMessage // the first waiting messages that may crash the process
 
 	running time.Duration // the age of the longest slow attempt
@@ -121,6 +122,9 @@ func (c *Consumer) readMessages(
 		var first *inbox.DeadMessage
 		first, err = firstMessage(ctx, store, f)
 		c.Dead.Error = messageError(first)
+	}
+	if err == nil && c.Blocking > 0 {
+		err = c.findHeldKeys(ctx, reader.store, s)
 	}
 	if err == nil && c.Dead.Count > 0 {
 		c.Replays, err = pendingReplays(ctx, store, c.Name)

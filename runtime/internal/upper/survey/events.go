@@ -32,11 +32,11 @@ type EventCount struct {
 	wasAnswered bool // see the function of that name; it holds for one of the refused events
 }
 
-// BlockedKeys counts keys that wait for a blocking consumer, and names one of them.
+// BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
 type BlockedKeys struct {
 	count int
 	key   string
-	event outbox.ID // which holds that key
+	event outbox.ID // the event or job that holds that key
 }
 
 func (b *BlockedKeys) add(other BlockedKeys) {

@@ -203,7 +203,9 @@ func (c Consumer) problems(isJobSuspected bool) []Problem {
 		note = "; this release does not have the consumer; discard them unless another runs it"
 	}
 	all = append(all, c.crashProblems(isJobSuspected)...)
-	if c.Waiting.Count > len(c.suspects) {
+	// If no waiting message has failed, they wait for those that hold their keys.
+	isBehindHeld := c.held.count > 0 && c.Retrying == 0 && !c.removed
+	if c.Waiting.Count > len(c.suspects) && !isBehindHeld {
 		reason := c.Waiting.describe("waiting messages") + note
 		if c.isReserved {
 			reason += "; the oldest has " + reservedKey
@@ -222,6 +224,10 @@ func (c Consumer) problems(isJobSuspected bool) []Problem {
 			Command: forDead + " --consumer " + c.Name,
 			Page:    "parked?consumer=" + url.QueryEscape(c.Name),
 		})
+	}
+	if c.held.count > 0 && !c.removed {
+		flags := "--consumer " + c.Name + " "
+		all = append(all, c.held.heldProblem("failed message", "inbox", flags, "parked"))
 	}
 	return append(all, c.replayProblems()...)
 }
@@ -268,6 +274,9 @@ func (q Queue) problems() (all []Problem) {
 	if q.Dead > 0 {
 		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=failed")
 		all[len(all)-1].Error = q.deadError
+	}
+	if q.held.count > 0 {
+		all = append(all, q.held.heldProblem("dead job", "jobs", "", "jobs"))
 	}
 	return all
 }

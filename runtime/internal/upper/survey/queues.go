@@ -32,6 +32,7 @@ type Queue struct {
 	failingHooks  Rows      // the cancelled jobs whose death handler has failed
 	deadError     string    // of the first dead job
 
+	held     BlockedKeys        // by dead jobs
 	suspects []*jobstore.Record // the jobs that may crash the process
 	faulted  faultedJob         // zero if none was found
 }
@@ -101,6 +102,9 @@ func (r *Reader) readQueues(
 		}
 		if q.Dead > 0 && !s.OnlyFigures {
 			q.deadError = firstDeadError(ctx, store, name)
+			if err := q.findHeldKeys(ctx, store.JobStore()); err != nil {
+				return err
+			}
 		}
 		if !s.OnlyFigures {
 			if err := q.readSuspects(ctx, store.JobStore()); err != nil {

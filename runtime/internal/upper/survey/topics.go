@@ -26,6 +26,8 @@ type Topic struct {
 	refusal   string // why it is unreachable
 	firstDead outbox.ID
 	deadError string
+
+	heldByDead BlockedKeys
 }
 
 // Totals sums up some unpublished events, such as those of a topic, a type or a shard.
@@ -88,13 +90,11 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 		if t.Dead == 0 || s.OnlyFigures {
 			continue
 		}
-		first, err := r.store.FindEvents(ctx, storage.FindEventsParams{
-			State: storage.StateDead, Filter: storage.Filter{Topic: t.Name}, Limit: 1,
-		})
+		first, err := s.Topics[i].findHeldKeys(ctx, r.store)
 		if err != nil {
 			return err
 		}
-		for _, e := range first.Events {
+		for _, e := range first {
 			s.Topics[i].firstDead = e.ID
 			s.Topics[i].deadError = operation.MessageError(&e.Message, e.Error, false)
 		}
@@ -190,6 +190,9 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			p.Reason += "; the first is too large, so raise the broker's limit or use dead edit"
 			p.Command = "dead show " + t.firstDead.String()
 		}
+	}
+	if t.heldByDead.count > 0 {
+		all = append(all, t.heldByDead.heldProblem("dead letter", "dead", "", "dead"))
 	}
 	return all
 }

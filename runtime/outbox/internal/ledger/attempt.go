@@ -268,7 +268,9 @@ func (l *Ledger) applyAnswer(e *Event, o Outcome) {
 		return
 	}
 	e.Attempts = e.Spent()
-	isExhausted := l.spentAll(e.Item, e.Attempts) && !o.Policy.Insists()
+	hasOwnLimit := l.IsMaxAttemptsSet || e.Item.Policy.MaxAttempts != 0
+	isUnlimited := o.Policy.Insists() || o.Policy.Retries && !hasOwnLimit
+	isExhausted := l.spentAll(e.Item, e.Attempts) && !isUnlimited
 	if o.Result == Impossible || isExhausted {
 		l.setVerdict(e, deadVerdict(e.Item), o.Err)
 		return
