@@ -2,6 +2,7 @@ package shop
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -38,7 +39,7 @@ func Example_consume() {
 	// free: 8
 }
 
-// A permanent error parks the message without further attempts.
+// After a permanent error, the message holds its key until an operator replays or discards it.
 func Example_permanentError() {
 	ctx := context.Background()
 	db, remove := newDatabase()
@@ -48,12 +49,11 @@ func Example_permanentError() {
 	check(PlaceOrder(ctx, store, orderOfMugs(0)))
 	messages := publish(ctx, store)
 
-	outcome, err := events.NewInventory(store, inventory{}).Handle(ctx, &messages[0])
-	check(err)
-	fmt.Println(outcome)
+	_, err := events.NewInventory(store, inventory{}).Handle(ctx, &messages[0])
+	fmt.Println("holds its key:", errors.Is(err, inbox.ErrBlocked))
 	// Output:
 	// published order.placed
-	// parked
+	// holds its key: true
 }
 
 func Example_setHandler() {

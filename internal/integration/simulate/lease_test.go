@@ -106,7 +106,7 @@ func TestWaitingForAConnectionCostsNoAttempt(t *testing.T) {
 					<-ctx.Done()
 					return nil
 				},
-			}).Configure(inbox.Config{MaxAttempts: 1}).
+			}).Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark}).
 				Handle(ctx, &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1})
 			return outcome
 		}

@@ -75,11 +75,17 @@ var policies = map[string]struct {
 	want, withoutBroker fate
 	calls               int // after which the fate is final
 }{
-	"default":       {err: errRates, want: keyWaits, withoutBroker: deadLetter, calls: 6},
-	"few attempts":  {maxAttempts: 3, err: errRates, want: parked, calls: 3},
-	"many attempts": {maxAttempts: 9, err: errRates, want: parked, calls: 9},
-	"permanent":     {err: outbox.Permanent(errRates), want: parked, calls: 1},
-	"block":         {onFailure: inbox.PolicyBlock, err: errRates, want: keyWaits, calls: 9},
+	"relay's limit": {err: errRates, want: keyWaits, withoutBroker: deadLetter, calls: 6},
+	"park after few attempts": {
+		onFailure: inbox.PolicyPark, maxAttempts: 3, err: errRates, want: parked, calls: 3,
+	},
+	"park after many attempts": {
+		onFailure: inbox.PolicyPark, maxAttempts: 9, err: errRates, want: parked, calls: 9,
+	},
+	"park at once": {
+		onFailure: inbox.PolicyPark, err: outbox.Permanent(errRates), want: parked, calls: 1,
+	},
+	"block": {onFailure: inbox.PolicyBlock, err: errRates, want: keyWaits, calls: 9},
 	"block after many attempts": {
 		onFailure: inbox.PolicyBlock, maxAttempts: 9, err: errRates, want: keyBlocked, calls: 9,
 	},
@@ -187,12 +193,14 @@ func TestReleasedMessageIsNoLongerShownAsBlocking(t *testing.T) {
 		for _, view := range views() {
 			view.Has("blocks key")
 		}
+		w.Status("--json").Has(`"blocking": ?1`)
 
 		w.Command(0, "events park --all"+write).Has("^1 failed event was parked")
 		awaitOrder(w, store, 2)
 		for _, view := range views() {
 			view.Has(id).Lacks("blocks key")
 		}
+		w.Status("--json").Lacks(`"blocking": ?[1-9]`)
 
 		r.failWith(nil)
 		w.Command(0, "dead replay --all"+write)
@@ -201,7 +209,7 @@ func TestReleasedMessageIsNoLongerShownAsBlocking(t *testing.T) {
 }
 
 func TestAnotherConsumersFailuresDoNotReleaseABlockedKey(t *testing.T) {
-	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+	inEveryOrder(t, func(w *simulate.World, direct simulate.Change, reading arrangement) {
 		store, r := w.Single(), blockingReader()
 		other := &reader{name: "auditor", handles: "charge.created@1"}
 		other.failWith(errRates)

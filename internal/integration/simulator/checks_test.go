@@ -286,7 +286,7 @@ func (w *world) checkAttempts(e *event) {
 		case int(row.Attempts) > e.failures:
 			w.fail("attempts", "%v has %d attempts for %d failures: %v",
 				e, row.Attempts, e.failures, row)
-		case parked && (e.failures == 0 || w.OnFailure == "block"):
+		case parked && (e.failures == 0 || w.keepsKey(e)):
 			w.fail("attempts", "%v was parked without a cause: %v", e, row)
 		}
 	}

@@ -21,7 +21,7 @@
 //     cancel_slow_after, long before it. That holds too for replays, and if the handlers ignore
 //     their context. A relay does not take such keys for an outage, even if they fill the pool.
 //   - attempts: a message is charged only for its own failures, and is parked or blocked only
-//     when it has no attempts left.
+//     when it has no attempts left. By default it then holds its key, and is not tried again.
 //   - deadline: no handler gets more than the configured timeout, and no delay ends early.
 //   - command: no handler starts or commits for a message that was parked or discarded, none starts
 //     during a pause, and park and discard count no message that was applied. A command that is
@@ -54,6 +54,7 @@
 //   - kept: a job keeps its id, headers and cursor, and is deleted when its retention ends.
 //   - unique: a job is a duplicate if, and only if, a twin will do its work.
 //   - order: the jobs of a key run one at a time and in order, and higher priorities go first.
+//     They wait behind a dead job, unless it was cancelled or has a death handler.
 //   - limit: a queue stays within its workers, limit and rate.
 //   - progress: a due job starts promptly, unless its key, a twin or its queue holds it back.
 //   - attempts: each outcome costs the documented attempts, and no job dies without a cause.

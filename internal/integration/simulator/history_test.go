@@ -111,6 +111,11 @@ func (w *world) ended(e *event) bool {
 // outstanding reports whether later events of the key must wait for e.
 func (w *world) outstanding(e *event) bool { return !w.ended(e) && !e.left }
 
+// keepsKey reports whether the consumer would keep e's key waiting if it gave up on e.
+func (w *world) keepsKey(e *event) bool {
+	return w.OnFailure == "block" || w.OnFailure == "hold" && e.key != ""
+}
+
 // isStrict reports whether e would block its key as a dead letter.
 func (w *world) isStrict(e *event) bool { return w.Strict && e.key != "" }
 

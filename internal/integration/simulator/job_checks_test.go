@@ -119,7 +119,16 @@ func (w *jobWorld) checkOrder(j *job) {
 		if earlier.precedes(j) && earlier.row.State.Unfinished() && !replayedSince {
 			w.fail("order", "%v starts before %v", j, earlier)
 		}
+		// A job may have started before the replay of an earlier one, which has since died again.
+		if earlier.precedes(j) && w.holdsKey(earlier) && earlier.replays == 0 && w.startsAtOnce() {
+			w.fail("order", "%v passes the dead %v", j, earlier)
+		}
 	}
+}
+
+// holdsKey reports whether j is dead, and keeps the later jobs of its key waiting.
+func (w *jobWorld) holdsKey(j *job) bool {
+	return j.row.State == jobs.StateDead && !j.row.Cancelled && !w.Hooks
 }
 
 // checkOverlap checks a new call against those that are running.
@@ -227,7 +236,8 @@ func (w *jobWorld) checkJobProgress(j *job) {
 	}
 	w.troubled = w.troubled || time.Since(j.due) > promptly
 	if w.pauses[j.queue()].active() || slices.ContainsFunc(w.jobs, func(other *job) bool {
-		return other.row.State.Unfinished() && other.sharesKey(j) && other.row.Seq < j.row.Seq
+		isAhead := other.sharesKey(j) && other.row.Seq < j.row.Seq
+		return isAhead && (other.row.State.Unfinished() || w.holdsKey(other))
 	}) {
 		j.excused = latest(j.excused, time.Now())
 	}

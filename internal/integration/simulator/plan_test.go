@@ -110,7 +110,7 @@ var (
 // lets the rare ones meet.
 var features = map[string]int{
 	"local": 25, "independent": 30, "replicas": 40, "stores": 15, "batch": 35, "set": 35,
-	"attempts": 40, "block": 25, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
+	"attempts": 40, "block": 50, "unknown": 50, "retention": 20, "timeout": 50, "patient": 30,
 	"room": 15, "latency": 50, "versions": 55, "twins": 70, "corrections": 40, "delays": 20,
 	"keyless": 20, "aborts": 20, "bursts": 70, "load": 30, "rate": 50, "watch": 12,
 	"strict": 25, "poison": 15, "refusals": 25,
@@ -186,7 +186,7 @@ func (c chooser) settings() settings {
 		Strict:        c.has["strict"],
 		Refusals:      c.has["refusals"],
 		MaxAttempts:   option(c, "attempts", 1, 2, 3, 5),
-		OnFailure:     cmp.Or(option(c, "block", "block"), "park"),
+		OnFailure:     cmp.Or(option(c, "block", "hold", "block"), "park"),
 		Unknown:       cmp.Or(option(c, "unknown", "park", "ignore"), "wait"),
 		Retention:     option(c, "retention", 2*time.Hour),
 		HandleTimeout: option(c, "timeout", 20*time.Second, 2*time.Minute),

@@ -212,7 +212,7 @@ func (w *world) dialer(r *replica) func(context.Context, string, string) (net.Co
 }
 
 var policies = map[string]inbox.Policy{
-	"park": inbox.PolicyPark, "block": inbox.PolicyBlock,
+	"park": inbox.PolicyPark, "block": inbox.PolicyBlock, "hold": inbox.PolicyDefault,
 	"wait": inbox.PolicyWait, "ignore": inbox.PolicyIgnore,
 }
 

@@ -66,13 +66,14 @@ var eventStories = []story{
 	},
 	{name: "outage", run: brokerOutage},
 
+	{name: "held-message", run: blockedKey},
 	{name: "blocked-key", run: blockedKey, inbox: inbox.Config{OnFailure: inbox.PolicyBlock}},
-	{name: "attempts", run: lastAttempt, inbox: inbox.Config{MaxAttempts: 3}},
-	{name: "correction", run: correction},
-	{name: "held-key", run: heldKey},
-	{name: "held-key-in-sets", run: heldKey, inbox: inbox.Config{Set: 10}},
+	{name: "attempts", run: lastAttempt, inbox: parking(inbox.Config{MaxAttempts: 3})},
+	{name: "correction", run: correction, inbox: parking(inbox.Config{})},
+	{name: "held-key", run: heldKey, inbox: parking(inbox.Config{})},
+	{name: "held-key-in-sets", run: heldKey, inbox: parking(inbox.Config{Set: 10})},
 	{name: "lone-messages", run: loneMessages, inbox: inbox.Config{Batch: 10}},
-	{name: "crashed-replay", run: crashedReplay},
+	{name: "crashed-replay", run: crashedReplay, inbox: parking(inbox.Config{})},
 }
 
 var jobStories = []story{
@@ -84,6 +85,7 @@ var jobStories = []story{
 	{name: "erased-jobs", run: erasedJobs, personal: true},
 	{name: "key-backlog", run: backlogOfKey, startsStopped: true},
 	{name: "keyed-jobs", run: keyedJobs},
+	{name: "held-jobs", run: heldJobs, withoutHooks: true},
 	{
 		name: "limited-jobs", run: limitedJobs,
 		jobQueue: jobs.Queue{Limit: 1, Rate: jobs.Rate{Jobs: 2, Per: time.Second}},

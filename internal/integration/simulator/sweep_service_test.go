@@ -270,6 +270,9 @@ func (p *process) queue(name string) jobs.Queue {
 		r.OnDead = func(ctx context.Context, tx any, _ jobs.Info, a jobs.Args, _ jobs.Death) error {
 			return p.handle(ctx, tx, a.(errand).Label+" died")
 		}
+		if p.w.withoutHooks {
+			r.Type.OnDead, r.OnDead = false, nil
+		}
 		if kind == "plain" {
 			r.Run = p.runOutsideTx
 		} else {

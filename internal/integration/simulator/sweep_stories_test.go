@@ -31,6 +31,7 @@ type story struct {
 	jobQueue jobs.Queue                   // the settings of both queues
 	cron     string
 
+	withoutHooks  bool // the jobs have no death handlers
 	startsStopped bool // no process runs until the story calls restart
 
 	relayAttempts, jobAttempts int  // unlimited by default
@@ -61,18 +62,23 @@ var stories = append([]story{
 	{name: "duplicate", run: duplicate},
 	{name: "duplicate-in-batches", run: duplicate, inbox: inbox.Config{Batch: 10}},
 	{name: "duplicate-in-sets", run: duplicate, inbox: inbox.Config{Set: 10}},
-	{name: "correction", run: correction},
-	{name: "held-key", run: heldKey},
-	{name: "held-key-in-sets", run: heldKey, inbox: inbox.Config{Set: 10}},
-	{name: "held-key-local", run: heldKey, local: new(outboxlocal.PublisherConfig)},
+	{name: "correction", run: correction, inbox: parking(inbox.Config{})},
+	{name: "held-key", run: heldKey, inbox: parking(inbox.Config{})},
+	{name: "held-key-in-sets", run: heldKey, inbox: parking(inbox.Config{Set: 10})},
+	{
+		name: "held-key-local", run: heldKey, local: new(outboxlocal.PublisherConfig),
+		inbox: parking(inbox.Config{}),
+	},
 	{name: "lone-messages", run: loneMessages, inbox: inbox.Config{Batch: 10}},
-	{name: "attempts", run: lastAttempt, inbox: inbox.Config{MaxAttempts: 3}},
+	{name: "attempts", run: lastAttempt, inbox: parking(inbox.Config{MaxAttempts: 3})},
+	{name: "held-message", run: blockedKey},
+	{name: "held-message-local", run: blockedKey, local: new(outboxlocal.PublisherConfig)},
 	{name: "blocked-key", run: blockedKey, inbox: inbox.Config{OnFailure: inbox.PolicyBlock}},
 	{
 		name: "blocked-key-local", run: outlastedRelay, local: new(outboxlocal.PublisherConfig),
 		inbox: inbox.Config{OnFailure: inbox.PolicyBlock}, relayAttempts: 1,
 	},
-	{name: "crashed-replay", run: crashedReplay},
+	{name: "crashed-replay", run: crashedReplay, inbox: parking(inbox.Config{})},
 	{name: "retention", run: forgottenEvents, inbox: inbox.Config{Retention: time.Minute}},
 
 	{name: "dead-letter", run: deadLetters, relayAttempts: 3},
@@ -86,6 +92,7 @@ var stories = append([]story{
 
 	{name: "jobs", run: twoJobs},
 	{name: "keyed-jobs", run: keyedJobs},
+	{name: "held-jobs", run: heldJobs, withoutHooks: true},
 	{
 		name: "limited-jobs", run: limitedJobs,
 		jobQueue: jobs.Queue{Limit: 1, Rate: jobs.Rate{Jobs: 2, Per: tick}},
@@ -103,6 +110,12 @@ var stories = append([]story{
 	{name: "finish", run: finishedRequest},
 	{name: "expired-keys", run: expiredKeys},
 }, fullDiskStories...)
+
+// parking is for the stories in which a key continues after the consumer has given up.
+func parking(c inbox.Config) inbox.Config {
+	c.OnFailure = inbox.PolicyPark
+	return c
+}
 
 // fullDiskStories give all work a single attempt, so that any attempt that a full disk used would
 // leave a dead letter, a parked message or a dead job.
@@ -363,6 +376,25 @@ func keyedJobs(w *trial) {
 	w.awaitRows(2, "job WHERE state = 'blocked'")
 	w.repair("a1", "b1")
 	w.await("a1", "a2", "a3", "b1")
+}
+
+// heldJobs has two keys that wait behind dead jobs, of which one is replayed and one discarded.
+func heldJobs(w *trial) {
+	w.fail("a1", errInvalid)
+	w.fail("b1", errInvalid)
+	w.submit("keyed", "a1 a2 b1 b2 c1")
+	w.await("c1")
+	w.awaitRows(2, "job WHERE state = 'dead'")
+	w.awaitRows(2, "job WHERE state = 'blocked'")
+	if !w.simulated {
+		_, _ = w.operate("status") // a failing query may also change the exit code
+	}
+
+	w.repair("a1")
+	w.command("jobs replay --key a")
+	w.await("a1", "a2")
+	w.command("jobs discard --key b")
+	w.await("b2")
 }
 
 // limitedJobs enqueues jobs in bulk, which are kept for a while, and has an operator start them.

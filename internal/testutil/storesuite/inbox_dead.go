@@ -1,6 +1,7 @@
 package storesuite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,7 +73,13 @@ type handlerOf[Tx any] func(ctx context.Context, tx Tx, m *outbox.Message, e out
 
 // inbox returns the inbox of the tests' consumer, which handles the first version of the event.
 func (c *consuming[Tx]) inbox(config inbox.Config, handle handlerOf[Tx]) *inbox.Inbox[Tx] {
-	return c.routing(inbox.RouteTo(handle)).Configure(config)
+	return c.routing(inbox.RouteTo(handle)).Configure(parking(config))
+}
+
+// parking makes a consumer park its failures, unless the test has chosen another policy.
+func parking(config inbox.Config) inbox.Config {
+	config.OnFailure = cmp.Or(config.OnFailure, inbox.PolicyPark)
+	return config
 }
 
 // routing is like inbox for a route that decodes the event itself. The result is not configured.
@@ -397,7 +404,7 @@ func (c *consuming[Tx]) testBatches() {
 	}
 	i := inbox.New(consumer, c.InboxHarness.Store, map[string]inbox.Route[Tx]{
 		"thing.happened@1": inbox.RouteTo(handle), "thing.happened@2": inbox.RouteTo(handle),
-	}).Configure(inbox.Config{Batch: batch})
+	}).Configure(parking(inbox.Config{Batch: batch}))
 	var deliveries []*outbox.Message
 	for n := range events {
 		m := body(fmt.Sprint("k", n), fmt.Sprintf(`{"entity":"entity %d","n":%d}`, n, n))

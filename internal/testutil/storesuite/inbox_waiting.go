@@ -24,6 +24,8 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 		"a rollback drops no waiting message":            (*consuming[Tx]).testRolledBackHandler,
 		"operators free held keys":                       (*consuming[Tx]).testFreeingKeys,
 		"a blocked key resumes after a replay":           (*consuming[Tx]).testBlockedHold,
+		"a failure holds its key for an operator":        (*consuming[Tx]).testFailureHoldsKey,
+		"a message that was parked holds nothing":        (*consuming[Tx]).testParkedHoldsNothing,
 		"a waiting message keeps its envelope":           (*consuming[Tx]).testEnvelope,
 		"limits leave messages with the broker":          (*consuming[Tx]).testWaitingLimits,
 		"a replica without holds prevents them":          (*consuming[Tx]).testReplicaWithoutHolds,
@@ -59,7 +61,7 @@ func (c *consuming[Tx]) waiter(config inbox.Config, limits inbox.RetryConfig) *w
 		}
 		w.applied, w.last = append(w.applied, string(m.Payload)), *m
 		return nil
-	}).Configure(config)
+	}).Configure(parking(config))
 	limits.Attempt = func(
 		ctx context.Context, m *outbox.Message, _ int,
 	) (inbox.Outcome, time.Duration, error) {
@@ -219,6 +221,53 @@ func (c *consuming[Tx]) testBlockedHold() {
 		inboxstore.ReplayDeadMessagesParams{Numbers: []int64{c.onlyDead().Number}})
 	c.must(err)
 	w.expect("bad 1")
+}
+
+var holding = inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyHold}
+
+func (c *consuming[Tx]) testFailureHoldsKey() {
+	ctx, store := c.Context(), c.InboxHarness.Store
+	for want, release := range map[string]func(numbers []int64) error{
+		"other bad 1 2": func(numbers []int64) error {
+			_, err := store.ReplayDeadMessages(ctx, inbox.ReplayDeadMessagesParams{Numbers: numbers})
+			return err
+		},
+		"other 1 2": func(numbers []int64) error {
+			_, err := store.DiscardDeadMessages(ctx,
+				inbox.DiscardDeadMessagesParams{Numbers: numbers})
+			return err
+		},
+	} {
+		w, bad := c.waiter(holding, inbox.RetryConfig{}), body("k", "bad")
+		w.deliver(2, bad, body("k", "1"))
+		w.deliver(1, body("k", "2"))
+		w.deliver(0, body("another", "other"))
+
+		w.fixed = true // so that any retry would succeed
+		_, err := w.Handle(inbox.ContextWithRedelivery(ctx), bad)
+		c.equal("the redelivery is blocked", errors.Is(err, inbox.ErrBlocked), true)
+		c.retryNow()
+		w.expect("other")
+		c.equal("error", c.onlyDead().Error, errNoStock.Error())
+
+		c.must(release([]int64{c.onlyDead().Number}))
+		w.expect(want)
+	}
+}
+
+func (c *consuming[Tx]) testParkedHoldsNothing() {
+	c.waiter(inbox.Config{MaxAttempts: 1}, inbox.RetryConfig{}).deliver(0, body("k", "bad"))
+
+	config, stranger := holding, body("k", "foreign")
+	config.Sources, stranger.Source = []string{stranger.Source}, "stranger"
+	w := c.waiter(config, inbox.RetryConfig{})
+	w.deliver(0, stranger)
+	w.deliver(0, body("", "bad"))
+	w.deliver(0, body("k", "1"))
+	w.expect("1")
+	for _, d := range c.stored(inbox.StateAny) {
+		c.equal("blocking", d.Blocking, false)
+	}
 }
 
 func (c *consuming[Tx]) testEnvelope() {

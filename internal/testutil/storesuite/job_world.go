@@ -42,6 +42,7 @@ var jobKinds = map[string]jobs.Type{
 	"high":       {Priority: "high"},
 	"low":        {Priority: "low"},
 	"keyed":      {Keyed: true},
+	"parking":    {Keyed: true, Parks: true},
 	"twice":      {Retry: outbox.Retry{MaxAttempts: 2}},
 	"brief":      {Timeout: 100 * time.Millisecond, Retry: outbox.Retry{MaxAttempts: 1}},
 	"stuck":      {Timeout: 100 * time.Millisecond, Retry: outbox.Retry{MaxAttempts: 2}},

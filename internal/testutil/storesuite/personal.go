@@ -104,7 +104,7 @@ func (c *consuming[Tx]) refuser(config inbox.Config, log *logBuffer) *inbox.Inbo
 			})
 	}
 	routes := map[string]inbox.Route[Tx]{personEvent.String(): inbox.RouteTo(handle)}
-	return inbox.New(consumer, c.InboxHarness.Store, routes).Configure(config).
+	return inbox.New(consumer, c.InboxHarness.Store, routes).Configure(parking(config)).
 		Use(inbox.Logging(log.logger()))
 }
 

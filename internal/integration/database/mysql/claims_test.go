@@ -17,7 +17,7 @@ func (w *world) deliver(id outbox.ID, handle func(*sql.Tx) error) inbox.Outcome 
 		m.TypeName(): func(_ context.Context, tx *sql.Tx, _ *outbox.Message) error {
 			return handle(tx)
 		},
-	}).Configure(inbox.Config{MaxAttempts: 1})
+	}).Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark})
 	outcome, err := consumer.Handle(w.Context(), m)
 	if err != nil {
 		w.Log(err)

@@ -25,7 +25,9 @@ type numbers = []inbox.Delivered[int]
 // unsplitSets configures sets that stay whole if the machine stalls, as unsplitBatches does for
 // batches.
 func unsplitSets(size int) inbox.Config {
-	return inbox.Config{Set: size, CancelSlowAfter: eventually.Patience}
+	return inbox.Config{
+		Set: size, CancelSlowAfter: eventually.Patience, OnFailure: inbox.PolicyPark,
+	}
 }
 
 // setConsumer returns a consumer that books each set and then calls after. It records the sets.

@@ -3,6 +3,7 @@
 package consumers_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -90,7 +91,9 @@ func message(n int) *outbox.Message {
 	}
 }
 
+// consumer parks its failures, unless c has another policy.
 func consumer[Tx any](s inbox.Store[Tx], c inbox.Config, r inbox.Route[Tx]) *inbox.Inbox[Tx] {
+	c.OnFailure = cmp.Or(c.OnFailure, inbox.PolicyPark)
 	return inbox.New("books", s, map[string]inbox.Route[Tx]{"thing.happened@1": r}).Configure(c)
 }
 

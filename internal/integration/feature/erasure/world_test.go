@@ -5,6 +5,7 @@ package erasure_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -75,6 +76,7 @@ func engineOf[Tx any](s interface {
 				func(ctx context.Context, tx Tx, m *outbox.Message, _ payload) error {
 					return handle(ctx, tx, m)
 				})
+			c.OnFailure = cmp.Or(c.OnFailure, inbox.PolicyPark)
 			return inbox.New[Tx]("witness", s, map[string]inbox.Route[Tx]{
 				"order.placed@2": route, "customer.erased@1": route,
 			}).Configure(c)

@@ -109,6 +109,7 @@ func message[Tx any](w *world, s store[Tx]) task {
 		},
 	}).Configure(inbox.Config{
 		MaxAttempts: 1, Isolation: w.isolation, Emits: w.emits, CancelSlowAfter: w.cancelSlow,
+		OnFailure: inbox.PolicyPark,
 	}).Use(w.wrappers...)
 	w.upkeep = i.Upkeep
 	return func(h handler) outcome {
@@ -142,6 +143,7 @@ func set[Tx any](w *world, s store[Tx]) task {
 			},
 		}).Configure(inbox.Config{
 			MaxAttempts: 1, Isolation: w.isolation, Set: 2, CancelSlowAfter: w.cancelSlow,
+			OnFailure: inbox.PolicyPark,
 		}).Use(w.wrappers...)
 		r := outboxtest.DeliverSet(ctx, i, all...)[0]
 		return w.outcomeOf(r.Outcome, r.Err)

@@ -89,7 +89,7 @@ func (c *chain) bind(store serviceStore) (s binding.Set) {
 			_, err := jobs.Enqueue(ctx, store, tx, chainJob{}, jobs.After(c.jobDelay))
 			return err
 		},
-	}).Configure(inbox.Config{MaxAttempts: 1}))
+	}).Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark}))
 	s.AddQueue("chain", "", true, jobs.Queue{Name: "chain", Routes: []jobs.Route{{
 		Type: chainJobType,
 		RunTx: func(ctx context.Context, raw any, _ jobs.Info, _ jobs.Args) (any, error) {

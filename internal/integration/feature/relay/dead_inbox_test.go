@@ -44,7 +44,7 @@ func TestALostConnectionCostsNoAttempt(t *testing.T) {
 					_, err := tx.Exec(ctx, last)
 					return err
 				},
-			}).Configure(inbox.Config{MaxAttempts: 1})
+			}).Configure(inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyPark})
 			m := delivery()
 			if _, err := c.Handle(t.Context(), m); !errors.Is(err, inbox.ErrConnectionLost) {
 				t.Errorf("got %v, want ErrConnectionLost", err)
@@ -63,7 +63,8 @@ func TestAHandlerThatHangsIsGivenUpOn(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	c := w.acting(statements("SELECT pg_sleep(3600)")).
-		Configure(inbox.Config{MaxAttempts: 2}).Use(inbox.Timeout(50 * time.Millisecond))
+		Configure(inbox.Config{MaxAttempts: 2, OnFailure: inbox.PolicyPark}).
+		Use(inbox.Timeout(50 * time.Millisecond))
 	m := delivery()
 	if _, err := c.Handle(t.Context(), m); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("got %v, want the end of its time", err)
