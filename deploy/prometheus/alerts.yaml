@@ -16,6 +16,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: topic {{ $labels.topic }} has dead letters ({{ $value }})."
+          description: "`outbox status` names a key that waits, and its dead letter. `outbox dead replay ID` or `outbox dead discard ID` releases the key."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdeadletters
       - alert: OutboxParkedMessages
         expr: max by (namespace, job, consumer) (outboxgen_dead_messages) > 0
@@ -23,7 +24,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: consumer {{ $labels.consumer }} has given up on messages ({{ $value }})."
-          description: "`outbox inbox list` shows the keys that are blocked. `outbox inbox park ID` releases a key or, without a broker, `outbox events park ID`."
+          description: "`outbox status` names a key that waits, and its message. `outbox inbox replay ID` or `outbox inbox discard ID` releases the key."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxparkedmessages
       - alert: OutboxDeadJobs
         expr: max by (namespace, job, queue) (outboxgen_jobs{state="dead"}) > 0
@@ -31,6 +32,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }}: queue {{ $labels.queue }} has dead jobs ({{ $value }})."
+          description: "`outbox status` names a key that waits, and its dead job. `outbox jobs replay ID` or `outbox jobs discard ID` releases the key."
           runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdeadjobs
       - alert: OutboxPublishFailures
         expr: |

@@ -30,6 +30,7 @@ tests:
           - exp_labels: {job: shop, topic: orders, severity: warning}
             exp_annotations:
               summary: "shop: topic orders has dead letters (1)."
+              description: "`outbox status` names a key that waits, and its dead letter. `outbox dead replay ID` or `outbox dead discard ID` releases the key."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdeadletters
       - {eval_time: 3m, alertname: OutboxDeadLetters, exp_alerts: []}
   - name: parked messages keep firing when a replica is replaced
@@ -45,7 +46,7 @@ tests:
           - exp_labels: {job: shop, consumer: stock, severity: warning}
             exp_annotations:
               summary: "shop: consumer stock has given up on messages (1)."
-              description: "`outbox inbox list` shows the keys that are blocked. `outbox inbox park ID` releases a key or, without a broker, `outbox events park ID`."
+              description: "`outbox status` names a key that waits, and its message. `outbox inbox replay ID` or `outbox inbox discard ID` releases the key."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxparkedmessages
       - {eval_time: 4m, alertname: OutboxParkedMessages, exp_alerts: []}
   - name: only dead jobs fire
@@ -61,6 +62,7 @@ tests:
           - exp_labels: {job: shop, queue: mail, severity: warning}
             exp_annotations:
               summary: "shop: queue mail has dead jobs (2)."
+              description: "`outbox status` names a key that waits, and its dead job. `outbox jobs replay ID` or `outbox jobs discard ID` releases the key."
               runbook_url: https://github.com/outboxgen/outboxgen/blob/main/docs/runbook.md#outboxdeadjobs
       - {eval_time: 4m, alertname: OutboxDeadJobs, exp_alerts: []}
   - name: an outage and repeated refusals fire, but one refusal does not

@@ -223,7 +223,7 @@ func (c *consuming[Tx]) testBlockedHold() {
 	w.expect("bad 1")
 }
 
-var holding = inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyHold}
+var holdingConfig = inbox.Config{MaxAttempts: 1, OnFailure: inbox.PolicyHold}
 
 func (c *consuming[Tx]) testFailureHoldsKey() {
 	ctx, store := c.Context(), c.InboxHarness.Store
@@ -238,7 +238,7 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 			return err
 		},
 	} {
-		w, bad := c.waiter(holding, inbox.RetryConfig{}), body("k", "bad")
+		w, bad := c.waiter(holdingConfig, inbox.RetryConfig{}), body("k", "bad")
 		w.deliver(2, bad, body("k", "1"))
 		w.deliver(1, body("k", "2"))
 		w.deliver(0, body("another", "other"))
@@ -258,7 +258,7 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 func (c *consuming[Tx]) testParkedHoldsNothing() {
 	c.waiter(inbox.Config{MaxAttempts: 1}, inbox.RetryConfig{}).deliver(0, body("k", "bad"))
 
-	config, stranger := holding, body("k", "foreign")
+	config, stranger := holdingConfig, body("k", "foreign")
 	config.Sources, stranger.Source = []string{stranger.Source}, "stranger"
 	w := c.waiter(config, inbox.RetryConfig{})
 	w.deliver(0, stranger)

@@ -20,8 +20,8 @@
 // It also tries them if the response has the header Outbox-Unknown-Version, which means that the
 // status describes one consumer, and another does not know the version.
 //
-// The header Outbox-Policy says whether a Receiver's consumers block, count their own attempts or
-// have a backoff. The relay then follows that instead of its own limit and delays. The publisher
+// The header Outbox-Policy says whether a Receiver's consumers retry without limit, block, count
+// their own attempts or have a backoff. The relay follows that instead of its defaults. The sender
 // remembers the header for each event type, and applies it to requests that time out. For the same
 // reason, crashes of the sender alone never make an event a dead letter.
 //
