@@ -98,10 +98,13 @@ func TestEveryAttributeOfTheModelIsCompared(t *testing.T) {
 				"T": {GoName: "T", Fields: map[string]lock.Field{"f": {Type: "string"}}},
 				"E": {GoName: "E", Values: map[string]string{"x": "X"}},
 			},
-			Events: map[string]lock.Event{"a.done@1": {Key: "f", Fields: map[string]lock.Field{
-				"f": {Type: "T"}, "e": {Type: "E"},
-				"a": {Type: "string"}, "b": {Type: "string"}, "c": {Type: "string"},
-			}}},
+			Events: map[string]lock.Event{"a.done@1": {
+				Key: "f", Ordering: "strict",
+				Fields: map[string]lock.Field{
+					"f": {Type: "T"}, "e": {Type: "E"},
+					"a": {Type: "string"}, "b": {Type: "string"}, "c": {Type: "string"},
+				},
+			}},
 			Consumers: map[string]lock.Consumer{"c": {}},
 			Queues:    map[string]lock.Queue{"q": {}},
 			Jobs:      map[string]lock.Job{"a.do@1": {UniqueWhile: "pending"}},

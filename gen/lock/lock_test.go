@@ -97,7 +97,7 @@ func TestTheModelHoldsWhatBreaksReaders(t *testing.T) {
 			}},
 		},
 		Events: map[string]lock.Event{"order.placed@1": {
-			GoName: "OrderPlacedV1", Topic: "shop.orders", Key: "order_id",
+			GoName: "OrderPlacedV1", Topic: "shop.orders", Key: "order_id", Ordering: "strict",
 			Fields: map[string]lock.Field{
 				"order_id": {Type: "uuid", JSONName: "order_id", GoName: "OrderID"},
 				"channel":  {Type: "Channel", JSONName: "channel", GoName: "Channel"},

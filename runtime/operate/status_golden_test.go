@@ -219,6 +219,8 @@ func (busyJobs) Now(context.Context) (time.Time, error) { return time.Now(), nil
 
 func (busyJobs) List(context.Context, jobstore.Page) ([]jobstore.Job, error) { return nil, nil }
 
+func (busyJobs) Holds(context.Context, string, int) ([]jobstore.Hold, error) { return nil, nil }
+
 func (busyJobs) NextQueue(_ context.Context, after string) (string, error) {
 	if after == "" {
 		return "mail", nil

@@ -42,7 +42,7 @@ type Row struct {
 	IsIDChosen  bool   // by WithID or the catalogue, so the event may correct an earlier one
 }
 
-// Plain reports whether the event has neither a policy nor a delay, as most events do.
+// Plain reports whether the event has neither a policy nor a delay.
 func (r *Row) Plain() bool { return r.Policy == "" && !r.Due.Delayed() }
 
 // AllPlain reports whether all rows are plain.

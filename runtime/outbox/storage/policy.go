@@ -45,9 +45,13 @@ const (
 // String returns the policy's stored form, such as "strict attempts=5 delay=1s..15m0s", or "" for
 // the zero value.
 func (p Policy) String() string {
-	if p == (Policy{}) {
+	switch p { // nearly every event has one of these two, which need no allocation
+	case Policy{}:
 		return ""
+	case Policy{Strict: true}:
+		return policyStrict
 	}
+
 	var words []string
 	if p.Strict {
 		words = append(words, policyStrict)
@@ -83,7 +87,7 @@ func (p Policy) String() string {
 // ParsePolicy parses the output of String. It ignores unknown words, which a later version may have
 // written.
 func ParsePolicy(s string) (p Policy, err error) {
-	for _, word := range strings.Fields(s) {
+	for word := range strings.FieldsSeq(s) {
 		attempts, counted := strings.CutPrefix(word, policyAttempts)
 		delay, delayed := strings.CutPrefix(word, policyDelay)
 		consumer, addressed := strings.CutPrefix(word, policyOnlyFor)

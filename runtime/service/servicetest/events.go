@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -19,7 +20,8 @@ import (
 type broker struct {
 	messages []outbox.Message
 	done     map[receipt]bool
-	recent   []receipt // of the messages that were applied since the last restart
+	holding  map[receipt]bool // the messages that hold their keys until an operator acts
+	recent   []receipt        // of the messages that were applied since the last restart
 }
 
 type receipt struct {
@@ -85,6 +87,11 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 			if r.broker.done[at] || isHeld || len(topics) > 0 && !slices.Contains(topics, m.Topic) {
 				continue
 			}
+			if r.broker.holding[at] {
+				failed[m.Key] = &m
+				continue
+			}
+
 			if ctx.Err() != nil || r.faults.restarting.Load() {
 				return true
 			}
@@ -108,6 +115,10 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 	}
 	r.broker.done[at] = err == nil
 	switch {
+	case errors.Is(err, inbox.ErrBlocked) && !declared.OfFailure(c.Inbox, err).Blocks:
+		r.result.Dead++
+		r.broker.holding[at] = true
+		r.logParked(ctx, c.Name, &m)
 	case err != nil:
 		r.log.Warn("an event was not applied", "error", err)
 	case outcome == inbox.OutcomeParked:

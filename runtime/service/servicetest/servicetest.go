@@ -45,7 +45,8 @@ type Options struct {
 type Result struct {
 	// Published holds each event that the service published, in order within its key.
 	Published []outbox.Message
-	// Dead counts the events, messages and jobs that the service gave up on.
+	// Dead counts the events, messages and jobs that the service gave up on. By default, the later
+	// work of their keys is left undone.
 	Dead int
 	// Delayed counts the events and jobs that are not due yet.
 	Delayed int
@@ -70,7 +71,9 @@ func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o
 	r := &run[Tx]{
 		store: store, log: log, abort: abort, faults: newFaults(o.Seed, log),
 		clock:  clock{end: o.Skip, seenAt: map[delayID]time.Duration{}},
-		broker: broker{done: map[receipt]bool{}}, failures: map[string]int{},
+		broker: broker{done: map[receipt]bool{}, holding: map[receipt]bool{}},
+
+		failures: map[string]int{},
 	}
 	for _, m := range o.Deliver {
 		r.broker.messages = append(r.broker.messages, *m)
