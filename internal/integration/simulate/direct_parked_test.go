@@ -26,7 +26,7 @@ func TestDirectKeyContinuesAfterTheConsumerParksAnEventInTwoVersions(t *testing.
 }
 
 func TestDirectParkedMessageStaysParkedWhileItsEventIsRepeated(t *testing.T) {
-	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+	inEveryOrder(t, func(w *simulate.World, direct simulate.Change, reading arrangement) {
 		store, parking := w.Single(), &reader{name: "mailer", handles: "charge.created@1"}
 		parking.failWith(outbox.Permanent(errRates))
 		w.Command(0, "inbox pause capturer"+write)

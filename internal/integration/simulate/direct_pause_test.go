@@ -70,7 +70,7 @@ func allStores(s *simulate.Store) string {
 }
 
 func TestDirectPauseKeepsAnEventOnWhichAnotherConsumerFails(t *testing.T) {
-	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+	inEveryOrder(t, func(w *simulate.World, direct simulate.Change, reading arrangement) {
 		store, failing := w.Single(), &reader{name: "mailer", handles: "charge.created@1"}
 		failing.failWith(errRates)
 		w.Command(0, "inbox pause capturer"+write)

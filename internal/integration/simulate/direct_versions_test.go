@@ -165,7 +165,7 @@ func TestDirectStrictEventInTwoVersionsIsDiscardedAsOne(t *testing.T) {
 }
 
 func TestDirectFailureOfOneVersionIsNotHiddenByAnother(t *testing.T) {
-	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+	inEveryOrder(t, func(w *simulate.World, direct simulate.Change, reading arrangement) {
 		store := w.Single()
 		healthy, failing := &reader{name: "mailer", handles: "charge.created@2"}, readerOf(1)
 		failing.failWith(errRates)

@@ -260,12 +260,20 @@ func (c *consuming[Tx]) testParkedHoldsNothing() {
 
 	config, stranger := holdingConfig, body("k", "foreign")
 	config.Sources, stranger.Source = []string{stranger.Source}, "stranger"
+	config.Unknown = inbox.PolicyPark
+	unknown := body("k", "newer")
+	unknown.Version = 9
+
 	w := c.waiter(config, inbox.RetryConfig{})
 	w.deliver(0, stranger)
+	w.deliver(0, unknown)
 	w.deliver(0, body("", "bad"))
 	w.deliver(0, body("k", "1"))
 	w.expect("1")
-	for _, d := range c.stored(inbox.StateAny) {
+
+	parked := c.stored(inbox.StateAny)
+	c.equal("parked messages", len(parked), 4)
+	for _, d := range parked {
 		c.equal("blocking", d.Blocking, false)
 	}
 }

@@ -45,6 +45,13 @@ func (w *jobWorld) wantHolds(n int) {
 	w.want("holds in force, and others", []int{len(holds), len(ended)}, []int{n, 0})
 }
 
+func (w *jobWorld) seqOf(job jobs.Ref) int64 {
+	w.Helper()
+	found, err := w.store.JobStore().Get(w.ctx, []outbox.ID{job.ID}, false)
+	w.must(err)
+	return found[0].Seq
+}
+
 var jobHolds = jobTests{
 	"DeadJobHoldsItsKeyUntilItIsReplayed": func(w *jobWorld) {
 		dead := w.holdKey()
@@ -87,6 +94,42 @@ var jobHolds = jobTests{
 		w.change(jobs.Replay, dead)
 		w.change(jobs.Cancel, dead)
 		w.wantOrder([]int64{2, 3}, "keyed")
+	},
+	"ReplacedJobHoldsNothing": func(w *jobWorld) {
+		first := w.enqueue(keyedJob(1))
+		w.enqueue(keyedJob(2))
+		w.must(w.Transact(w.ctx, func(tx any) error {
+			_, err := jobs.ReplaceTx(w.ctx, w.store, tx, jobs.ByID(first.ID), keyedJob(3))
+			return err
+		}))
+		w.drain(w.refusingFirst(), jobs.Stats{Done: 2})
+		w.wantHolds(0)
+	},
+	"ErasedJobHoldsNothing": func(w *jobWorld) {
+		_, err := jobs.Erase(w.ctx, w.store, nil, w.seqOf(w.holdKey()))
+		w.must(err)
+		w.wantHolds(0)
+		w.wantOrder([]int64{2, 3}, "keyed")
+	},
+	"JobErasedInATransactionHoldsNothing": func(w *jobWorld) {
+		seq := w.seqOf(w.holdKey())
+		w.must(w.Transact(w.ctx, func(tx any) error {
+			_, err := jobs.Erase(w.ctx, w.store, tx, seq)
+			return err
+		}))
+		w.wantHolds(0)
+		w.wantOrder([]int64{2, 3}, "keyed")
+	},
+	"JobThatDiedBeforeTheUpgradeHoldsNothing": func(w *jobWorld) {
+		db, first := w.store.JobStore(), w.enqueue(keyedJob(1))
+		found, err := db.Get(w.ctx, []outbox.ID{first.ID}, false)
+		w.must(err)
+		death := jobstore.Move{From: jobs.StateReady, To: jobs.StateDead, Error: "failed"}
+		_, err = db.Move(w.ctx, []jobstore.Ref{found[0].Ref}, death)
+		w.must(err)
+
+		w.enqueue(keyedJob(2))
+		w.drain(w.refusingFirst(), jobs.Stats{Done: 1})
 	},
 	"ParkedJobHoldsNothing": func(w *jobWorld) {
 		w.enqueue(jobArgs{Kind: "parking", Key: "a", N: 1})

@@ -133,6 +133,31 @@ func TestServiceTestInjectsFaultsAndSkipsDelays(t *testing.T) {
 	}
 }
 
+func TestServiceTestEndsWhenAMessageHoldsItsKey(t *testing.T) {
+	t.Parallel()
+	c, held := newChain(t, "sqlite"), sqlite.ChargeCreatedV1{ChargeID: uuid.New()}
+	var keys []string
+	routes := map[string]inbox.Route[*sql.Tx]{
+		"charge.created@1": func(_ context.Context, _ *sql.Tx, m *outbox.Message) error {
+			keys = append(keys, m.Key)
+			if m.Key == held.EventKey() {
+				return outbox.Permanent(errors.New("refused"))
+			}
+			return nil
+		},
+	}
+	other := outboxtest.Message(t, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
+	messages := []*outbox.Message{outboxtest.Message(t, held), outboxtest.Message(t, held), other}
+
+	r := servicetest.Run(t, c.store, func(store serviceStore) (s binding.Set) {
+		s.AddConsumer("broken", "", true, inbox.New("broken", store, routes))
+		return s
+	}, servicetest.Options{Deliver: messages})
+	if want := []string{held.EventKey(), other.Key}; r.Dead != 1 || !slices.Equal(keys, want) {
+		t.Errorf("got %+v and calls for %v, want one dead message and calls for %v", r, keys, want)
+	}
+}
+
 // stoppedTest records the failure that stops a test.
 type stoppedTest struct {
 	testing.TB

@@ -91,7 +91,7 @@ func TestSwallowedStatementErrorFailsTheJob(t *testing.T) {
 func TestRunnerNeedsRightsOnlyOnJobTables(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
-	w.exec(`GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor;
+	w.exec(`GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control, job_hold TO pg_monitor;
 		ALTER TABLE outbox ENABLE ROW LEVEL SECURITY`)
 	r, err := jobs.NewRunner(open(t, w.url+"&role=pg_monitor").store, jobs.Config{}, w.chores(nil))
 	w.must(err)

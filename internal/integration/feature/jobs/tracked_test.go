@@ -43,7 +43,7 @@ func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
 		statements, app := []string{string(text)}, w
 		switch engine {
 		case "postgresql":
-			w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor")
+			w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control, job_hold TO pg_monitor")
 			app = open(t, w.url+"&role=pg_monitor")
 		case "mysql":
 			statements = strings.Split(strings.TrimSpace(string(text)), ";\n")
@@ -70,7 +70,7 @@ func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
 func TestJobsRunWithoutRightsOnTrackedJobs(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
-	w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control TO pg_monitor")
+	w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control, job_hold TO pg_monitor")
 	w.enqueue(reminder)
 	app := open(t, w.url+"&role=pg_monitor")
 	app.snoozeReminders(1)

@@ -161,6 +161,7 @@ func TestVerifyNamesEachMissingGrantOnce(t *testing.T) {
 	for _, c := range []struct{ privilege, kind, name string }{
 		{"INSERT", "TABLE", "inbox"}, {"DELETE", "TABLE", "inbox_hold"},
 		{"UPDATE", "TABLE", "inbox_horizon"}, {"INSERT", "TABLE", "job_tracked"},
+		{"INSERT", "TABLE", "job_hold"},
 		{"INSERT", "TABLE", "outbox_sent"}, {"DELETE", "TABLE", "outbox_dead"},
 		{"SELECT", "SEQUENCE", "outbox_seq"}, {"EXECUTE", "FUNCTION", "outbox_maintain"},
 	} {
