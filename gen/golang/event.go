@@ -124,7 +124,8 @@ func goNames(fields []*catalogue.Field) []string {
 //	// EventType implements outbox.Event.
 //	func (OrderPlacedV1) EventType() outbox.EventType {
 //		return outbox.EventType{
-//			Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
+//			Name: "order.placed", Version: 1, Topic: "shop.orders",
+//			Ordering: outbox.OrderingStrict,
 //		}
 //	}
 func (g *generator) eventType(e *catalogue.Event) jen.Code {

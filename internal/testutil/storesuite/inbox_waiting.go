@@ -229,7 +229,8 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 	ctx, store := c.Context(), c.InboxHarness.Store
 	for want, release := range map[string]func(numbers []int64) error{
 		"other bad 1 2": func(numbers []int64) error {
-			_, err := store.ReplayDeadMessages(ctx, inbox.ReplayDeadMessagesParams{Numbers: numbers})
+			_, err := store.ReplayDeadMessages(ctx,
+				inbox.ReplayDeadMessagesParams{Numbers: numbers})
 			return err
 		},
 		"other 1 2": func(numbers []int64) error {

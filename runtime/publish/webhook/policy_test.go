@@ -108,9 +108,9 @@ func TestAcceptedRequestAnnouncesThePolicyForItsEvent(t *testing.T) {
 		consumer    configured
 		event, want string
 	}{
-		{blocking, "order.placed", "block"},
+		{blocking, "order.placed", "block retry"},
 		{blocking, "order.paid", "none"},
-		{configured{}, "order.placed", ""},
+		{configured{}, "order.placed", "retry"},
 	} {
 		r, h := &Receiver{insisting: findInsisting([]inbox.Handler{c.consumer})}, http.Header{}
 		r.announcePolicy(h, c.event, nil)

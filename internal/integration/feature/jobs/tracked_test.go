@@ -14,6 +14,9 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
+const grantAllButTracked = `GRANT SELECT, INSERT, UPDATE, DELETE
+	ON job, job_control, job_hold TO pg_monitor`
+
 var reminder = uniqueJob{Kind: "pending", By: "order"}
 
 // snoozeReminders runs the due reminders, which snooze, and checks their number.
@@ -43,7 +46,7 @@ func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
 		statements, app := []string{string(text)}, w
 		switch engine {
 		case "postgresql":
-			w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control, job_hold TO pg_monitor")
+			w.exec(grantAllButTracked)
 			app = open(t, w.url+"&role=pg_monitor")
 		case "mysql":
 			statements = strings.Split(strings.TrimSpace(string(text)), ";\n")
@@ -70,7 +73,7 @@ func TestMigrationToTrackedJobsWaitsForNoEnqueueAndKeepsRights(t *testing.T) {
 func TestJobsRunWithoutRightsOnTrackedJobs(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "postgresql")
-	w.exec("GRANT SELECT, INSERT, UPDATE, DELETE ON job, job_control, job_hold TO pg_monitor")
+	w.exec(grantAllButTracked)
 	w.enqueue(reminder)
 	app := open(t, w.url+"&role=pg_monitor")
 	app.snoozeReminders(1)
