@@ -230,12 +230,12 @@ func (c *consuming[Tx]) testFailureHoldsKey() {
 	for want, release := range map[string]func(numbers []int64) error{
 		"other bad 1 2": func(numbers []int64) error {
 			_, err := store.ReplayDeadMessages(ctx,
-				inbox.ReplayDeadMessagesParams{Numbers: numbers})
+				inboxstore.ReplayDeadMessagesParams{Numbers: numbers})
 			return err
 		},
 		"other 1 2": func(numbers []int64) error {
 			_, err := store.DiscardDeadMessages(ctx,
-				inbox.DiscardDeadMessagesParams{Numbers: numbers})
+				inboxstore.DiscardDeadMessagesParams{Numbers: numbers})
 			return err
 		},
 	} {

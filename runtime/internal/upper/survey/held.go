@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -44,7 +45,9 @@ func (t *Topic) findHeldKeys(
 // whose keys events park has released out of the survey's counts, as operation.ListMessages
 // describes.
 func (c *Consumer) findHeldKeys(ctx context.Context, store storage.Operator, s *Survey) error {
-	p := inbox.ListDeadMessagesParams{Filter: inbox.Filter{Consumer: c.Name}, Limit: maxBlockers}
+	p := inboxstore.ListDeadMessagesParams{
+		Filter: inbox.Filter{Consumer: c.Name}, Limit: maxBlockers,
+	}
 	page, err := store.(inbox.Operator).ListDeadMessages(ctx, p)
 	if err != nil {
 		return err
