@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -173,7 +174,7 @@ func TestDeadLetterFromBeforeTheUpgradeHoldsNothing(t *testing.T) {
 // transfer is a job with a key, whose first instance fails for good until the cause is repaired.
 type transfer struct {
 	Account string `json:"account"`
-	N       int    `json:"n"`
+	N       int64  `json:"n"`
 }
 
 var transferType = &jobs.Type{
@@ -296,6 +297,35 @@ func TestOtherKeysContinueWhenHeldKeysHaveFilledMaxWaiting(t *testing.T) {
 		r.failWith(nil)
 		w.Command(0, "inbox replay --all"+write)
 		awaitOrder(w, store, 12345678)
+	})
+}
+
+// Once the subscriber's memory is full as well, the held key's partition waits. Nothing is lost.
+func TestHeldKeyWithALongBacklogStopsItsPartitionVisibly(t *testing.T) {
+	simulate.Test(t, func(w *simulate.World) {
+		w.UseKafka()
+		store, r := w.Single(), defaultReader(outbox.Permanent(errRates))
+		const backlog = 3000
+		rows, err := outbox.Encode(w.Context(), 1,
+			slices.Repeat([]entry{{key: "a", N: 2, version: 1}}, backlog))
+		w.Must(err)
+		enqueue(w, store, entry{key: "a", N: 1}, 1)
+		w.Must(store.InsertRows(w.Context(), rows))
+
+		w.Start(reading(r), func(c *service.Config) { c.Subscriber.MaxWaiting = 3 })
+		awaitCalls(w, r, 1)
+		simulate.Pass(time.Minute)
+		const others = 40
+		for n := range others {
+			enqueue(w, store, entry{key: fmt.Sprint("other", n), N: 2}, 1)
+		}
+		simulate.Pass(5 * time.Minute)
+		effects := func() int { return store.Int("SELECT count(*) FROM effect") }
+		w.Log("EFFECTS", effects(), w.Status().Text)
+
+		r.failWith(nil)
+		w.Command(0, "inbox replay "+findBlocker(w, "failed message", "inbox replay")+write)
+		eventually.Equal(w, "effects", effects, 1+backlog+others)
 	})
 }
 

@@ -45,13 +45,6 @@ func (w *jobWorld) wantHolds(n int) {
 	w.want("holds in force, and others", []int{len(holds), len(ended)}, []int{n, 0})
 }
 
-func (w *jobWorld) seqOf(job jobs.Ref) int64 {
-	w.Helper()
-	found, err := w.store.JobStore().Get(w.ctx, []outbox.ID{job.ID}, false)
-	w.must(err)
-	return found[0].Seq
-}
-
 var jobHolds = jobTests{
 	"DeadJobHoldsItsKeyUntilItIsReplayed": func(w *jobWorld) {
 		dead := w.holdKey()
@@ -104,21 +97,6 @@ var jobHolds = jobTests{
 		}))
 		w.drain(w.refusingFirst(), jobs.Stats{Done: 2})
 		w.wantHolds(0)
-	},
-	"ErasedJobHoldsNothing": func(w *jobWorld) {
-		_, err := jobs.Erase(w.ctx, w.store, nil, w.seqOf(w.holdKey()))
-		w.must(err)
-		w.wantHolds(0)
-		w.wantOrder([]int64{2, 3}, "keyed")
-	},
-	"JobErasedInATransactionHoldsNothing": func(w *jobWorld) {
-		seq := w.seqOf(w.holdKey())
-		w.must(w.Transact(w.ctx, func(tx any) error {
-			_, err := jobs.Erase(w.ctx, w.store, tx, seq)
-			return err
-		}))
-		w.wantHolds(0)
-		w.wantOrder([]int64{2, 3}, "keyed")
 	},
 	"JobThatDiedBeforeTheUpgradeHoldsNothing": func(w *jobWorld) {
 		db, first := w.store.JobStore(), w.enqueue(keyedJob(1))

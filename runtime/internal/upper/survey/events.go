@@ -21,7 +21,7 @@ type EventCount struct {
 	storage.EventCount
 	Refused int    // the held keys whose event has failed, and is not dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
-	// Blocked describes those of the refused keys that a consumer with on_failure: block holds.
+	// Blocked describes those of the refused keys that a consumer holds or blocks.
 	Blocked BlockedKeys
 	// NeedsRelease is the error of an event that only another release's relay can encode, or "".
 	// Such an event does not count as refused.
@@ -29,7 +29,8 @@ type EventCount struct {
 	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
 	Retrying bool
 
-	wasAnswered bool // see the function of that name; it holds for one of the refused events
+	wasAnswered bool   // see the function of that name; it holds for one of the refused events
+	refusedKey  string // the key of the event whose error is Refusal
 }
 
 // BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
@@ -168,6 +169,7 @@ func (r *Reader) countHeldKeys(
 				c.Refused++
 				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
 				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
+				c.refusedKey = e.Key
 			}
 			if strings.Contains(e.Error, relayed.HoldingText) ||
 				strings.Contains(e.Error, relayed.BlockedText) {

@@ -41,6 +41,7 @@ type Totals struct {
 	Retrying               bool          // an old event awaits a retry
 	Oldest                 time.Duration // of the pending events
 	overdue                time.Duration // the longest time since a delayed event was due
+	refusedKey             string        // see EventCount
 	wasAnswered            bool          // see EventCount
 }
 
@@ -51,7 +52,9 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 	t.wasAnswered = t.wasAnswered || e.wasAnswered
 	t.Blocked.add(e.Blocked)
 	t.Retrying = t.Retrying || e.Retrying
-	t.Refusal = cmp.Or(t.Refusal, e.Refusal)
+	if t.Refusal == "" && e.Refused > 0 {
+		t.Refusal, t.refusedKey = e.Refusal, e.refusedKey
+	}
 	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
 	switch e.State {
 	case storage.StatePending:
@@ -154,7 +157,7 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			reason = "keys held by a refused event: "
 		}
 		add(fmt.Sprint(reason, t.Refused), "events retry-now"+topic, "pending", false)
-		all[0].Error = t.Refusal
+		all[0].Error, all[0].Key = t.Refusal, t.refusedKey
 	case t.Oldest > waitTimeout && t.Retrying:
 		add("events have been pending for up to "+operation.Age(t.Oldest)+
 			", and some await a retry", "events retry-now"+topic, "pending", false)
@@ -163,8 +166,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			"pending", true)
 	}
 	if b := t.Blocked; b.count > 0 {
-		reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler, or park the "+
-			"event to release its key", b.count)
+		reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
+			"parked message, or park the event to release its key", b.count)
 		add(reason, "events park "+b.event.String(), "pending", false)
 		all[len(all)-1].Key = b.key
 	}
