@@ -257,7 +257,10 @@ func TestServerFaultOfOneMessageDelaysNoOtherKey(t *testing.T) {
 			simulate.Pass(2 * time.Second)
 			w.Want("effects of "+key, order(store, r.name, key), 2)
 		}
-		w.Status().Has(`key: a( → capturer)?\s`).Lacks("unreachable")
+		// A retry that uses no attempt leaves no trace in the table while it is due.
+		eventually.True(w, "status names the key",
+			func() bool { return strings.Contains(w.Status().Text, "key: a") })
+		w.Status().Lacks("command: verify")
 
 		r.failWith(nil)
 		awaitOrder(w, store, 12)
@@ -274,59 +277,43 @@ func fullDiskError(w *simulate.World) error {
 	return err
 }
 
-// The later messages of the held key stay with the broker, behind which other keys continue.
+// The later messages of the held key stay with the broker, behind which other keys continue. The
+// long backlog is also more than the subscriber keeps in memory.
 func TestOtherKeysContinueWhenHeldKeysHaveFilledMaxWaiting(t *testing.T) {
-	simulate.Test(t, func(w *simulate.World) {
-		w.UseKafka()
-		store, r := w.Single(), defaultReader(outbox.Permanent(errRates))
-		for n := range int64(8) {
-			enqueue(w, store, entry{key: "a", N: n + 1}, 1)
-		}
-		w.Start(reading(r), func(c *service.Config) { c.Subscriber.MaxWaiting = 3 })
-		awaitCalls(w, r, 1)
-		simulate.Pass(time.Minute)
-		w.Want("stored messages", store.Int("SELECT count(*) FROM inbox_dead") <= 4, true)
-
-		const others = 40 // so that some share the held key's partition
-		for n := range others {
-			enqueue(w, store, entry{key: fmt.Sprint("other", n), N: 2}, 1)
-		}
-		effects := func() int { return store.Int("SELECT count(*) FROM effect") }
-		eventually.Equal(w, "effects of other keys", effects, others)
-
-		r.failWith(nil)
-		w.Command(0, "inbox replay --all"+write)
-		awaitOrder(w, store, 12345678)
-	})
+	t.Parallel()
+	for _, backlog := range []int{7, 3000} {
+		t.Run(fmt.Sprint(backlog), func(t *testing.T) {
+			simulate.Test(t, func(w *simulate.World) { testFullMaxWaiting(w, backlog) })
+		})
+	}
 }
 
-// Once the subscriber's memory is full as well, the held key's partition waits. Nothing is lost.
-func TestHeldKeyWithALongBacklogStopsItsPartitionVisibly(t *testing.T) {
-	simulate.Test(t, func(w *simulate.World) {
-		w.UseKafka()
-		store, r := w.Single(), defaultReader(outbox.Permanent(errRates))
-		const backlog = 3000
-		rows, err := outbox.Encode(w.Context(), 1,
-			slices.Repeat([]entry{{key: "a", N: 2, version: 1}}, backlog))
-		w.Must(err)
-		enqueue(w, store, entry{key: "a", N: 1}, 1)
-		w.Must(store.InsertRows(w.Context(), rows))
+func testFullMaxWaiting(w *simulate.World, backlog int) {
+	w.UseKafka()
+	store, r := w.Single(), defaultReader(outbox.Permanent(errRates))
+	enqueue(w, store, entry{key: "a", N: 1}, 1)
+	rows, err := outbox.Encode(w.Context(), 1,
+		slices.Repeat([]entry{{key: "a", N: 2, version: 1}}, backlog))
+	w.Must(err)
+	w.Must(store.InsertRows(w.Context(), rows))
 
-		w.Start(reading(r), func(c *service.Config) { c.Subscriber.MaxWaiting = 3 })
-		awaitCalls(w, r, 1)
-		simulate.Pass(time.Minute)
-		const others = 40
-		for n := range others {
-			enqueue(w, store, entry{key: fmt.Sprint("other", n), N: 2}, 1)
-		}
-		simulate.Pass(5 * time.Minute)
-		effects := func() int { return store.Int("SELECT count(*) FROM effect") }
-		w.Log("EFFECTS", effects(), w.Status().Text)
+	w.Start(reading(r), func(c *service.Config) { c.Subscriber.MaxWaiting = 3 })
+	awaitCalls(w, r, 1)
+	simulate.Pass(time.Minute)
+	w.Want("stored messages", deadMessages(store), 3)
 
-		r.failWith(nil)
-		w.Command(0, "inbox replay "+findBlocker(w, "failed message", "inbox replay")+write)
-		eventually.Equal(w, "effects", effects, 1+backlog+others)
-	})
+	const others = 40 // so that some share the held key's partition
+	for n := range others {
+		enqueue(w, store, entry{key: fmt.Sprint("other", n), N: 2}, 1)
+	}
+	effects := func() int { return store.Int("SELECT count(*) FROM effect") }
+	eventually.Equal(w, "effects of other keys", effects, others)
+
+	r.failWith(nil)
+	w.Command(0, "inbox replay "+findBlocker(w, "failed message", "inbox replay")+write)
+	eventually.Equal(w, "effects", effects, others+1+backlog)
+	w.Want("the key's first effect", store.Int(`SELECT CAST(substr(label, -1) AS integer)
+		FROM effect WHERE label LIKE 'capturer a %' ORDER BY rowid LIMIT 1`), 1)
 }
 
 // refusingWrapper refuses every message before its inbox gets it.
