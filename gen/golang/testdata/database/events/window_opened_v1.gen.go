@@ -12,8 +12,7 @@ import (
 
 // WindowOpenedV1 is the payload of window.opened@1.
 //
-// It says how it is published. Events with the same Window are published in order. A dead letter blocks its
-// key until an operator replays or discards it.
+// It says how it is published. Events with the same Window are published in order.
 type WindowOpenedV1 struct {
 	Window string `json:"window"` // ordering key
 }

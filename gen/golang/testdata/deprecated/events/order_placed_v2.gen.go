@@ -19,7 +19,7 @@ type OrderPlacedV2 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "deprecated", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "deprecated", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

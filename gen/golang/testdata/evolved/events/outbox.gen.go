@@ -15,10 +15,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// If this line does not compile, the runtime is older than the generator. Run go get
-// github.com/outboxgen/outboxgen with the generator's version or a newer one.
-const _ = outbox.SupportsGenerated9
-
 const (
 	// Service is the CloudEvents source of every event.
 	Service = "evolved"
@@ -43,8 +39,6 @@ type Event interface {
 // Store also has the methods of [storage.Store] and [storage.Operator], which the runtime calls.
 type Store struct {
 	storeAdapter
-	// Deprecated: BaseStore is unused.
-	BaseStore storage.BaseStore
 }
 
 type storeAdapter = outboxstore.Store

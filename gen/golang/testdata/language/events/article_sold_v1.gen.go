@@ -31,7 +31,7 @@ type ArticleSoldV1 struct {
 
 // EventType implements outbox.Event.
 func (ArticleSoldV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "article.sold", Version: 1, Topic: "language", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "article.sold", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -36,7 +36,7 @@ type BuyerRegisteredV1 struct {
 
 // EventType implements outbox.Event.
 func (BuyerRegisteredV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "buyer.registered", Version: 1, Topic: "language", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "buyer.registered", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -25,7 +25,7 @@ type VisitorChargedV1 struct {
 
 // EventType implements outbox.Event.
 func (VisitorChargedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "visitor.charged", Version: 1, Topic: "own", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "visitor.charged", Version: 1, Topic: "own", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -22,7 +22,7 @@ type ChargeCreatedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeCreatedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.created", Version: 1, Topic: "charges", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "charge.created", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -19,7 +19,7 @@ type BigKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (BigKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "big.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "big.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

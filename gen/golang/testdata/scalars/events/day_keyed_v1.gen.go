@@ -19,7 +19,7 @@ type DayKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (DayKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "day.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "day.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -19,7 +19,7 @@ type PathKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (PathKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "path.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "path.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -21,7 +21,7 @@ type UnsignedKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (UnsignedKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "unsigned.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "unsigned.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

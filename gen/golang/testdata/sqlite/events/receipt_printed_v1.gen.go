@@ -18,7 +18,7 @@ type ReceiptPrintedV1 struct {
 
 // EventType implements outbox.Event.
 func (ReceiptPrintedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "receipt.printed", Version: 1, Topic: "kiosk", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "receipt.printed", Version: 1, Topic: "kiosk", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -29,7 +29,7 @@ type InvoiceSentV1 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceSentV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.sent", Version: 1, Topic: "billing", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "invoice.sent", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

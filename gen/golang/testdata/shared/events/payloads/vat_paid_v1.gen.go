@@ -18,7 +18,7 @@ type VATPaidV1 struct {
 
 // EventType implements outbox.Event.
 func (VATPaidV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "vat.paid", Version: 1, Topic: "billing", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "vat.paid", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.
