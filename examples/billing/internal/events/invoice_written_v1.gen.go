@@ -22,7 +22,7 @@ type InvoiceWrittenV1 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceWrittenV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.written", Version: 1, Topic: "shop.billing", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "invoice.written", Version: 1, Topic: "shop.billing", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

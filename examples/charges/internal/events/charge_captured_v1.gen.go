@@ -20,7 +20,7 @@ type ChargeCapturedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeCapturedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.captured", Version: 1, Topic: "charges", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "charge.captured", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

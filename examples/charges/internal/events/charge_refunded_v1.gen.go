@@ -20,7 +20,7 @@ type ChargeRefundedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeRefundedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.refunded", Version: 1, Topic: "charges", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "charge.refunded", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

@@ -19,7 +19,7 @@ type StockReservedV1 struct {
 
 // EventType implements outbox.Event.
 func (StockReservedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "stock.reserved", Version: 1, Topic: "shop.stock", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "stock.reserved", Version: 1, Topic: "shop.stock", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

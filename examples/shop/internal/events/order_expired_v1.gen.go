@@ -20,7 +20,7 @@ type OrderExpiredV1 struct {
 // EventType implements outbox.Event.
 func (OrderExpiredV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "order.expired", Version: 1, Topic: "orders", Ordering: outbox.OrderingKey,
+		Name: "order.expired", Version: 1, Topic: "orders", Ordering: outbox.OrderingStrict,
 		Propagate: "request-id tenant",
 	}
 }

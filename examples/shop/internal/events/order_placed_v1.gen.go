@@ -22,7 +22,7 @@ type OrderPlacedV1 struct {
 // EventType implements outbox.Event.
 func (OrderPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "order.placed", Version: 1, Topic: "orders", Ordering: outbox.OrderingKey,
+		Name: "order.placed", Version: 1, Topic: "orders", Ordering: outbox.OrderingStrict,
 		Propagate: "request-id tenant",
 	}
 }

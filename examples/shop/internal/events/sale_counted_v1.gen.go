@@ -20,7 +20,7 @@ type SaleCountedV1 struct {
 // EventType implements outbox.Event.
 func (SaleCountedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "sale.counted", Version: 1, Topic: "sales", Ordering: outbox.OrderingKey,
+		Name: "sale.counted", Version: 1, Topic: "sales", Ordering: outbox.OrderingStrict,
 		Propagate: "request-id tenant",
 	}
 }

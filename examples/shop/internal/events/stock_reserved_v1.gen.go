@@ -20,7 +20,7 @@ type StockReservedV1 struct {
 // EventType implements outbox.Event.
 func (StockReservedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "stock.reserved", Version: 1, Topic: "stock", Ordering: outbox.OrderingKey,
+		Name: "stock.reserved", Version: 1, Topic: "stock", Ordering: outbox.OrderingStrict,
 		Propagate: "request-id tenant",
 	}
 }

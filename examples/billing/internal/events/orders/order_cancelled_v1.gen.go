@@ -20,7 +20,7 @@ type OrderCancelledV1 struct {
 
 // EventType implements outbox.Event.
 func (OrderCancelledV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.cancelled", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "order.cancelled", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

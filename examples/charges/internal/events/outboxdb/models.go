@@ -43,6 +43,13 @@ type JobControl struct {
 	LastTick int64
 }
 
+type JobHold struct {
+	Seq   int64
+	Fence int64
+	Queue string
+	Key   string
+}
+
 type JobTracked struct {
 	Seq         int64
 	Queue       string

@@ -500,6 +500,9 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
         ORDER BY e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
         ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
         ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
 FROM "job" j
@@ -525,7 +528,10 @@ WHERE j.seq IN (SELECT (SELECT b.seq FROM "job" b
   AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
         ORDER BY e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
-        ORDER BY e.seq LIMIT 1) < j.seq, false);
+        ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false);
 
 -- name: ListJobKeys :many
 -- Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
@@ -740,6 +746,25 @@ UPDATE "job_control" SET paused = @paused, last_tick = @last_tick WHERE name = @
 
 -- name: ListJobControls :many
 SELECT c.paused, c.last_tick, c.name FROM "job_control" c ORDER BY c.name;
+
+-- name: InsertJobHold :exec
+INSERT INTO "job_hold" (seq, fence, queue, key) VALUES (@seq, @fence, @queue, @key)
+ON CONFLICT DO NOTHING;
+
+-- name: DeleteJobHold :exec
+DELETE FROM "job_hold" WHERE seq = @seq AND fence = @fence;
+
+-- name: ListJobHolds :many
+-- Returns the keys that dead jobs hold, oldest first.
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE o.queue = @queue AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT @count;
+
+-- name: ListEndedJobHolds :many
+-- Returns the holds whose jobs have been replayed, erased or deleted, or did not die after all.
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome) OR d.state = 'running')) = 0 ORDER BY o.seq LIMIT @count;
 
 -- name: TrackJobs :exec
 INSERT INTO "job_tracked" (seq, queue, unique_value, postponed_at)

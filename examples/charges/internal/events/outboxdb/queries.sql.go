@@ -597,6 +597,20 @@ func (q *Queries) DeleteExpiredKey(ctx context.Context, id []byte) error {
 	return err
 }
 
+const deleteJobHold = `-- name: DeleteJobHold :exec
+DELETE FROM "job_hold" WHERE seq = ?1 AND fence = ?2
+`
+
+type DeleteJobHoldParams struct {
+	Seq   int64
+	Fence int64
+}
+
+func (q *Queries) DeleteJobHold(ctx context.Context, arg DeleteJobHoldParams) error {
+	_, err := q.db.ExecContext(ctx, deleteJobHold, arg.Seq, arg.Fence)
+	return err
+}
+
 const deleteJobs = `-- name: DeleteJobs :many
 DELETE FROM "job" WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?1 AS TEXT)) AS v)
     AND j.state = CAST(?2 AS TEXT) AND j.fence IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
@@ -1699,6 +1713,28 @@ func (q *Queries) InsertJobControl(ctx context.Context, name string) (int64, err
 	return result.RowsAffected()
 }
 
+const insertJobHold = `-- name: InsertJobHold :exec
+INSERT INTO "job_hold" (seq, fence, queue, key) VALUES (?1, ?2, ?3, ?4)
+ON CONFLICT DO NOTHING
+`
+
+type InsertJobHoldParams struct {
+	Seq   int64
+	Fence int64
+	Queue string
+	Key   string
+}
+
+func (q *Queries) InsertJobHold(ctx context.Context, arg InsertJobHoldParams) error {
+	_, err := q.db.ExecContext(ctx, insertJobHold,
+		arg.Seq,
+		arg.Fence,
+		arg.Queue,
+		arg.Key,
+	)
+	return err
+}
+
 const insertKey = `-- name: InsertKey :execrows
 INSERT INTO "idempotency_key" (id, endpoint, fingerprint, response, expires_at)
 VALUES (?1, ?2, ?3, ?4, CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?5 AS INTEGER))
@@ -1985,6 +2021,48 @@ func (q *Queries) ListDueKeys(ctx context.Context, arg ListDueKeysParams) ([]*Li
 	return items, nil
 }
 
+const listEndedJobHolds = `-- name: ListEndedJobHolds :many
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome) OR d.state = 'running')) = 0 ORDER BY o.seq LIMIT ?1
+`
+
+type ListEndedJobHoldsRow struct {
+	Queue string
+	Key   string
+	Seq   int64
+	Fence int64
+}
+
+// Returns the holds whose jobs have been replayed, erased or deleted, or did not die after all.
+func (q *Queries) ListEndedJobHolds(ctx context.Context, count int64) ([]*ListEndedJobHoldsRow, error) {
+	rows, err := q.db.QueryContext(ctx, listEndedJobHolds, count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListEndedJobHoldsRow
+	for rows.Next() {
+		var i ListEndedJobHoldsRow
+		if err := rows.Scan(
+			&i.Queue,
+			&i.Key,
+			&i.Seq,
+			&i.Fence,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const listEndedTrackedJobs = `-- name: ListEndedTrackedJobs :many
 SELECT t.seq FROM "job_tracked" t WHERE t.seq > CAST(?1 AS INTEGER) AND (SELECT count(*) FROM "job" u WHERE u.seq = t.seq AND u.state NOT IN ('ended', 'done', 'dead')) = 0
 ORDER BY t.seq LIMIT ?2
@@ -2214,6 +2292,9 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
         ORDER BY e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
         ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'blocked'
         ORDER BY e.seq LIMIT 1) < j.seq), false) AS INTEGER) AS blocked, j.available_at
 FROM "job" j
@@ -2321,7 +2402,10 @@ WHERE j.seq IN (SELECT (SELECT b.seq FROM "job" b
   AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'running'
         ORDER BY e.seq LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue = j.queue AND e.state = 'ready'
-        ORDER BY e.seq LIMIT 1) < j.seq, false)
+        ORDER BY e.seq LIMIT 1) < j.seq
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 type ListJobHeadsParams struct {
@@ -2351,6 +2435,53 @@ func (q *Queries) ListJobHeads(ctx context.Context, arg ListJobHeadsParams) ([]*
 			&i.Fence,
 			&i.Key,
 			&i.Outcome,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const listJobHolds = `-- name: ListJobHolds :many
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE o.queue = ?1 AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (d.cancel = 0 AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT ?2
+`
+
+type ListJobHoldsParams struct {
+	Queue string
+	Count int64
+}
+
+type ListJobHoldsRow struct {
+	Queue string
+	Key   string
+	Seq   int64
+	Fence int64
+}
+
+// Returns the keys that dead jobs hold, oldest first.
+func (q *Queries) ListJobHolds(ctx context.Context, arg ListJobHoldsParams) ([]*ListJobHoldsRow, error) {
+	rows, err := q.db.QueryContext(ctx, listJobHolds, arg.Queue, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListJobHoldsRow
+	for rows.Next() {
+		var i ListJobHoldsRow
+		if err := rows.Scan(
+			&i.Queue,
+			&i.Key,
+			&i.Seq,
+			&i.Fence,
 		); err != nil {
 			return nil, err
 		}

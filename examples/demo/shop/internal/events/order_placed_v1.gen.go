@@ -20,7 +20,7 @@ type OrderPlacedV1 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

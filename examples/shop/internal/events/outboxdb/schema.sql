@@ -353,6 +353,21 @@ CREATE INDEX "job_tracked_age" ON "job_tracked" (queue, postponed_at) WHERE post
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';
 
+-- Creates the table of the keys that dead jobs hold. It starts empty, so a job that is already dead
+-- holds nothing. It is a separate table because adding an index to "job" would block
+-- enqueues.
+CREATE TABLE "job_hold" (
+    seq   INTEGER NOT NULL, -- the seq of the job
+    fence INTEGER NOT NULL, -- the fence of the attempt in which it died
+    queue TEXT    NOT NULL,
+    key   TEXT    NOT NULL,
+    PRIMARY KEY (seq, fence)
+) STRICT;
+
+CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
+
+UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
+
 -- Creates the table in which endpoints store their responses. A request that repeats an idempotency
 -- key gets the stored response, so it takes effect only once.
 CREATE TABLE "idempotency_key" (

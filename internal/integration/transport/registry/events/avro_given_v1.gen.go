@@ -21,7 +21,7 @@ type AvroGivenV1 struct {
 // EventType implements outbox.Event.
 func (AvroGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "avro.given", Version: 1, Topic: "avro.gifts", Ordering: outbox.OrderingKey,
+		Name: "avro.given", Version: 1, Topic: "avro.gifts", Ordering: outbox.OrderingStrict,
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "avro",

@@ -23,7 +23,7 @@ type AvroPlacedV1 struct {
 // EventType implements outbox.Event.
 func (AvroPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "avro.placed", Version: 1, Topic: "avro.orders", Ordering: outbox.OrderingKey,
+		Name: "avro.placed", Version: 1, Topic: "avro.orders", Ordering: outbox.OrderingStrict,
 		Schema: outbox.Schema{
 			Codec:   "avro",
 			Subject: "avro.orders-value",

@@ -20,7 +20,7 @@ type BeerOrderedV1 struct {
 // EventType implements outbox.Event.
 func (BeerOrderedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "beer.ordered", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingKey,
+		Name: "beer.ordered", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type:       "hotel.BeerOrdered",
 			Envelope:   "plain",

@@ -14,7 +14,7 @@ type GuestArrivedV1 struct {
 // EventType implements outbox.Event.
 func (GuestArrivedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "guest.arrived", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingKey,
+		Name: "guest.arrived", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingStrict,
 		External: true,
 	}
 }

@@ -19,7 +19,7 @@ type InvoiceWrittenV1 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceWrittenV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.written", Version: 1, Topic: "orders.invoiced", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "invoice.written", Version: 1, Topic: "orders.invoiced", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

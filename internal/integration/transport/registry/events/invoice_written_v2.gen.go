@@ -20,7 +20,7 @@ type InvoiceWrittenV2 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceWrittenV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.written", Version: 2, Topic: "orders.invoiced", Ordering: outbox.OrderingKey}
+	return outbox.EventType{Name: "invoice.written", Version: 2, Topic: "orders.invoiced", Ordering: outbox.OrderingStrict}
 }
 
 // EventKey implements outbox.Event.

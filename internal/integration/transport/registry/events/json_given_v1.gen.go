@@ -30,7 +30,7 @@ type JSONGivenV1 struct {
 // EventType implements outbox.Event.
 func (JSONGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "json.given", Version: 1, Topic: "json.gifts", Ordering: outbox.OrderingKey,
+		Name: "json.given", Version: 1, Topic: "json.gifts", Ordering: outbox.OrderingStrict,
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "json_schema",

@@ -19,7 +19,7 @@ type JSONPlacedV1 struct {
 // EventType implements outbox.Event.
 func (JSONPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "json.placed", Version: 1, Topic: "json.orders", Ordering: outbox.OrderingKey,
+		Name: "json.placed", Version: 1, Topic: "json.orders", Ordering: outbox.OrderingStrict,
 		Schema: outbox.Schema{
 			Codec:   "json_schema",
 			Subject: "json.orders-value",

@@ -22,7 +22,7 @@ type ProtobufGivenV1 struct {
 // EventType implements outbox.Event.
 func (ProtobufGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "protobuf.given", Version: 1, Topic: "protobuf.gifts", Ordering: outbox.OrderingKey,
+		Name: "protobuf.given", Version: 1, Topic: "protobuf.gifts", Ordering: outbox.OrderingStrict,
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "protobuf",

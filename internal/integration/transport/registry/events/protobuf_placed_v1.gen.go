@@ -24,7 +24,7 @@ type ProtobufPlacedV1 struct {
 // EventType implements outbox.Event.
 func (ProtobufPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "protobuf.placed", Version: 1, Topic: "protobuf.orders", Ordering: outbox.OrderingKey,
+		Name: "protobuf.placed", Version: 1, Topic: "protobuf.orders", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Envelope:   "plain",
 			IDHeader:   "id",

@@ -24,7 +24,7 @@ type RoomBookedV1 struct {
 // EventType implements outbox.Event.
 func (RoomBookedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "room.booked", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingKey,
+		Name: "room.booked", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingStrict,
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "protobuf",

@@ -19,7 +19,7 @@ type WelcomeSentV1 struct {
 // EventType implements outbox.Event.
 func (WelcomeSentV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "welcome.sent", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingKey,
+		Name: "welcome.sent", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type:       "hotel.WelcomeSent",
 			Envelope:   "plain",

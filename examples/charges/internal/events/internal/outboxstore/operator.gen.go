@@ -221,7 +221,7 @@ func (s *Store) ListProcesses(ctx context.Context) ([]storage.Process, error) {
 var schemaIndexes = []string{
 	`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,
 	`outbox_dead_type_order`, `outbox_dead_key_order`, `outbox_action_began`, `job_due`,
-	`job_key`, `job_id`, `job_unique`, `job_tracked_value`, `job_tracked_age`,
+	`job_key`, `job_id`, `job_unique`, `job_tracked_value`, `job_tracked_age`, `job_hold_key`,
 	`idempotency_expiry`,
 }
 

@@ -32,7 +32,7 @@ var schema = storage.Schema{
 	Migrations: "db/migrations",
 	Features: []storage.FeatureVersion{
 		{Feature: "outbox", Version: 3},
-		{Feature: "jobs", Version: 2},
+		{Feature: "jobs", Version: 3},
 		{Feature: "idempotency", Version: 1},
 	},
 }

@@ -41,6 +41,13 @@ type JobControl struct {
 	LastTick time.Time
 }
 
+type JobHold struct {
+	Seq   int64
+	Fence int64
+	Queue string
+	Key   string
+}
+
 type JobTracked struct {
 	Seq         int64
 	Queue       string

@@ -775,7 +775,10 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
         AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = (@queue::text) AND j.state = 'ready' AND j.priority = (@priority::integer)
       AND (j.available_at, j.seq) > ((@after_at::timestamptz), (@after_seq::bigint)) AND j.available_at <= statement_timestamp()
@@ -809,7 +812,10 @@ WHERE j.seq = ANY (ARRAY(SELECT (SELECT b.seq FROM "job" b
   AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
         AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL, false);
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false);
 
 -- name: ListJobKeys :many
 -- Returns the keys of the next jobs in job_key, each with its first ready job unless the key is running.
@@ -1086,8 +1092,27 @@ SELECT bool_and(has_table_privilege(t.name, c.privilege) AND (NOT row_security_a
     SELECT FROM pg_catalog.pg_policy p
     WHERE p.polrelid = t.name::regclass AND p.polpermissive AND p.polcmd::text IN ('*', c.cmd)
       AND EXISTS (SELECT FROM unnest(p.polroles) AS r WHERE r = 0 OR pg_has_role(r, 'USAGE')))))::boolean AS usable
-FROM unnest(ARRAY['"job"', '"job_control"']) AS t(name),
+FROM unnest(ARRAY['"job"', '"job_control"', '"job_hold"']) AS t(name),
      (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(cmd, privilege);
+
+-- name: InsertJobHold :exec
+INSERT INTO "job_hold" (seq, fence, queue, key) VALUES (@seq, @fence, @queue, @key)
+ON CONFLICT DO NOTHING;
+
+-- name: DeleteJobHold :exec
+DELETE FROM "job_hold" WHERE seq = @seq AND fence = @fence;
+
+-- name: ListJobHolds :many
+-- Returns the keys that dead jobs hold, oldest first.
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE o.queue = @queue AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT @count::integer;
+
+-- name: ListEndedJobHolds :many
+-- Returns the holds whose jobs have been replayed, erased or deleted, or did not die after all.
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome) OR d.state = 'running')) = 0 ORDER BY o.seq LIMIT @count::integer;
 
 -- name: TrackJobs :exec
 -- The value is the last member named unique in the headers. A cast to json would fail on text that it cannot convert.

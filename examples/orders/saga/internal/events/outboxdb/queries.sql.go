@@ -547,6 +547,20 @@ func (q *Queries) DeleteEvents(ctx context.Context, arg DeleteEventsParams) (int
 	return result.RowsAffected(), nil
 }
 
+const DeleteJobHold = `-- name: DeleteJobHold :exec
+DELETE FROM "job_hold" WHERE seq = $1 AND fence = $2
+`
+
+type DeleteJobHoldParams struct {
+	Seq   int64
+	Fence int64
+}
+
+func (q *Queries) DeleteJobHold(ctx context.Context, arg DeleteJobHoldParams) error {
+	_, err := q.db.Exec(ctx, DeleteJobHold, arg.Seq, arg.Fence)
+	return err
+}
+
 const DeleteJobs = `-- name: DeleteJobs :many
 DELETE FROM "job" WHERE ctid = ANY (ARRAY(SELECT j.ctid FROM "job" j WHERE j.seq = ANY ($1::bigint[])
     AND (j.state = ($2::text) AND j.fence IN (SELECT unnest($3::bigint[]))) IS TRUE
@@ -1778,6 +1792,28 @@ func (q *Queries) InsertJobControl(ctx context.Context, name string) (int64, err
 	return result.RowsAffected(), nil
 }
 
+const InsertJobHold = `-- name: InsertJobHold :exec
+INSERT INTO "job_hold" (seq, fence, queue, key) VALUES ($1, $2, $3, $4)
+ON CONFLICT DO NOTHING
+`
+
+type InsertJobHoldParams struct {
+	Seq   int64
+	Fence int64
+	Queue string
+	Key   string
+}
+
+func (q *Queries) InsertJobHold(ctx context.Context, arg InsertJobHoldParams) error {
+	_, err := q.db.Exec(ctx, InsertJobHold,
+		arg.Seq,
+		arg.Fence,
+		arg.Queue,
+		arg.Key,
+	)
+	return err
+}
+
 const InsertJobs = `-- name: InsertJobs :exec
 INSERT INTO "job" (id, queue, type, version, priority, key, payload, headers, retention_us, available_at)
 SELECT unnest(($1::text[])::uuid[]), ($2::text), ($3::text), ($4::integer), ($5::integer),
@@ -1976,7 +2012,7 @@ SELECT bool_and(has_table_privilege(t.name, c.privilege) AND (NOT row_security_a
     SELECT FROM pg_catalog.pg_policy p
     WHERE p.polrelid = t.name::regclass AND p.polpermissive AND p.polcmd::text IN ('*', c.cmd)
       AND EXISTS (SELECT FROM unnest(p.polroles) AS r WHERE r = 0 OR pg_has_role(r, 'USAGE')))))::boolean AS usable
-FROM unnest(ARRAY['"job"', '"job_control"']) AS t(name),
+FROM unnest(ARRAY['"job"', '"job_control"', '"job_hold"']) AS t(name),
      (VALUES ('r', 'SELECT'), ('a', 'INSERT'), ('w', 'UPDATE'), ('d', 'DELETE')) AS c(cmd, privilege)
 `
 
@@ -2095,6 +2131,45 @@ func (q *Queries) ListDueJobs(ctx context.Context, arg ListDueJobsParams) ([]*Li
 			&i.Fence,
 			&i.Key,
 			&i.Outcome,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ListEndedJobHolds = `-- name: ListEndedJobHolds :many
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome) OR d.state = 'running')) = 0 ORDER BY o.seq LIMIT $1::integer
+`
+
+type ListEndedJobHoldsRow struct {
+	Queue string
+	Key   string
+	Seq   int64
+	Fence int64
+}
+
+// Returns the holds whose jobs have been replayed, erased or deleted, or did not die after all.
+func (q *Queries) ListEndedJobHolds(ctx context.Context, count int32) ([]*ListEndedJobHoldsRow, error) {
+	rows, err := q.db.Query(ctx, ListEndedJobHolds, count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListEndedJobHoldsRow
+	for rows.Next() {
+		var i ListEndedJobHoldsRow
+		if err := rows.Scan(
+			&i.Queue,
+			&i.Key,
+			&i.Seq,
+			&i.Fence,
 		); err != nil {
 			return nil, err
 		}
@@ -2326,7 +2401,10 @@ SELECT j.seq, j.fence, j.key, j.outcome, CAST(coalesce(j.key <> '' AND ((SELECT 
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
         AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL), false) AS boolean) AS blocked, j.available_at
 FROM "job" j
     WHERE j.queue = ($1::text) AND j.state = 'ready' AND j.priority = ($2::integer)
       AND (j.available_at, j.seq) > (($3::timestamptz), ($4::bigint)) AND j.available_at <= statement_timestamp()
@@ -2426,7 +2504,10 @@ WHERE j.seq = ANY (ARRAY(SELECT (SELECT b.seq FROM "job" b
   AND NOT coalesce((SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' ready'
         AND e.seq + 0 < j.seq ORDER BY e.seq + 0 DESC LIMIT 1) IS NOT NULL
     OR (SELECT e.seq FROM "job" e WHERE e.key = j.key AND e.key <> '' AND e.queue || ' ' || e.state = j.queue || ' running'
-        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL, false)
+        ORDER BY e.seq + 0 LIMIT 1) IS NOT NULL
+    OR (SELECT o.seq FROM "job_hold" o WHERE o.queue = j.queue AND o.key = j.key AND o.seq < j.seq
+        AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 LIMIT 1) IS NOT NULL, false)
 `
 
 type ListJobHeadsParams struct {
@@ -2456,6 +2537,50 @@ func (q *Queries) ListJobHeads(ctx context.Context, arg ListJobHeadsParams) ([]*
 			&i.Fence,
 			&i.Key,
 			&i.Outcome,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const ListJobHolds = `-- name: ListJobHolds :many
+SELECT o.queue, o.key, o.seq, o.fence FROM "job_hold" o
+WHERE o.queue = $1 AND (SELECT count(*) FROM "job" d WHERE d.seq = o.seq AND d.fence = o.fence
+        AND (NOT d.cancel AND 'dead' IN (d.state, d.outcome))) = 1 ORDER BY o.seq LIMIT $2::integer
+`
+
+type ListJobHoldsParams struct {
+	Queue string
+	Count int32
+}
+
+type ListJobHoldsRow struct {
+	Queue string
+	Key   string
+	Seq   int64
+	Fence int64
+}
+
+// Returns the keys that dead jobs hold, oldest first.
+func (q *Queries) ListJobHolds(ctx context.Context, arg ListJobHoldsParams) ([]*ListJobHoldsRow, error) {
+	rows, err := q.db.Query(ctx, ListJobHolds, arg.Queue, arg.Count)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ListJobHoldsRow
+	for rows.Next() {
+		var i ListJobHoldsRow
+		if err := rows.Scan(
+			&i.Queue,
+			&i.Key,
+			&i.Seq,
+			&i.Fence,
 		); err != nil {
 			return nil, err
 		}

@@ -419,6 +419,36 @@ $rights$;
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';
 
+-- Creates the table of the keys that dead jobs hold. It starts empty, so a job that is already dead
+-- holds nothing. It is a separate table because adding an index to "job" would block
+-- enqueues.
+CREATE TABLE "job_hold" (
+    seq   bigint NOT NULL, -- the seq of the job
+    fence bigint NOT NULL, -- the fence of the attempt in which it died
+    queue text   COLLATE "C" NOT NULL,
+    key   text   COLLATE "C" NOT NULL,
+    PRIMARY KEY (seq, fence)
+);
+
+CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
+
+-- Gives each role the same rights to read and write the new table as it has on "job".
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(coalesce(c.relacl, pg_catalog.acldefault('r', c.relowner))) AS a
+        WHERE c.oid = '"job"'::regclass AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
+    LOOP
+        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"job_hold"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
+
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 

@@ -223,7 +223,7 @@ var schemaIndexes = []string{
 	`outbox_dead_type_order`, `outbox_dead_key_order`, `outbox_action_began`,
 	`inbox_attempt_failed`, `inbox_dead_consumer`, `inbox_dead_key`, `inbox_dead_event`,
 	`inbox_dead_waiting`, `inbox_hold_due`, `job_due`, `job_key`, `job_id`, `job_unique`,
-	`job_tracked_value`, `job_tracked_age`, `idempotency_expiry`,
+	`job_tracked_value`, `job_tracked_age`, `job_hold_key`, `idempotency_expiry`,
 }
 
 // MissingIndexes describes each index of schema.sql that does not exist.

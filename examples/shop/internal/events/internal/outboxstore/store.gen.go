@@ -33,7 +33,7 @@ var schema = storage.Schema{
 	Features: []storage.FeatureVersion{
 		{Feature: "outbox", Version: 3},
 		{Feature: "inbox", Version: 3},
-		{Feature: "jobs", Version: 2},
+		{Feature: "jobs", Version: 3},
 		{Feature: "idempotency", Version: 1},
 	},
 }

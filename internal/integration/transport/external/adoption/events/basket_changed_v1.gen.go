@@ -20,7 +20,7 @@ type BasketChangedV1 struct {
 // EventType implements outbox.Event.
 func (BasketChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "basket.changed", Version: 1, Topic: "acme.baskets", Ordering: outbox.OrderingKey,
+		Name: "basket.changed", Version: 1, Topic: "acme.baskets", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type: "com.acme.BasketChanged",
 		},

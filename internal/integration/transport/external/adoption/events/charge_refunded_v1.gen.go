@@ -13,7 +13,7 @@ type ChargeRefundedV1 struct {
 // EventType implements outbox.Event.
 func (ChargeRefundedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "charge.refunded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingKey,
+		Name: "charge.refunded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
 		External: true,
 	}
 }

@@ -20,7 +20,7 @@ type ChargeSucceededV1 struct {
 // EventType implements outbox.Event.
 func (ChargeSucceededV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "charge.succeeded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingKey,
+		Name: "charge.succeeded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
 		External: true,
 	}
 }

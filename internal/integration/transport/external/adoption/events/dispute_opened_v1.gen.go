@@ -13,7 +13,7 @@ type DisputeOpenedV1 struct {
 // EventType implements outbox.Event.
 func (DisputeOpenedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "dispute.opened", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingKey,
+		Name: "dispute.opened", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
 		External: true,
 	}
 }

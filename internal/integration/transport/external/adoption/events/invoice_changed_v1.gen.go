@@ -20,7 +20,7 @@ type InvoiceChangedV1 struct {
 // EventType implements outbox.Event.
 func (InvoiceChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "invoice.changed", Version: 1, Topic: "acme.invoices", Ordering: outbox.OrderingKey,
+		Name: "invoice.changed", Version: 1, Topic: "acme.invoices", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type:     "com.acme.InvoiceChanged",
 			Envelope: "structured",

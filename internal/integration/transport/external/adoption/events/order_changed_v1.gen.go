@@ -20,7 +20,7 @@ type OrderChangedV1 struct {
 // EventType implements outbox.Event.
 func (OrderChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "order.changed", Version: 1, Topic: "acme.orders", Ordering: outbox.OrderingKey,
+		Name: "order.changed", Version: 1, Topic: "acme.orders", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type:       "com.acme.OrderChanged",
 			Envelope:   "plain",

@@ -221,7 +221,7 @@ var schemaIndexes = []string{
 	`"outbox_read"`, `"outbox_retry"`, `"outbox_causation"`, `"outbox_delayed_due"`,
 	`"outbox_dead_order"`, `"outbox_dead_type_order"`, `"outbox_dead_key_order"`,
 	`"outbox_action_began"`, `"job_due"`, `"job_key"`, `"job_id"`, `"job_unique"`,
-	`"job_tracked_value"`, `"job_tracked_age"`,
+	`"job_tracked_value"`, `"job_tracked_age"`, `"job_hold_key"`,
 }
 
 // MissingIndexes describes each index of schema.sql that does not exist.
@@ -270,8 +270,8 @@ func (s *Store) diagnose(ctx context.Context) ([]string, error) {
 // SchemaTables lists the tables and views of schema.sql, for the runtime's checks.
 func (s *Store) SchemaTables() []string {
 	return []string{
-		`"job"`, `"job_control"`, `"job_tracked"`, `"outbox"`, `"outbox_action"`, `"outbox_dead"`,
-		`"outbox_delayed"`, `"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`,
+		`"job"`, `"job_control"`, `"job_hold"`, `"job_tracked"`, `"outbox"`, `"outbox_action"`,
+		`"outbox_dead"`, `"outbox_delayed"`, `"outbox_meta"`, `"outbox_relay"`, `"outbox_schema"`,
 		`"outbox_shard"`, `"outbox_status"`, `"outbox_store_list"`,
 	}
 }

@@ -41,7 +41,7 @@ var schema = storage.Schema{
 	Migrations: "migrations",
 	Features: []storage.FeatureVersion{
 		{Feature: "outbox", Version: 5},
-		{Feature: "jobs", Version: 2},
+		{Feature: "jobs", Version: 3},
 	},
 }
 

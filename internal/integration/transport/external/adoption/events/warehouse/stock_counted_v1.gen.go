@@ -15,7 +15,7 @@ type StockCountedV1 struct {
 // EventType implements outbox.Event.
 func (StockCountedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "stock.counted", Version: 1, Topic: "acme.stock", Ordering: outbox.OrderingKey,
+		Name: "stock.counted", Version: 1, Topic: "acme.stock", Ordering: outbox.OrderingStrict,
 		Wire: outbox.Wire{
 			Type:       "com.acme.StockCounted",
 			Envelope:   "plain",
