@@ -16,31 +16,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// TestAStoreWithoutADeadInboxHandsBack has a store of code that was generated earlier, beside a
-// configuration that asks for more.
-func TestAStoreWithoutADeadInboxHandsBack(t *testing.T) {
-	t.Parallel()
-	boom := errors.New("no stock")
-	i := newInbox(newMemStore(), func(context.Context, *memTx, *outbox.Message, placed) error {
-		return boom
-	}).Configure(inbox.Config{MaxAttempts: 1, Batch: 10, Retention: time.Hour})
-	undecodable := message("o1")
-	undecodable.Payload = []byte("{")
-	for range 3 {
-		if outcome, err := i.Handle(t.Context(), message("o1")); outcome != inbox.OutcomeFailed ||
-			!errors.Is(err, boom) {
-			t.Errorf("a handler that fails: got %v, %v", outcome, err)
-		}
-		if outcome, err := i.Handle(t.Context(), undecodable); outcome != inbox.OutcomeFailed ||
-			!errors.Is(err, inbox.ErrUndecodable) {
-			t.Errorf("an undecodable message: got %v, %v", outcome, err)
-		}
-		if err := i.Upkeep(t.Context()); err != nil {
-			t.Errorf("upkeep: %v", err)
-		}
-	}
-}
-
 func TestConfigureRefusesWhatContradictsItself(t *testing.T) {
 	t.Parallel()
 	for _, c := range []inbox.Config{

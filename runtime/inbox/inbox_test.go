@@ -11,8 +11,8 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
 const traceparent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
@@ -183,13 +183,17 @@ func name(t *testing.T) string { return t.Name() }
 
 func TestAPayloadThatCannotBeDecodedIsNotQuoted(t *testing.T) {
 	t.Parallel()
-	i := newInbox(newMemStore(), record)
-	m := message("o1")
+	s, m := newMemStore(), message("o1")
 	m.Payload = []byte(`{"order_id":["secret"]}`)
-	_, err := i.Handle(t.Context(), m)
-	var pe *payload.Error
-	if !errors.As(err, &pe) || pe.Path != "order_id" || strings.Contains(err.Error(), "secret") {
-		t.Errorf("got %v", err)
+	expect(t, newInbox(s, record), m, inbox.OutcomeParked)
+
+	parked, err := s.ListDeadMessages(t.Context(), inboxstore.ListDeadMessagesParams{Limit: 2})
+	if err != nil || len(parked.Messages) != 1 {
+		t.Fatalf("got %+v and error %v, want one parked message", parked.Messages, err)
+	}
+	text := parked.Messages[0].Error
+	if !strings.Contains(text, "order_id") || strings.Contains(text, "secret") {
+		t.Errorf("got the error %q, want the field's name without its value", text)
 	}
 }
 

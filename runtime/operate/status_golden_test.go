@@ -197,7 +197,7 @@ type noArgs struct{}
 
 func (noArgs) OutboxJob() jobs.Spec { return jobs.Spec{} }
 
-// noRecords finds no job that is suspected or postponed.
+// noRecords finds no job that is suspected, postponed or expired.
 type noRecords struct{ jobstore.Editor }
 
 func (noRecords) Ranked(context.Context, jobstore.Range) ([]*jobstore.Record, error) {
@@ -206,6 +206,10 @@ func (noRecords) Ranked(context.Context, jobstore.Range) ([]*jobstore.Record, er
 
 func (noRecords) Postponed(context.Context, string) (int64, time.Duration, error) {
 	return 0, 0, nil
+}
+
+func (noRecords) Expired(context.Context, jobstore.Scan, bool) ([]jobstore.Ref, error) {
+	return nil, nil
 }
 
 type busyJobs struct{ jobstore.DB }

@@ -58,7 +58,7 @@ func (s *sweeper) CheckLimits(context.Context, []outbox.PayloadType) ([]string, 
 	return nil, nil
 }
 
-// sweeping is like a program that is wired by hand: its Check reports nothing.
+// sweeping is a transport whose Check reports nothing.
 type sweeping struct {
 	*broker
 	sweeper *sweeper

@@ -51,7 +51,7 @@ func (s *Service) selectedQueues(handlers binding.Set) (queues []jobs.Queue, _ e
 	all := s.config.handledQueues()
 	if len(all) == 0 {
 		return nil, errors.New("work: this program runs no jobs; " +
-			"set a queue in the generated Handlers, or in operate.Config.Queues")
+			"set a queue in the generated Handlers")
 	}
 	names, err := choose(s.config.Queues, all)
 	if err != nil {

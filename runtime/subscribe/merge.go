@@ -28,7 +28,7 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	e.Shared = cmp.Or(e.Shared, other.Shared)
 	e.Store = cmp.Or(e.Store, other.Store)
 	e.Pause = cmp.Or(e.Pause, other.Pause)
-	e.Advice = cmp.Or(e.Advice, other.Advice)
+	e.IgnoresAdvice = e.IgnoresAdvice || other.IgnoresAdvice
 	e.LockTimeout = cmp.Or(e.LockTimeout, other.LockTimeout)
 	if e.OnUnreachable == nil {
 		e.OnUnreachable = other.OnUnreachable

@@ -2,7 +2,6 @@ package subscribe
 
 import (
 	"context"
-	"log/slog"
 	"reflect"
 	"testing"
 
@@ -16,7 +15,7 @@ func TestMergeKeepsEveryFieldOfTheEnv(t *testing.T) {
 		Observer: struct{ metrics.Observer }{}, Reporter: struct{ env.Reporter }{},
 		Attempts: struct{ env.Attempts }{}, Readiness: struct{ env.Readiness }{},
 		Failing: struct{ env.Failing }{}, Shared: new(shared.Resources), Store: 1,
-		Pause: struct{ env.Pause }{}, Advice: slog.Default(),
+		Pause: struct{ env.Pause }{}, IgnoresAdvice: true,
 		OnUnreachable: func(string, error) {}, LockTimeout: 1,
 		Isolation: make(chan struct{}), KeepSlowSets: true,
 	})

@@ -7,7 +7,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/url"
 	"strconv"
@@ -61,27 +60,21 @@ func (c *Closers) Close() error {
 	return nil
 }
 
-// LogAdvice returns a context in which the brokers' Ensure functions log advice on existing
-// topology instead of returning it.
-func LogAdvice(ctx context.Context, log *slog.Logger) context.Context {
+// IgnoreAdvice returns a context in which the brokers' Ensure functions accept existing topology
+// that they would otherwise advise against. A Transport uses it, because its Check method reports
+// the advice.
+func IgnoreAdvice(ctx context.Context) context.Context {
 	e := env.From(ctx)
-	e.Advice = log
+	e.IgnoresAdvice = true
 	return env.With(ctx, e)
 }
 
-// IgnoreAdvice is like LogAdvice for a Transport, whose Check method reports the advice.
-func IgnoreAdvice(ctx context.Context) context.Context {
-	return LogAdvice(ctx, slog.New(slog.DiscardHandler))
-}
-
-// Advise returns advice, unless ctx comes from LogAdvice.
+// Advise returns advice, unless ctx comes from IgnoreAdvice.
 func Advise(ctx context.Context, advice error) error {
-	log := env.From(ctx).Advice
-	if log == nil || advice == nil {
-		return advice
+	if env.From(ctx).IgnoresAdvice {
+		return nil
 	}
-	log.WarnContext(ctx, "check the broker's settings", "finding", advice)
-	return nil
+	return advice
 }
 
 // ErrCredentials is transport.ErrCredentials.

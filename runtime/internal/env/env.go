@@ -9,7 +9,6 @@ package env
 
 import (
 	"context"
-	"log/slog"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
@@ -38,11 +37,8 @@ type Env struct {
 	Store  any   // the *multistore.Store, which only that package reads
 	Pause  Pause // of the consumer whose work has yet to enter a store
 
-	// These fields reach a transport through the functions of a program that is wired by hand.
-
-	Advice *slog.Logger // see broker.LogAdvice
-
-	LockTimeout time.Duration // set by the migrate command
+	IgnoresAdvice bool          // see broker.IgnoreAdvice
+	LockTimeout   time.Duration // set by the migrate command
 }
 
 type key struct{}

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -42,8 +41,7 @@ type TopicConfig struct {
 // Several processes may call EnsureTopic at once. Consumer groups need no such set-up.
 //
 // EnsureTopic never changes an existing topic. If the topic's settings can lose events, or it has
-// fewer partitions or replicas than config requires, the error explains how to fix it. Within
-// operate.Config.Setup, that is logged as a warning instead.
+// fewer partitions or replicas than config requires, the error explains how to fix it.
 func EnsureTopic(ctx context.Context, options []kgo.Opt, config TopicConfig) error {
 	if config.Partitions < 1 || config.Partitions > math.MaxInt32 {
 		return fmt.Errorf("outboxkafka: topic %s: Partitions is %d; it must be between 1 and %d",
@@ -68,7 +66,7 @@ func EnsureTopic(ctx context.Context, options []kgo.Opt, config TopicConfig) err
 		problems = append(problems, fmt.Sprintf("it has %d replicas, and %d are required: assign "+
 			"it to more brokers", found.replicas, config.Replicas))
 	}
-	return broker.Advise(ctx, problem(config.Name, problems))
+	return problem(config.Name, problems)
 }
 
 func findOrCreate(

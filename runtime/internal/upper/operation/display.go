@@ -36,8 +36,8 @@ func ArgsOf(t *jobs.Type) scrub.Source {
 	}
 }
 
-// ResultOf describes its result. Older generated code does not give the struct, so any name may be
-// personal.
+// ResultOf describes its result. Generated code gives the struct only if it has personal data.
+// Without the struct, only the paths that the type lists as public are shown.
 func ResultOf(t *jobs.Type) scrub.Schema {
 	if t.Result == nil {
 		return scrub.Schema{Value: scrub.Open{}, Public: t.PublicResult}

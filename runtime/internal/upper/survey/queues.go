@@ -202,15 +202,13 @@ func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) 
 	return err
 }
 
-// firstDeadError returns the error of a queue's first dead job. It uses an index if the store can,
+// firstDeadError returns the error of a queue's first dead job. It finds that job with an index,
 // because a list would scan the done jobs too.
 func firstDeadError(ctx context.Context, store operation.JobStore, queue string) string {
 	f := operation.Selection{Queue: queue, State: operation.StateFailed}.Jobs()
-	if e := store.JobStore().Editor(); e != nil {
-		scan := jobstore.Scan{Queue: queue, State: jobs.StateDead, Limit: 1}
-		if first, _ := e.Expired(ctx, scan, false); len(first) > 0 {
-			f.After, f.Queue, f.State = first[0].Seq-1, "", ""
-		}
+	scan := jobstore.Scan{Queue: queue, State: jobs.StateDead, Limit: 1}
+	if first, _ := store.JobStore().Editor().Expired(ctx, scan, false); len(first) > 0 {
+		f.After, f.Queue, f.State = first[0].Seq-1, "", ""
 	}
 	return firstError(ctx, store, f)
 }
