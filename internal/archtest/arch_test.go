@@ -126,7 +126,7 @@ var imports = []struct {
 	{"cmd/outboxgen/internal/layout", []string{root + "/gen/", "gopkg.in/yaml.v3"}},
 	{"cmd", []string{root + "/gen", root + "/internal/escape", root + "/internal/exporter",
 		root + "/internal/importer", root + "/cmd/outboxgen/internal/",
-		"golang.org/x/mod/semver"}},
+		"golang.org/x/mod/module", "golang.org/x/mod/semver"}},
 	{"internal/escape", nil},
 	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/"}},

@@ -225,6 +225,10 @@ func (busyJobs) List(context.Context, jobstore.Page) ([]jobstore.Job, error) { r
 
 func (busyJobs) Holds(context.Context, string, int) ([]jobstore.Hold, error) { return nil, nil }
 
+func (busyJobs) Find(context.Context, jobstore.Page, []string, []string) ([]jobstore.Job, error) {
+	return nil, nil
+}
+
 func (busyJobs) NextQueue(_ context.Context, after string) (string, error) {
 	if after == "" {
 		return "mail", nil

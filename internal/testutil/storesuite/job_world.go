@@ -213,7 +213,9 @@ func (w *jobWorld) awaitEmpty() {
 func (w *jobWorld) gate() *eventually.Gate { return eventually.NewGate(w.ctx, w.T) }
 
 // completeAfter returns a handler that passes the gate and then calls complete.
-func (w *jobWorld) completeAfter(g *eventually.Gate) func(context.Context, *jobs.Attempt, jobArgs) error {
+func (w *jobWorld) completeAfter(
+	g *eventually.Gate,
+) func(context.Context, *jobs.Attempt, jobArgs) error {
 	return func(ctx context.Context, job *jobs.Attempt, a jobArgs) error {
 		g.Pass()
 		return w.complete(ctx, job, a)

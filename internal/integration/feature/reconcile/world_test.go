@@ -84,7 +84,8 @@ func (w *world) postgreSQL(mode pgx.QueryExecMode) {
 	w.Cleanup(pool.Close)
 	w.must(migrate.Plain(ctx, pool, os.DirFS("../../../fixtures/postgresql/personal/migrations")))
 	s := postgresql.NewStore(pool)
-	w.store, w.db, w.config.Service.Handlers.Types = s, stdlib.OpenDBFromPool(pool), postgresql.PayloadTypes()
+	w.store, w.db = s, stdlib.OpenDBFromPool(pool)
+	w.config.Service.Handlers.Types = postgresql.PayloadTypes()
 	w.enqueue = func(id uuid.UUID, opts ...outbox.EnqueueOption) error {
 		return pgx.BeginFunc(ctx, pool, func(tx pgx.Tx) error {
 			_, err := s.EnqueueChargeCreatedV1(ctx, tx, postgresql.ChargeCreatedV1{ID: id}, opts...)
