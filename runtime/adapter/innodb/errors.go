@@ -24,11 +24,7 @@ const (
 )
 
 // Errors are recognised by their text, so that the runtime needs no driver.
-var (
-	errorNumber = regexp.MustCompile(`Error (\d{4})[ :]`)
-	quotedValue = regexp.MustCompile(
-		`(?s)(Duplicate entry |ncorrect \w+ value: )'(?:.*'( for (?:key|column) )|.*)`)
-)
+var errorNumber = regexp.MustCompile(`Error (\d{4})[ :]`)
 
 func is(err error, numbers ...string) bool {
 	if err == nil {
@@ -51,23 +47,3 @@ func Explain(err error, schema storage.Schema) error {
 	}
 	return err
 }
-
-// withoutValues removes the column values that the server quotes, which may be personal data.
-func withoutValues(err error) error {
-	if err == nil {
-		return nil
-	}
-	text := fmt.Sprint(err) // which survives a nil pointer in the interface
-	if !quotedValue.MatchString(text) {
-		return err
-	}
-	return masked{err, quotedValue.ReplaceAllString(text, "$1'…'$2")}
-}
-
-type masked struct {
-	err  error
-	text string
-}
-
-func (m masked) Error() string { return m.text }
-func (m masked) Unwrap() error { return m.err }

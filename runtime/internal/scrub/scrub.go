@@ -30,14 +30,15 @@ func Error(ctx context.Context, err error, sources ...Source) error {
 	return Collect(append(Noted(ctx), sources...)...).Error(err)
 }
 
-// Error returns err without the values, and cuts a long text.
+// Error returns err without the values or any that a database quoted, and cuts a long text.
 func (v *Values) Error(err error) error {
 	if err == nil {
 		return err
 	}
-	text := textOf(err)
+	original := textOf(err)
+	text := withoutColumnValues(err, original)
 	if len(v.all) == 0 || isSafe(err, text) {
-		if len(text) <= maxText {
+		if text == original && len(text) <= maxText {
 			return err
 		}
 		return &cleaned{err, cut(text)}
@@ -51,7 +52,7 @@ func (v *Values) Error(err error) error {
 	case fmt.Formatter, slog.LogValuer, json.Marshaler, encoding.TextMarshaler:
 		// A logger would print more than its text.
 	default:
-		if result == text {
+		if result == original {
 			return err
 		}
 	}
