@@ -19,15 +19,15 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Config configures a console. The zero value is valid.
+// Config configures a console. Only Authorise is required.
 type Config struct {
 	// Service is the name shown on every page.
 	Service string
 	// Authorise identifies the user of each request. An error refuses the request, and is not shown
-	// to the client. If Authorise is nil, local clients may read and all others are refused.
+	// to the client. A client's address proves nothing, because a proxy on the same host is local.
 	Authorise func(*http.Request) (Access, error)
 	// Origins lists the console's addresses other than loopback, such as https://ops.example.com.
-	// If a proxy rewrites the Host header, include the upstream address. It requires Authorise.
+	// If a proxy rewrites the Host header, include the upstream address.
 	Origins []string
 	// Consumers are listed in the overview, in addition to those that the store declares.
 	Consumers []string
@@ -88,6 +88,10 @@ func New(store storage.Operator, types []outbox.PayloadType, config Config) (*Ha
 
 // withoutStore returns the part of a console that guards requests and runs background work.
 func withoutStore(config Config) (*Handler, error) {
+	if config.Authorise == nil {
+		return nil, errors.New("console: set Config.Authorise to a function that identifies " +
+			"the user, or use the command ui, which prints a secret link")
+	}
 	origins, err := parseOrigins(config)
 	if err != nil {
 		return nil, err

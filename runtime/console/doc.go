@@ -1,9 +1,9 @@
 // Package console serves a web console for a service's events, parked messages and jobs.
 //
-// By default it is read-only, masks personal data and answers only local clients. All its links are
-// relative, so it can be mounted under any prefix:
+// Config.Authorise decides who may read it, make changes and reveal personal data. All its links
+// are relative, so it can be mounted under any prefix:
 //
-//	ui, err := console.New(store, events.PayloadTypes(), console.Config{Service: events.Service})
+//	ui, err := console.New(store, events.PayloadTypes(), console.Config{Authorise: authorise})
 //	if err != nil {
 //		return err
 //	}
@@ -14,9 +14,8 @@
 //
 // # Access
 //
-// Without Config.Authorise, requests with forwarding headers are refused. To redirect to a login
-// page, wrap the Handler. The content security policy forbids inline scripts and styles, other
-// origins and framing.
+// To redirect to a login page, wrap the Handler. The content security policy forbids inline scripts
+// and styles, other origins and framing.
 //
 // The secret link of the ui command changes at each start, and works for anyone on the machine who
 // has it. A revealed page is recorded in the audit log before it is sent. Its key and error filters

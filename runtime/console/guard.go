@@ -23,9 +23,6 @@ func setHeaders(h http.Header) {
 
 // parseOrigins returns the configured origins as browsers spell them.
 func parseOrigins(c Config) (origins []*url.URL, err error) {
-	if len(c.Origins) > 0 && c.Authorise == nil {
-		return nil, errors.New("console: serving other origins requires Config.Authorise")
-	}
 	ports := map[string]string{"http": ":80", "https": ":443"}
 	for _, given := range c.Origins {
 		text := strings.ToLower(strings.TrimSuffix(given, "/"))
@@ -47,16 +44,13 @@ func (h *Handler) admit(r *http.Request) (Access, error) {
 		return Access{}, errors.New("unknown Host; add the console's address to Config.Origins")
 	case !h.sameOrigin(r):
 		return Access{}, errors.New("the request did not come from one of the console's origins")
-	case h.config.Authorise != nil:
-		access, err := h.config.Authorise(r)
-		if err != nil || strings.TrimSpace(access.Actor) == "" {
-			return Access{}, errors.New("you are not authorised to use this console")
-		}
-		return access, nil
-	case !isLoopback(r.RemoteAddr) || isForwarded(r):
-		return Access{}, errors.New("remote and proxied clients require Config.Authorise")
 	}
-	return Access{}, nil
+
+	access, err := h.config.Authorise(r)
+	if err != nil || strings.TrimSpace(access.Actor) == "" {
+		return Access{}, errors.New("you are not authorised to use this console")
+	}
+	return access, nil
 }
 
 // knownHost prevents DNS rebinding, in which another site's name resolves to this server.
@@ -83,10 +77,4 @@ func hostname(address string) string { return (&url.URL{Host: address}).Hostname
 func isLoopback(address string) bool {
 	name := hostname(address)
 	return strings.EqualFold(name, "localhost") || net.ParseIP(name).IsLoopback()
-}
-
-func isForwarded(r *http.Request) bool {
-	return slices.ContainsFunc(
-		[]string{"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-Ip"},
-		func(name string) bool { return r.Header.Get(name) != "" })
 }

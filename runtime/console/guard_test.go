@@ -12,6 +12,7 @@ import (
 
 func TestGuardChecksClientHostAndOrigin(t *testing.T) {
 	const local, remote = "127.0.0.1:9", "192.0.2.1:9"
+	reading := Config{Authorise: allow}
 	shared := Config{
 		Origins: []string{"https://OPS.example:443/"},
 		Authorise: func(r *http.Request) (Access, error) {
@@ -26,16 +27,15 @@ func TestGuardChecksClientHostAndOrigin(t *testing.T) {
 		client, request, headers string
 		want                     int
 	}{
-		{Config{}, local, "GET localhost:1/dead", "", 200},
-		{Config{}, "[::1]:9", "GET [::1]:1/console.css", "", 200},
-		{Config{}, remote, "GET localhost/dead", "", 403},
-		{Config{}, local, "GET localhost/dead", "X-Forwarded-For=192.0.2.1", 403},
-		{Config{}, local, "GET localhost.example/dead", "", 403},
-		{Config{}, local, "GET localhost/dead", "Sec-Fetch-Site=cross-site", 403},
-		{Config{}, local, "POST localhost:1/hide", "Origin=http://localhost:1", 303},
-		{Config{}, local, "POST localhost:1/hide", "Origin=http://localhost:2", 403},
-		{Config{}, local, "POST localhost/confirm", "Origin=http://localhost", 403},
-		{Config{}, local, "POST localhost/reveal", "Origin=http://localhost", 403},
+		{reading, local, "GET localhost:1/dead", "", 200},
+		{reading, "[::1]:9", "GET [::1]:1/console.css", "", 200},
+		{shared, local, "GET localhost/dead", "", 403},
+		{reading, local, "GET localhost.example/dead", "", 403},
+		{reading, local, "GET localhost/dead", "Sec-Fetch-Site=cross-site", 403},
+		{reading, local, "POST localhost:1/hide", "Origin=http://localhost:1", 303},
+		{reading, local, "POST localhost:1/hide", "Origin=http://localhost:2", 403},
+		{reading, local, "POST localhost/confirm", "Origin=http://localhost", 403},
+		{reading, local, "POST localhost/reveal", "Origin=http://localhost", 403},
 		{shared, remote, "GET ops.example/dead", "User=a", 200},
 		{shared, remote, "GET ops.example/dead", "", 403},
 		{shared, remote, "GET ops.example/dead", "User=banned", 403},
@@ -70,9 +70,11 @@ func newHandler(t *testing.T, config Config) *Handler {
 	return h
 }
 
-func TestNewRejectsUnsafeOrigins(t *testing.T) {
-	allow := func(*http.Request) (Access, error) { return Access{Actor: "a"}, nil }
+func allow(*http.Request) (Access, error) { return Access{Actor: "a"}, nil }
+
+func TestNewNeedsAuthoriseAndValidOrigins(t *testing.T) {
 	for _, c := range []Config{
+		{},
 		{Origins: []string{"https://ops.example"}},
 		{Origins: []string{"ops.example"}, Authorise: allow},
 		{Origins: []string{"https://ops.example/outbox"}, Authorise: allow},

@@ -63,16 +63,21 @@ func runUI(ctx context.Context, c *call) error {
 	return c.serveUI(ctx, local, prefix, ui)
 }
 
-// grantByLink implements --write and --reveal. Every user of a machine can reach its loopback
-// ports, so the console must then be served only under the secret prefix that this returns.
+// grantByLink authorises whoever has a secret link, unless the program has its own Authorise. Every
+// user of a machine can reach its loopback ports, so the console must then be served only under the
+// secret prefix that this returns.
 func grantByLink(config *console.Config, access console.Access) (prefix string, err error) {
+	isAudited := access.Write || access.Reveal
+	isAnonymous := strings.TrimSpace(access.Actor) == ""
 	switch {
-	case !access.Write && !access.Reveal:
-		return "", nil
-	case config.Authorise != nil:
+	case config.Authorise != nil && isAudited:
 		return "", errors.New("ui: --write and --reveal cannot override Config.Console.Authorise")
-	case strings.TrimSpace(access.Actor) == "":
+	case config.Authorise != nil:
+		return "", nil
+	case isAnonymous && isAudited:
 		return "", errors.New("ui: the user is unknown; pass --as NAME for the log")
+	case isAnonymous:
+		access.Actor = "Local user"
 	}
 	config.Authorise = func(*http.Request) (console.Access, error) { return access, nil }
 	return "/" + strings.ToLower(rand.Text()), nil

@@ -23,7 +23,7 @@ func TestUINeedsAnAuthoriserBeyondLoopback(t *testing.T) {
 	w.contains(errs, "--as")
 }
 
-func TestUIAllowsChangesOnlyThroughItsLink(t *testing.T) {
+func TestUIIsServedOnlyThroughItsLink(t *testing.T) {
 	w := newWorld(t)
 	serve := func(flags string) string {
 		out, in := io.Pipe()
@@ -52,7 +52,9 @@ func TestUIAllowsChangesOnlyThroughItsLink(t *testing.T) {
 		w.must(err)
 		return fmt.Sprint(response.Request.URL, " ", response.Status, string(body))
 	}
-	w.contains(get(serve("")), "Read-only")
+	reading := serve("--as=")
+	w.contains(get(reading), "Read-only")
+	w.contains(get(strings.TrimSuffix(reading, path.Base(reading))), "404 Not Found")
 	link := serve("--write")
 	w.contains(get(link), link+"/ 200", "on-call", "Can make changes")
 	w.contains(get(link+"/reveal"), "403 Forbidden")

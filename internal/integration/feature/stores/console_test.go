@@ -29,6 +29,11 @@ type browser struct {
 func (w *world) console(c console.Config) browser {
 	s := w.program().Service
 	c.Logger = slog.New(slog.NewTextHandler(w.Output(), nil))
+	if c.Authorise == nil {
+		c.Authorise = func(*http.Request) (console.Access, error) {
+			return console.Access{Actor: "reader"}, nil
+		}
+	}
 	ui, err := console.NewForStores(*s.Stores, s.Handlers.Types, c)
 	w.must(err)
 	w.Cleanup(ui.Close)

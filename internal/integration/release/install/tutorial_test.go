@@ -23,7 +23,7 @@ import (
 var (
 	fencedBlock = regexp.MustCompile("(?s)(.*?)\n```(\\w+)\n(.*?)```\n")
 	namedFile   = regexp.MustCompile("`([^`]+)`:\n$")
-	consoleLink = regexp.MustCompile(`\(http://127.0.0.1:8642/(\w+)\)(.*)`)
+	consolePage = regexp.MustCompile(`Choose \*\*(\w+) messages\*\*(.*)`)
 	consoleURL  = regexp.MustCompile(`http://\S+/`)
 	codeSpan    = regexp.MustCompile("`([^`]+)`")
 )
@@ -37,8 +37,8 @@ func TestServersTutorialWorks(t *testing.T) {
 	page := shell{}.read(t, "../../../../docs/start/tutorial.md")
 	for _, m := range fencedBlock.FindAllStringSubmatch(page, -1) {
 		prose, language, block := m[1], m[2], m[3]
-		if link := consoleLink.FindStringSubmatch(prose); link != nil {
-			r.browse(t, link[1], link[2])
+		if list := consolePage.FindStringSubmatch(prose); list != nil {
+			r.browse(t, strings.ToLower(list[1]), list[2])
 		}
 		switch file := namedFile.FindStringSubmatch(prose); {
 		case language == "sh": // the installation, which TestServersReadmeQuickStartWorks covers
