@@ -1,6 +1,8 @@
 package golang
 
 import (
+	"slices"
+
 	"github.com/dave/jennifer/jen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
@@ -21,13 +23,83 @@ func (g *generator) privacyOf(types []*catalogue.Type) (methods []jen.Code) {
 		if t.Union != nil && t.Union.Open { // An unknown variant may hold personal data.
 			name := unknownName(t)
 			methods = append(methods, logValueMethod(name, t.Name), formatMethod(name, t.Name))
+			if !g.clientTypes[t] {
+				methods = append(methods, g.marshalJSONMethod(name, t.Name)...)
+			}
 		}
 		if t.Personal && t.Union == nil {
 			methods = append(methods, logValueMethod(t.GoName, t.Name),
 				formatMethod(t.GoName, t.Name))
+			if !g.clientTypes[t] {
+				methods = append(methods, g.marshalJSONMethod(t.GoName, t.Name)...)
+			}
 		}
 	}
 	return methods
+}
+
+// clientTypesOf returns the types that occur in requests, responses or jobs' results, and in no
+// event or job's arguments. Programs send such values to clients, so encoding/json must accept
+// them.
+func clientTypesOf(c *catalogue.Catalogue) map[*catalogue.Type]bool {
+	exchanged, stored := map[*catalogue.Type]bool{}, map[*catalogue.Type]bool{}
+	for _, t := range c.Types {
+		if t.Role == "args" {
+			addType(stored, t)
+		} else if t.Role != "" {
+			addType(exchanged, t)
+		}
+	}
+	for _, e := range c.Events {
+		addTypesOfFields(stored, e.Fields)
+	}
+
+	for t := range stored {
+		delete(exchanged, t)
+	}
+	return exchanged
+}
+
+// addType adds t, which may be nil, and the types that it contains to a set.
+func addType(set map[*catalogue.Type]bool, t *catalogue.Type) {
+	if t == nil || set[t] {
+		return
+	}
+	set[t] = true
+	addTypesOfFields(set, t.Fields)
+	if t.Union != nil {
+		for _, m := range t.Union.Members {
+			addType(set, m.Type)
+		}
+	}
+}
+
+func addTypesOfFields(set map[*catalogue.Type]bool, fields []*catalogue.Field) {
+	for _, f := range fields {
+		t, _ := namedType(f.Type)
+		addType(set, t)
+	}
+}
+
+// marshalJSONMethod makes the following, unless the team has its own method for encoding/json. The
+// method fails, because a masked value could be taken for data.
+//
+//	// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+//	func (OrderPlacedV1) MarshalJSON() ([]byte, error) {
+//		return nil, errors.New("order.placed@1 can hold personal data: use payload.Marshal")
+//	}
+func (g *generator) marshalJSONMethod(goName, name string) []jen.Code {
+	if slices.Contains(g.declared, goName+".MarshalJSON") ||
+		slices.Contains(g.declared, goName+".MarshalText") {
+		return nil
+	}
+	refusal := jen.Qual("errors", "New").
+		Call(jen.Lit(name + " can hold personal data: use payload.Marshal"))
+	return []jen.Code{comment("MarshalJSON fails, so that JSON loggers cannot reveal personal "+
+		"data. Use payload.Marshal.").Line().
+		Func().Params(jen.Id(goName)).Id("MarshalJSON").Params().
+		Params(jen.Index().Byte(), jen.Error()).
+		Block(jen.Return(jen.Nil(), refusal))}
 }
 
 // logValueMethod makes:

@@ -22,6 +22,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	codec "github.com/outboxgen/outboxgen/runtime/payload"
 )
 
 // The shop, which is the key of all work, decides how the work ends. Cy's never fails.
@@ -63,7 +64,7 @@ func (w *world) startRunner(lease, retryDelay time.Duration) (calls *atomic.Int6
 	calls = new(atomic.Int64)
 	run := func(ctx context.Context, a *jobs.Attempt, args jobs.Args) error {
 		calls.Add(1)
-		data, _ := json.Marshal(args)
+		data, _ := codec.Marshal(args)
 		var p payload
 		_ = json.Unmarshal(data, &p)
 		if err := a.Checkpoint(ctx, p.Email, func(any) error { return nil }); err != nil {

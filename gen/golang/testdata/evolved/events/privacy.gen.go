@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,4 +15,9 @@ func (UnknownContact) LogValue() slog.Value { return slog.StringValue("Contact [
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownContact) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "Contact [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (UnknownContact) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Contact can hold personal data: use payload.Marshal")
 }

@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -13,3 +14,8 @@ func (Struct) LogValue() slog.Value { return slog.StringValue("Struct [personal 
 
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (Struct) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Struct [personal data]") }
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (Struct) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Struct can hold personal data: use payload.Marshal")
+}

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -108,6 +109,11 @@ func (ThingDoneV1) LogValue() slog.Value { return slog.StringValue("thing.done@1
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (ThingDoneV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "thing.done@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (ThingDoneV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("thing.done@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

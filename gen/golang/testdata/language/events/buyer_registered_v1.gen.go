@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -117,6 +118,11 @@ func (BuyerRegisteredV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "buyer.registered@1 [personal data]")
 }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (BuyerRegisteredV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("buyer.registered@1 can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (BuyerRegisteredV1Buyer) LogValue() slog.Value {
 	return slog.StringValue("BuyerRegisteredV1Buyer [personal data]")
@@ -127,6 +133,11 @@ func (BuyerRegisteredV1Buyer) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "BuyerRegisteredV1Buyer [personal data]")
 }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (BuyerRegisteredV1Buyer) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("BuyerRegisteredV1Buyer can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (BuyerRegisteredV1BuyerAddress) LogValue() slog.Value {
 	return slog.StringValue("BuyerRegisteredV1BuyerAddress [personal data]")
@@ -135,6 +146,11 @@ func (BuyerRegisteredV1BuyerAddress) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (BuyerRegisteredV1BuyerAddress) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "BuyerRegisteredV1BuyerAddress [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (BuyerRegisteredV1BuyerAddress) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("BuyerRegisteredV1BuyerAddress can hold personal data: use payload.Marshal")
 }
 
 func init() {

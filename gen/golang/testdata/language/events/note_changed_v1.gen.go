@@ -5,6 +5,7 @@ package events
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -100,6 +101,11 @@ func (NoteChangedV1) LogValue() slog.Value { return slog.StringValue("note.chang
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (NoteChangedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "note.changed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (NoteChangedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("note.changed@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -58,6 +59,11 @@ func (OrderPaidV1) LogValue() slog.Value { return slog.StringValue("order.paid@1
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPaidV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.paid@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (OrderPaidV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("order.paid@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

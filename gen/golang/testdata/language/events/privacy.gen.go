@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -16,6 +17,11 @@ func (UnknownPayment) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "Payment [personal data]")
 }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (UnknownPayment) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Payment can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (PaymentGiftCard) LogValue() slog.Value {
 	return slog.StringValue("PaymentGiftCard [personal data]")
@@ -26,14 +32,29 @@ func (PaymentGiftCard) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentGiftCard [personal data]")
 }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (PaymentGiftCard) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("PaymentGiftCard can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (Card) LogValue() slog.Value { return slog.StringValue("Card [personal data]") }
 
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (Card) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Card [personal data]") }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (Card) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Card can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (UnknownReply) LogValue() slog.Value { return slog.StringValue("Reply [personal data]") }
 
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownReply) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Reply [personal data]") }
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (UnknownReply) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Reply can hold personal data: use payload.Marshal")
+}

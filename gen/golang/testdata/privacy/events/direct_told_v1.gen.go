@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -54,6 +55,11 @@ func (DirectToldV1) LogValue() slog.Value { return slog.StringValue("direct.told
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (DirectToldV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "direct.told@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (DirectToldV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("direct.told@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -53,6 +54,11 @@ func (NestedToldV1) LogValue() slog.Value { return slog.StringValue("nested.told
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (NestedToldV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "nested.told@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (NestedToldV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("nested.told@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -2,6 +2,7 @@ package events
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -45,8 +46,9 @@ func TestNoLogHasPersonalData(t *testing.T) {
 	var out bytes.Buffer
 	for name, v := range secrets() {
 		slog.New(slog.NewTextHandler(&out, nil)).Info("text", "value", v)
-		if name != "in a struct" { // encoding/json is how the value travels, and asks nobody
-			slog.New(slog.NewJSONHandler(&out, nil)).Info("json", "value", v)
+		slog.New(slog.NewJSONHandler(&out, nil)).Info("json", "value", v, "list", []any{v})
+		if _, err := json.Marshal(v); !strings.Contains(fmt.Sprint(err), "payload.Marshal") {
+			t.Errorf("%s: encoding/json returns %v, want advice to use payload.Marshal", name, err)
 		}
 	}
 	if leaks(out.String()) {

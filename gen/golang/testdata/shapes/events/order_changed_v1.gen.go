@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -59,6 +60,11 @@ func (OrderChangedV1) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderChangedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.changed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (OrderChangedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("order.changed@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

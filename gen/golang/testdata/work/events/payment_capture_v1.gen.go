@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -51,6 +52,11 @@ func (PaymentCaptureV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentCaptureV1 [personal data]")
 }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (PaymentCaptureV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("PaymentCaptureV1 can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (PaymentCaptureV1Card) LogValue() slog.Value {
 	return slog.StringValue("PaymentCaptureV1Card [personal data]")
@@ -59,4 +65,9 @@ func (PaymentCaptureV1Card) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (PaymentCaptureV1Card) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PaymentCaptureV1Card [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (PaymentCaptureV1Card) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("PaymentCaptureV1Card can hold personal data: use payload.Marshal")
 }

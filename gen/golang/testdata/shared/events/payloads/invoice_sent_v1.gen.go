@@ -3,6 +3,7 @@
 package payloads
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -82,4 +83,9 @@ func (InvoiceSentV1) LogValue() slog.Value { return slog.StringValue("invoice.se
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (InvoiceSentV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "invoice.sent@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (InvoiceSentV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("invoice.sent@1 can hold personal data: use payload.Marshal")
 }

@@ -3,6 +3,7 @@
 package common
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,10 +15,20 @@ func (UnknownPayer) LogValue() slog.Value { return slog.StringValue("Payer [pers
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (UnknownPayer) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, "Payer [personal data]") }
 
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (UnknownPayer) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("Payer can hold personal data: use payload.Marshal")
+}
+
 // LogValue implements slog.LogValuer, omitting personal data.
 func (PayerPerson) LogValue() slog.Value { return slog.StringValue("PayerPerson [personal data]") }
 
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (PayerPerson) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "PayerPerson [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (PayerPerson) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("PayerPerson can hold personal data: use payload.Marshal")
 }
