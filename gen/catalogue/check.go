@@ -55,6 +55,7 @@ var checks = []func(*checker){
 	(*checker).markCapturedEvents,
 	(*checker).checkMigrationTool,
 	(*checker).resolveSubscriptions,
+	(*checker).checkConsumerRetention,
 	(*checker).resolveJobs,
 	(*checker).resolveEndpoints,
 	(*checker).resolveReconciliations,

@@ -34,9 +34,8 @@ func (k *checker) resolveExternalOptions(e *eventDraft) {
 	}
 }
 
-// warnOfPersonalPlaces warns if an event's type, id or key is read from a field with personal data.
-// It is not an error, because earlier releases accepted such catalogues.
-func (k *checker) warnOfPersonalPlaces(e *eventDraft) {
+// checkPersonalPlaces refuses an event whose type, id or key is read from personal data.
+func (k *checker) checkPersonalPlaces(e *eventDraft) {
 	x := cmp.Or(e.Places, new(Places))
 	for i, places := range [][]string{x.Type, x.ID, x.Key} {
 		for _, place := range places {
@@ -51,7 +50,7 @@ func (k *checker) warnOfPersonalPlaces(e *eventDraft) {
 				if what == "id" {
 					shown = "its hash in the id"
 				}
-				k.add(diag.New(diag.LintIDPII, e.Pos,
+				k.add(diag.New(diag.EventKeyPII, e.Pos,
 					"%s is personal data, but %s of %s appears in logs and lists",
 					place, shown, e.TypeName()).
 					WithHelp("choose another place for external.%s", what).

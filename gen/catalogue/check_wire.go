@@ -34,7 +34,7 @@ func (k *checker) assignWireFormats() {
 			if e.External {
 				k.resolveExternalOptions(e)
 				k.checkExternalKeys(e)
-				k.warnOfPersonalPlaces(e)
+				k.checkPersonalPlaces(e)
 				e.WireType = cmp.Or(e.WireType, e.Name)
 			}
 			if e.WireType != "" || e.Envelope.Kind == plainEnvelope {

@@ -1,6 +1,8 @@
 package catalogue
 
 import (
+	"slices"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
@@ -37,5 +39,20 @@ func (d *decoder) applyConsumerRetry(consumer *source.Node, c *consumerDraft) {
 		d.add(diag.New(diag.ValueRange, retry.Value.Get("backoff").Value.Pos,
 			"the longest delay must be shorter than the retention, or effects may repeat").
 			WithHelp("shorten the backoff, or lengthen the retention"))
+	}
+}
+
+// checkConsumerRetention refuses a consumer whose inbox forgets an event while the relay still
+// retains it. If the event were published again, the consumer would handle it twice.
+func (k *checker) checkConsumerRetention() {
+	isOwn := func(e *Event) bool { return e.Import == nil && !e.External }
+	for _, c := range k.consumerDrafts {
+		isShort := c.Retention > 0 && c.Retention < k.Relay.Retention
+		if isShort && slices.ContainsFunc(c.Handles, isOwn) {
+			k.add(diag.New(diag.ValueRange, c.retentionPos,
+				"%s has a shorter retention than relay.retention, so a republished event could "+
+					"be applied twice", c.Name).
+				WithHelp("raise it to at least relay.retention"))
+		}
 	}
 }

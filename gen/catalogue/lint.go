@@ -24,7 +24,6 @@ var lints = []func(*linter){
 	(*linter).lintFloatMoney,
 	(*linter).lintUnusedTypes,
 	(*linter).lintConsumerLoops,
-	(*linter).lintShortRetention,
 	(*linter).lintNumberTypes,
 	(*linter).lintUniqueKeys,
 	(*linter).lintHeaders,
@@ -152,19 +151,6 @@ func (l *linter) lintFloatMoney() {
 				WithHelp("use decimal, or int64 in the smallest unit"))
 		}
 	})
-}
-
-// lintShortRetention reports consumers whose inbox forgets an event while the relay still retains
-// it. If such an event is published again, the consumer handles it twice.
-func (l *linter) lintShortRetention() {
-	for _, c := range l.consumerDrafts {
-		if c.Retention > 0 && c.Retention < l.Relay.Retention {
-			l.list.Add(diag.New(diag.LintConsumerRetention, c.retentionPos,
-				"%s has a shorter retention than relay.retention, so a republished event could "+
-					"be applied twice", c.Name).
-				WithHelp("raise it to at least relay.retention"))
-		}
-	}
 }
 
 // innermost returns the element type inside any lists and maps, or r itself if it is neither.

@@ -143,26 +143,24 @@ const (
 	LintTypeUnused     = "LINT_TYPE_UNUSED"
 	LintConsumerLoop   = "LINT_CONSUMER_LOOP"
 
-	LintConsumerRetention = "LINT_CONSUMER_RETENTION"
-	LintIntID             = "LINT_INT_ID"
-	LintFloatCount        = "LINT_FLOAT_COUNT"
-	LintKeyEventID        = "LINT_KEY_EVENT_ID"
-	LintIDPII             = "LINT_ID_PII"
-	LintSubject           = "LINT_SUBJECT"
-	LintSchemaUnrecorded  = "LINT_SCHEMA_UNRECORDED"
-	LintDefinitionField   = "LINT_DEFINITION_FIELD"
-	LintSchemaPackage     = "LINT_SCHEMA_PACKAGE"
-	LintEnumClosed        = "LINT_ENUM_CLOSED"
-	LintEventDeprecated   = "LINT_EVENT_DEPRECATED"
-	LintImportUnused      = "LINT_IMPORT_UNUSED"
-	LintHeaderBroker      = "LINT_HEADER_BROKER"
-	LintQueueUnused       = "LINT_QUEUE_UNUSED"
-	LintJobTransaction    = "LINT_JOB_TRANSACTION"
-	LintJobResult         = "LINT_JOB_RESULT"
-	LintJobUnique         = "LINT_JOB_UNIQUE"
-	LintJobSchedule       = "LINT_JOB_SCHEDULE"
-	LintEndpointScope     = "LINT_ENDPOINT_SCOPE"
-	LintIgnoreUnused      = "LINT_IGNORE_UNUSED"
+	LintIntID            = "LINT_INT_ID"
+	LintFloatCount       = "LINT_FLOAT_COUNT"
+	LintKeyEventID       = "LINT_KEY_EVENT_ID"
+	LintSubject          = "LINT_SUBJECT"
+	LintSchemaUnrecorded = "LINT_SCHEMA_UNRECORDED"
+	LintDefinitionField  = "LINT_DEFINITION_FIELD"
+	LintSchemaPackage    = "LINT_SCHEMA_PACKAGE"
+	LintEnumClosed       = "LINT_ENUM_CLOSED"
+	LintEventDeprecated  = "LINT_EVENT_DEPRECATED"
+	LintImportUnused     = "LINT_IMPORT_UNUSED"
+	LintHeaderBroker     = "LINT_HEADER_BROKER"
+	LintQueueUnused      = "LINT_QUEUE_UNUSED"
+	LintJobTransaction   = "LINT_JOB_TRANSACTION"
+	LintJobResult        = "LINT_JOB_RESULT"
+	LintJobUnique        = "LINT_JOB_UNIQUE"
+	LintJobSchedule      = "LINT_JOB_SCHEDULE"
+	LintEndpointScope    = "LINT_ENDPOINT_SCOPE"
+	LintIgnoreUnused     = "LINT_IGNORE_UNUSED"
 
 	EventNoDelete           = "EVENT_NO_DELETE"
 	EventVersionNoDelete    = "EVENT_VERSION_NO_DELETE"
@@ -380,14 +378,10 @@ var rules = []Rule{
 	{LintFloatMoney, CategoryLint, Warning, "a float64 that looks like money"},
 	{LintTypeUnused, CategoryLint, Warning, "a type that no event, job or endpoint uses"},
 	{LintConsumerLoop, CategoryLint, Warning, "consumers that trigger each other in a cycle"},
-	{LintConsumerRetention, CategoryLint, Warning,
-		"a consumer whose retention is shorter than relay.retention"},
 	{LintIntID, CategoryLint, Warning, "an int32 id, which may overflow"},
 	{LintFloatCount, CategoryLint, Warning, "a float64 that looks like a count"},
 	{LintKeyEventID, CategoryLint, Warning,
 		"a key that is unique to each event, and so orders nothing"},
-	{LintIDPII, CategoryLint, Warning,
-		"an external event whose id, key or type comes from personal data"},
 	{LintSubject, CategoryLint, Warning, "an event or job with personal data but no subject"},
 	{LintDefinitionField, CategoryLint, Warning,
 		"a field of a plain Protobuf event that its definition lacks"},
