@@ -186,6 +186,12 @@ func (h templateData) Tables() ([]string, error) {
 	return literalLines(names), err
 }
 
+// Functions returns the quoted names of a PostgreSQL store's functions, as lines of Go literals.
+func (h templateData) Functions() ([]string, error) {
+	names, err := sql.Functions(*h.Database, h.Service)
+	return literalLines(names), err
+}
+
 // Indexes returns the names of the store's indexes, as lines of Go literals.
 func (h templateData) Indexes() ([]string, error) {
 	names, err := sql.Indexes(*h.Database, h.Service)

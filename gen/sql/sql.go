@@ -79,13 +79,28 @@ func Render(db catalogue.Database, service string) (Files, error) {
 	}, nil
 }
 
-var createTable = regexp.MustCompile(
-	`(?m)^CREATE (?:UNLOGGED |OR REPLACE )?(?:TABLE|VIEW) (?:IF NOT EXISTS )?((?:"[^"]*"\.?)+)`)
+var (
+	createTable = regexp.MustCompile(
+		`(?m)^CREATE (?:UNLOGGED |OR REPLACE )?(?:TABLE|VIEW) (?:IF NOT EXISTS )?((?:"[^"]*"\.?)+)`)
+	createFunction = regexp.MustCompile(`(?m)^CREATE (?:OR REPLACE )?FUNCTION ((?:"[^"]*"\.?)+)`)
+)
 
 // Tables returns the quoted names of the tables and views that PostgreSQL's migrations create.
-func Tables(db catalogue.Database, service string) (names []string, _ error) {
+func Tables(db catalogue.Database, service string) ([]string, error) {
+	return createdNames(db, service, createTable)
+}
+
+// Functions returns the quoted names of the functions that PostgreSQL's migrations create.
+func Functions(db catalogue.Database, service string) ([]string, error) {
+	return createdNames(db, service, createFunction)
+}
+
+// createdNames returns the first group of each match of statement in the schema, sorted.
+func createdNames(
+	db catalogue.Database, service string, statement *regexp.Regexp,
+) (names []string, _ error) {
 	text, err := schema(db, service)
-	for _, match := range createTable.FindAllSubmatch(text, -1) {
+	for _, match := range statement.FindAllSubmatch(text, -1) {
 		names = append(names, string(match[1]))
 	}
 	slices.Sort(names)

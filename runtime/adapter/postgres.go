@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -225,3 +226,9 @@ func deliverTo(p storage.ListenParams) func(message string) {
 
 // SQLState returns the code of a PostgreSQL error from any driver, or "".
 func SQLState(err error) string { return handlertx.SQLState(err) }
+
+// Protect takes a PostgreSQL store's tables away from the roles of a public API. If the store's
+// role may not do that, the error wraps storage.ErrUnusable and gives the remedy.
+func Protect(ctx context.Context, store pgcatalog.Store) error {
+	return pgcatalog.Protect(ctx, store)
+}

@@ -128,8 +128,8 @@ package operate
 //   - row-level security that can hide rows from its role. Each table needs a USING (true) policy
 //     and no restrictive one;
 //   - outbox_status, or a partition, that lets another role bypass row-level security. Revoke the
-//     grant or, for the view from PostgreSQL 15, set security_invoker. Where an API serves the
-//     schema public, set database.schema;
+//     grant or, for the view from PostgreSQL 15, set security_invoker;
+//   - a role of a public API that can read or change the tables;
 //   - a publication that names the partitions of outbox_sent, because a new daily partition stops
 //     its subscriptions;
 //   - a sequence that is behind its rows, as after logical replication, if the role may read it.

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -95,7 +97,21 @@ func runMigrate(ctx context.Context, c *call) error {
 	if err := c.Migrate(env.With(ctx, e)); err != nil {
 		return fmt.Errorf("migrate: %w", err)
 	}
+	if err := protect(ctx, c.Store); err != nil {
+		return fmt.Errorf("migrate: %w", err)
+	}
 	return c.printDone(done + " The database is up to date.")
+}
+
+// protect takes new tables away from the roles of a public API. It ignores a store that does not
+// answer, because Migrate may have a connection of its own, and the service repeats the work.
+func protect(ctx context.Context, store any) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := pgcatalog.Protect(ctx, store); errors.Is(err, storage.ErrUnusable) {
+		return err
+	}
+	return nil
 }
 
 // checkServer refuses an unsupported server. Migrate may have a connection of its own, so a store

@@ -194,6 +194,9 @@ func (c *call) migrateStore(ctx context.Context) (err error) {
 	if err == nil {
 		err = pgcatalog.RepairFunctions(ctx, st.Store)
 	}
+	if err == nil {
+		err = protect(ctx, st.Store)
+	}
 	if err == nil && st.Identity.Name == "" { // first, so that a failure is repeated
 		err = c.inheritPauses(ctx)
 	}

@@ -191,6 +191,9 @@ func (s *Service) runRoles(ctx context.Context) error {
 	if s.stores == nil && (s.runs("consume") || s.runs("serve")) && !s.runs("work") {
 		go outbox.ForwardWakeups(ctx, s.config.Store)
 	}
+	if s.stores == nil && !s.runs("relay") {
+		tasks = append(tasks, s.protectTables)
+	}
 	return runTogether(ctx, stop, tasks)
 }
 

@@ -55,20 +55,21 @@ func (c Checker) Order(ctx context.Context) {
 	}
 }
 
-// Access warns of tables that a public API serves or that belong to the wrong role, and of
-// sequences that could not be checked.
+// Access reports tables that a public API can use. It warns of tables that belong to the wrong
+// role, and of sequences that could not be checked.
 func (c Checker) Access(ctx context.Context) error {
-	exposures, err := pgcatalog.Exposures(ctx, c.Store)
+	exposedErr := pgcatalog.CheckExposure(ctx, c.Store)
+	if errors.Is(exposedErr, storage.ErrUnusable) {
+		c.Report("public API", exposedErr.Error())
+		exposedErr = nil
+	}
 	misowned, ownersErr := pgcatalog.MisownedTables(ctx, c.Store)
-	if err := cmp.Or(err, ownersErr); err != nil {
+	if err := cmp.Or(exposedErr, ownersErr); err != nil {
 		c.Warn("access", err.Error())
 		return nil
 	}
+
 	var warnings []string
-	for _, e := range exposures {
-		warnings = append(warnings, fmt.Sprintf("the role %s, which a public API may use, can "+
-			"read or write the tables; set database.schema, or run %s", e.Role, e.Remedy()))
-	}
 	for _, m := range misowned {
 		warnings = append(warnings, fmt.Sprintf("some tables belong to %s instead of the others' "+
 			"owner, so DROP OWNED for that role would delete them; run %s", m.Role, m.Remedy))

@@ -108,32 +108,6 @@ func TestOneCommandRaisesEverySequenceAfterAMove(t *testing.T) {
 	}
 }
 
-func TestVerifyWarnsOfTablesThatAPublicAPIServes(t *testing.T) {
-	t.Parallel()
-	url := postgresenv.New(t).URL
-	db := open(t, "postgres", url)
-	exec(t, db, "DO $$ BEGIN CREATE ROLE anon; EXCEPTION WHEN duplicate_object THEN END $$")
-	exec(t, db, "ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO anon; CREATE TABLE own ();"+
-		fixtures.Schema("postgresql/payments"))
-	c := pooledStore(t, url)
-	output := command(t, c, "verify", operate.ExitOK, "WARNING  access: the role anon")
-	fix, _, _ := strings.Cut(output[strings.Index(output, "REVOKE"):], "\n")
-	exec(t, db, fix)
-	var left string
-	must(t, db.QueryRow(`SELECT string_agg(DISTINCT table_name, ' ')
-		FROM information_schema.table_privileges WHERE grantee = 'anon'`).Scan(&left))
-	output = command(t, c, "verify", operate.ExitOK)
-	if left != "own" || strings.Contains(output, "anon") {
-		t.Errorf("anon can use %q, want only the service's own table:\n%s", left, output)
-	}
-	var readable int
-	must(t, db.QueryRow(`SELECT count(*) FROM information_schema.table_privileges
-		WHERE grantee = 'PUBLIC' AND table_name ~ 'outbox_(meta|schema)$'`).Scan(&readable))
-	if readable != 2 {
-		t.Errorf("PUBLIC has %d grants, want SELECT on outbox_meta and outbox_schema", readable)
-	}
-}
-
 func TestMigrationBehindAPoolerGivesUpOnALock(t *testing.T) {
 	t.Parallel()
 	url := postgresenv.New(t).URL
