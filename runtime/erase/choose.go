@@ -17,6 +17,10 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 		return true // a relay that was publishing a discarded event has made it a dead letter
 	case clearedJob && t.Kind != "" && e.subject.occursInText([]byte(r.Key)):
 		return true // an erasure that was interrupted has cleared everything but the key
+	case clearedEvent && r.table == erasestore.Sent:
+		if e.subject.isMentionedIn(r) {
+			e.report.PublishedMentions++
+		}
 	case clearedEvent, clearedJob:
 		if e.subject.isMentionedIn(r) {
 			e.mention(r, Unattributed)
@@ -40,6 +44,8 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 	case owner == unknown && r.message != nil && len(r.Payload) > 0 && !json.Valid(r.Payload):
 		e.list(r, Opaque)
 	case !e.subject.isMentionedIn(r):
+	case !t.Personal && r.table == erasestore.Sent:
+		e.report.PublishedMentions++
 	case t.Personal && e.subject.isNamedIn(r):
 		e.mention(r, Shared)
 	default:

@@ -42,6 +42,9 @@ type Options struct {
 	// up, which takes them up to 30 s, or 90 s on SQS. Without a wait, Report.Behind lists those
 	// consumers too, except that a dry run accepts their recent reports.
 	Wait time.Duration
+	// CaughtUp names consumers that cannot confirm that they have caught up, as on Pub/Sub, and for
+	// which the caller has checked that. It does not cover a consumer that is known to be behind.
+	CaughtUp []string
 	// Service is for package operate, which sets it if the store is one of several.
 	Service *survey.Service
 }
@@ -66,6 +69,9 @@ type Report struct {
 	// data. MentionRows lists the first 1,000 of them.
 	Mentions    int   `json:"mentions,omitempty"`
 	MentionRows []Row `json:"mention_rows,omitempty"`
+	// PublishedMentions counts the published events that contain the id, but have no personal data.
+	// They are kept until they expire, and do not prevent a final erasure.
+	PublishedMentions int `json:"published_mentions,omitempty"`
 	// Behind lists the consumers that may still receive the person's data.
 	Behind []Consumer `json:"consumers_behind,omitempty"`
 	// Unsettled reports that the last pass still found new data, so something is writing it.
@@ -90,9 +96,9 @@ type Report struct {
 // Complete reports whether the erasure left none of the rows that it can attribute to the person.
 func (r Report) Complete() bool { return r.Remaining == 0 && !r.Unsettled }
 
-// Final is stricter than Complete: every table was scanned, no row contains the id, and no consumer
-// may still receive the person's data. A handler must not wait for this, because its own event or
-// job prevents it.
+// Final is stricter than Complete: every table was scanned, there are no Mentions, and no consumer
+// may still receive the person's data. The command erase succeeds only then. A handler must not
+// wait for this, because its own event or job prevents it.
 func (r Report) Final() bool {
 	return r.Complete() && r.Mentions == 0 && len(r.Behind) == 0 && len(r.Unscanned) == 0
 }
@@ -239,7 +245,9 @@ type eraser struct {
 const maxPasses = 5
 
 func (e *eraser) run(ctx context.Context) (err error) {
-	e.findConsumers()
+	if err := e.findConsumers(); err != nil {
+		return err
+	}
 	if err := e.describeLimits(ctx); err != nil {
 		return err
 	}

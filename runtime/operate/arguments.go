@@ -34,7 +34,6 @@ type arguments struct {
 	tick        time.Time // jobs tick
 	purge       [4]purgeable
 	erase       erase.Options
-	strict      bool // erase
 	repair      bool // reconcile
 	verify      verifyArguments
 	ui          uiArguments

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,8 +18,8 @@ import (
 type erasureJSON struct {
 	erase.Report
 	Written  bool         `json:"written"`
-	Complete bool         `json:"complete"` // the test of the exit code without --strict
-	Final    bool         `json:"final"`    // the test of --strict
+	Complete bool         `json:"complete"` // decides the exit code
+	Final    bool         `json:"final"`    // the same, but a dry run assumes --write
 	Broker   []brokerCopy `json:"broker,omitempty"`
 	Paused   []string     `json:"paused_consumers,omitempty"`
 }
@@ -42,24 +41,17 @@ func eraseFlags(c *call) {
 	c.flags.BoolVar(&o.DiscardUndecodable, "discard-undecodable", false,
 		"also discard rows that contain the id, but whose subject cannot be read")
 	c.flags.BoolVar(&c.args.write, "write", false, "apply instead of counting; needs --reason")
-	c.flags.BoolVar(&c.args.strict, "strict", false,
-		"exit with 1 unless the erasure is complete, as when a consumer is behind")
-	c.flags.DurationVar(&o.Wait, "wait", 0, "how long running consumers get to confirm that "+
-		"they have caught up (default 2m with --strict, and otherwise 0s)")
+	c.flags.DurationVar(&o.Wait, "wait", erasureWait,
+		"how long running consumers get to confirm that they have caught up")
+	c.flags.Func("caught-up", "take your word for a `consumer` that cannot confirm that it has "+
+		"caught up, as on Pub/Sub; may be repeated", func(name string) error {
+		o.CaughtUp = append(o.CaughtUp, name)
+		return nil
+	})
 }
 
-// strictWait is the default of --wait with --strict. It covers the 90 s that SQS can take.
-const strictWait = 2 * time.Minute
-
-// erasureWait returns the value of --wait, whose default depends on --strict.
-func (c *call) erasureWait() time.Duration {
-	isGiven := false
-	c.flags.Visit(func(f *flag.Flag) { isGiven = isGiven || f.Name == "wait" })
-	if c.args.strict && !isGiven {
-		return strictWait
-	}
-	return c.args.erase.Wait
-}
+// erasureWait is the default of --wait. It covers the 90 s that SQS can take.
+const erasureWait = 2 * time.Minute
 
 func runErase(ctx context.Context, c *call) error {
 	_, err := c.erase(ctx, c.allStores)
@@ -76,7 +68,7 @@ func (c *call) erase(ctx context.Context, service *survey.Service) (result erasu
 		return result, err
 	}
 	o.DryRun, o.Actor, o.Reason, o.Progress = !c.args.write, r.actor, r.reason, c.erasureProgress()
-	o.Service, o.Wait = service, c.erasureWait()
+	o.Service = service
 	report, err := erase.Run(ctx, c.Store, o)
 	if err != nil && c.args.write && report.Total() > 0 {
 		return result, fmt.Errorf("%w; %d rows were erased, so run the same command to finish",
@@ -86,7 +78,7 @@ func (c *call) erase(ctx context.Context, service *survey.Service) (result erasu
 	}
 	result = erasureJSON{
 		Report: report, Written: c.args.write, Final: report.Final(),
-		Complete: report.Complete() && !keepsDataDespite(o, report),
+		Complete: report.Final() && (c.args.write || report.Total() == 0),
 		Broker:   c.brokerCopies(ctx, report.Topics), Paused: c.pausedConsumers(ctx),
 	}
 	if c.json {
@@ -94,20 +86,10 @@ func (c *call) erase(ctx context.Context, service *survey.Service) (result erasu
 	} else {
 		c.printErasure(result)
 	}
-	unfinished := !report.Final() || o.DryRun && report.Total() > 0
-	if !result.Complete || c.args.strict && unfinished {
+	if !result.Complete {
 		return result, errProblems
 	}
 	return result, nil
-}
-
-// keepsDataDespite reports whether the operator passed every option that removes rows, yet a row
-// remains that probably holds the person's data. Success would then be a wrong answer.
-func keepsDataDespite(o erase.Options, r erase.Report) bool {
-	isPersonal := func(row erase.Row) bool {
-		return row.Cause == erase.Failed || row.Cause == erase.Shared
-	}
-	return o.Discard && o.DiscardUndecodable && slices.ContainsFunc(r.MentionRows, isPersonal)
 }
 
 func (c *call) erasureProgress() func(erase.Progress) {
@@ -170,15 +152,17 @@ func (c *call) printErasure(r erasureJSON) {
 	}
 	c.printRemaining("Rows that remain", r.Remaining, r.Rows)
 	c.printRemaining("Other rows that contain the id", r.Mentions, r.MentionRows)
+	if r.PublishedMentions > 0 {
+		fmt.Fprintf(c.Stdout, "\nPublished events that contain the id, but no personal data: %d\n",
+			r.PublishedMentions)
+	}
 	if len(r.Behind) > 0 {
 		fmt.Fprint(c.Stdout, "\nConsumers that may still receive the person's data:\n")
 		for _, consumer := range r.Behind {
 			fmt.Fprintf(c.Stdout, "  %s: %s\n", consumer.Name, oneLine(consumer.Reason))
 		}
-		fmt.Fprint(c.Stdout, "Erase again once they have caught up.\n")
-		if c.erasureWait() == 0 {
-			fmt.Fprint(c.Stdout, "To wait for running consumers, use --wait or --strict.\n")
-		}
+		fmt.Fprint(c.Stdout, "Erase again once they have caught up. If a consumer cannot confirm "+
+			"that, check it yourself and add --caught-up NAME.\n")
 	}
 	if r.Unsettled {
 		fmt.Fprint(c.Stdout, "\nThe service is still writing this person's data; erase it again.\n")
@@ -215,8 +199,7 @@ var erasureAdvice = []struct {
 	{erase.Shared, "it has pii and names the person; if a field has the id, add that field to " +
 		"the type's subject and erase again, or let the row expire"},
 	{erase.Unattributed, "if the id is the person's and in a field, add that field to the type's " +
-		"subject and erase again, or let the row expire; a reconciled event keeps its key " +
-		"until it expires"},
+		"subject and erase again, or let the row expire"},
 }
 
 func (c *call) printRemaining(title string, count int, rows []erase.Row) {

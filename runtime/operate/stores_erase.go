@@ -24,7 +24,7 @@ type coverageJSON struct {
 	Skipped    int      `json:"skipped_stores,omitzero"` // by --store
 	Retired    []string `json:"retired_stores,omitempty"`
 
-	// These are the results by the test of --strict.
+	// These differ from Complete and Incomplete only in a dry run, where they assume --write.
 	Final    bool     `json:"final"`
 	NotFinal []string `json:"not_final_stores,omitempty"`
 	Missing  []string `json:"missing_stores,omitempty"` // not listed, so not searched
@@ -63,16 +63,17 @@ func eraseInStores(ctx context.Context, t *multiStoreCommand) error {
 		refilled = t.storesWithData(ctx)
 	}
 	for i, store := range t.chosen {
-		if !results[store.Name].Complete {
+		if !results[store.Name].Complete || refilled[i] {
 			v.Incomplete = append(v.Incomplete, store.Name)
 		}
 		if !results[store.Name].Final || refilled[i] {
 			v.NotFinal = append(v.NotFinal, store.Name)
 		}
 	}
-	v.Complete, v.Final = len(v.Incomplete) == 0, len(v.NotFinal)+len(v.Missing) == 0
+	v.Complete = len(v.Incomplete)+len(v.Missing) == 0
+	v.Final = len(v.NotFinal)+len(v.Missing) == 0
 	result := t.conclude(errs)
-	if result == nil && t.args.strict && !v.Final {
+	if result == nil && !v.Complete {
 		result = errProblems
 	}
 	if t.json {
@@ -106,7 +107,7 @@ func (t *multiStoreCommand) printCoverage(v coverageJSON) {
 // the time at which the search ended. Those stores can share one wait for the consumers. Any other
 // store may publish the person's event before its turn, so it waits after its own first pass.
 func (t *multiStoreCommand) drainedStores(ctx context.Context) map[string]time.Time {
-	if t.erasureWait() <= 0 || len(t.chosen) == 1 {
+	if t.args.erase.Wait <= 0 || len(t.chosen) == 1 {
 		return nil
 	}
 	drained, handovers := t.searchStores(ctx, nil)
@@ -165,9 +166,12 @@ func (t *multiStoreCommand) search(
 	ctx context.Context, st *offline.Store, drained time.Time,
 ) (report erase.Report, _ error) {
 	service := *t.allStores
-	o := erase.Options{Subject: t.args.erase.Subject, DryRun: true, Service: &service}
+	o := erase.Options{
+		Subject: t.args.erase.Subject, CaughtUp: t.args.erase.CaughtUp, DryRun: true,
+		Service: &service,
+	}
 	if !drained.IsZero() {
-		service.Drained, o.Wait = drained, t.erasureWait()
+		service.Drained, o.Wait = drained, t.args.erase.Wait
 	}
 	err := t.within(ctx, func(ctx context.Context) (err error) {
 		report, err = erase.Run(ctx, st.Store, o)

@@ -93,19 +93,16 @@ func withCountedLag(lag *atomic.Int64, delay time.Duration) simulate.Change {
 		func(s transport.Subscriber) transport.Subscriber { return countedLag{s, lag, delay} })
 }
 
-func TestErasureWaitsForConsumersOnlyOnRequest(t *testing.T) {
+func TestErasureWaitsForConsumers(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {
 		w.UseKafka()
 		addPersonal(w, "a")
 		w.Start(withPersonal)
 		simulate.Pass(35 * time.Second)
-		for flags, code := range map[string]int{"": 0, " --strict --wait 0s": 1} {
-			w.Command(code, eraseAnn+flags, withPersonal).
-				Has(`has not yet confirmed`, `use --wait or --strict`)
-		}
-		w.Command(0, eraseAnn+" --json", withPersonal).
-			Has(`^{"stores":1,"complete":true,"final":false`)
-		for _, flags := range []string{" --strict", " --wait 45s"} {
+		w.Command(1, eraseAnn+" --wait 0s", withPersonal).Has(`has not yet confirmed`)
+		w.Command(1, eraseAnn+" --wait 0s --json", withPersonal).
+			Has(`^{"stores":1,"complete":false`)
+		for _, flags := range []string{"", " --wait 45s"} {
 			w.Command(0, eraseAnn+flags, withPersonal).Has(`^The erasure is complete`)
 		}
 	})
@@ -119,13 +116,13 @@ func TestErasureIsIncompleteWhileAStoreIsMissingFromTheList(t *testing.T) {
 		simulate.Pass(time.Minute)
 		w.Unlist("c")
 		simulate.Pass(time.Minute)
-		w.Command(1, eraseAnn+" --strict", withPersonal).
+		w.Command(1, eraseAnn, withPersonal).
 			Has(`^The erasure is incomplete in store c\.`, `^Missing from the list.* store c\.`)
-		w.Command(0, eraseAnn+" --json", withPersonal).Has(`"missing_stores":\["c"\]`)
-		w.Command(0, strings.Replace(eraseAnn, "--all-stores", "--store a --strict", 1),
+		w.Command(1, eraseAnn+" --json", withPersonal).Has(`"missing_stores":\["c"\]`)
+		w.Command(0, strings.Replace(eraseAnn, "--all-stores", "--store a", 1),
 			withPersonal)
 		w.List(stores.Location{Name: "c", Retired: true})
-		w.Command(0, eraseAnn+" --strict", withPersonal).Has(`^Retired, .* store c\.`)
+		w.Command(0, eraseAnn, withPersonal).Has(`^Retired, .* store c\.`)
 	})
 }
 
@@ -171,7 +168,7 @@ func TestErasureWaitsForAnEventThatALaterStorePublishesMeanwhile(t *testing.T) {
 				return open(ctx, d)
 			}
 		}
-		w.Command(1, eraseAnn+" --strict", withPersonal, publishBeforeTheLastTurn).
+		w.Command(1, eraseAnn, withPersonal, publishBeforeTheLastTurn).
 			Has(`witness: its lag is 1`, `^The erasure is incomplete in store z\.`)
 	})
 }
@@ -229,11 +226,11 @@ func eraseWhileAHandlerEmits(t *testing.T, names ...string) {
 				return opened, err
 			}
 		}
-		w.Command(1, eraseAnn+" --strict", withPersonal, emitDuringTheWait).
+		w.Command(1, eraseAnn, withPersonal, emitDuringTheWait).
 			Has(`witness: its lag is 1`)
 		lag.Store(0)
 		simulate.Pass(time.Minute)
-		w.Command(0, eraseAnn+" --strict", withPersonal, emitDuringTheWait)
+		w.Command(0, eraseAnn, withPersonal, emitDuringTheWait)
 	})
 }
 
@@ -260,9 +257,9 @@ func TestErasureFindsDataThatReachesAStoreAfterItsTurn(t *testing.T) {
 				return open(ctx, d)
 			}
 		}
-		w.Command(1, eraseAnn+" --strict --discard", withPersonal, crossOver).
+		w.Command(1, eraseAnn+" --discard", withPersonal, crossOver).
 			Has(`^The erasure is incomplete in store [a-h]\.`)
-		w.Command(0, eraseAnn+" --strict --discard", withPersonal)
+		w.Command(0, eraseAnn+" --discard", withPersonal)
 	})
 }
 
@@ -274,7 +271,7 @@ func TestErasureKnowsOfAStoreThatOnlyItsOwnListLacks(t *testing.T) {
 		simulate.Pass(time.Minute)
 		r.Stop()
 		w.Unlist("b")
-		w.Command(0, eraseAnn+" --json", withPersonal).Has(`"missing_stores":\["b"\]`)
+		w.Command(1, eraseAnn+" --json", withPersonal).Has(`"missing_stores":\["b"\]`)
 	})
 }
 
@@ -286,10 +283,10 @@ func TestApproximateLagMustStayAtZeroToConfirmAnErasure(t *testing.T) {
 		w.Start(withPersonal, withCountedLag(&lag, time.Minute))
 		simulate.Pass(25 * time.Second)
 		time.AfterFunc(45*time.Second, func() { lag.Store(1) }) // the broker counts a message late
-		w.Command(1, eraseAnn+" --strict", withPersonal).Has(`witness: its lag is 1`)
+		w.Command(1, eraseAnn+" --caught-up witness", withPersonal).Has(`witness: its lag is 1`)
 		lag.Store(0)
 		simulate.Pass(25 * time.Second)
-		w.Command(0, eraseAnn+" --strict", withPersonal)
+		w.Command(0, eraseAnn, withPersonal)
 	})
 }
 
@@ -313,7 +310,7 @@ func TestSilentReplicaDelaysAnErasureIfOthersCannotCountItsMessages(t *testing.T
 				w.Must(err)
 				w.Start(changes...)
 				simulate.Pass(2 * time.Minute)
-				output := w.Command(code, eraseAnn+" --strict", withPersonal)
+				output := w.Command(code, eraseAnn, withPersonal)
 				if code == 1 {
 					output.Has(`is silent, and may still hold messages`)
 				}

@@ -167,7 +167,7 @@ func (w *erasureWorld) insert(s step, marker string) {
 
 // erase returns nil if the erasure reports that it is complete.
 func (w *erasureWorld) erase(person, flags string) error {
-	_, err := w.operate(fmt.Sprintf("erase --strict --write --reason simulation --subject %s %s%s",
+	_, err := w.operate(fmt.Sprintf("erase --write --reason simulation --subject %s %s%s",
 		idOf(person), flags, w.everywhere()))
 	if err == nil {
 		w.locked(func() {

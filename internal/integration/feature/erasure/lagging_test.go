@@ -80,7 +80,7 @@ func testLaggingConsumer(w *world, open func() transport.Transport) {
 		})
 		return subscriber.CaughtUp()
 	}
-	command := strings.Fields("erase --strict --write --reason x --subject " + ann.id.String())
+	command := strings.Fields("erase --write --reason x --subject " + ann.id.String())
 
 	w.enqueue("OrderPlacedV2", ann.json("shop"))
 	received := eventually.Receive(w, "Ann's event", gated.gates[ann.email].reached)

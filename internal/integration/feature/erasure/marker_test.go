@@ -29,7 +29,8 @@ func TestCommandErasesOnePersonFromEveryTable(t *testing.T) {
 			if json.Unmarshal([]byte(output), &r) != nil {
 				w.Fatalf("exit code %d: %s", code, output)
 			}
-			w.equal("exit code 0", code == operate.ExitOK, r.Complete())
+			w.equal("exit code 0", code == operate.ExitOK,
+				r.Final() && (!o.DryRun || r.Total() == 0))
 			return r
 		})
 	})

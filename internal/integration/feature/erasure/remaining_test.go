@@ -110,7 +110,7 @@ func TestExternalMessageWithUndeclaredMembersIsDiscarded(t *testing.T) {
 	w.equal("Ann's rows", w.search(ann.email), map[string]int{})
 }
 
-func TestRowsThatAreKeptFailOnlyAStrictOrExhaustiveErasure(t *testing.T) {
+func TestRowsThatAreKeptFailTheErasure(t *testing.T) {
 	t.Parallel()
 	for _, store := range []func(*world){
 		func(w *world) { w.storeMessage("retry") },
@@ -118,19 +118,29 @@ func TestRowsThatAreKeptFailOnlyAStrictOrExhaustiveErasure(t *testing.T) {
 	} {
 		w := newWorld(t, "sqlite")
 		store(w)
-		for flags, want := range map[string]int{
-			"": operate.ExitOK, "--discard": operate.ExitOK, "--strict": operate.ExitProblems,
-			"--discard --discard-undecodable": operate.ExitProblems,
-		} {
+		for _, flags := range []string{"", "--discard", "--discard --discard-undecodable"} {
 			code, output := w.command(strings.Fields(
 				fmt.Sprint("erase --json --write --reason x --subject ", ann.id, " ", flags))...)
-			isComplete := !strings.Contains(flags, "undecodable")
-			if code != want ||
-				!strings.Contains(output, fmt.Sprintf(`"complete":%v,"final":false`, isComplete)) {
-				t.Errorf("%q: got exit code %d, want %d:\n%s", flags, code, want, output)
+			if code != operate.ExitProblems ||
+				!strings.Contains(output, `"complete":false,"final":false`) {
+				t.Errorf("%q: got exit code %d, want 1:\n%s", flags, code, output)
 			}
 		}
 	}
+}
+
+func TestPublishedEventWithoutPersonalDataFailsNothing(t *testing.T) {
+	eachEngine(t, func(w *world) {
+		w.enqueue("CustomerErasedV1", bob.json(""), outbox.WithHeader("by", ann.id.String()))
+		relay, err := outbox.NewRelay(w.store, publisher{}, outbox.Config{})
+		w.must(err)
+		_, err = relay.RunOnce(w.Context())
+		w.must(err)
+
+		r := w.erase(erase.Options{CaughtUp: []string{"witness"}})
+		w.equal("published mentions", r.PublishedMentions, 1)
+		w.equal("final", r.Final(), true)
+	})
 }
 
 func TestErasureWithAnUnscannedTableIsNotFinal(t *testing.T) {
@@ -171,15 +181,22 @@ func TestDiscardedEventIsNotApplied(t *testing.T) {
 	})
 }
 
-func TestStoppedConsumerChangesOnlyTheStrictExitCode(t *testing.T) {
+func TestStoppedConsumerFailsTheErasureWithoutTheOperatorsWord(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "sqlite")
-	for strict, want := range map[bool]int{false: operate.ExitOK, true: operate.ExitProblems} {
-		code, output := w.command("erase", "--subject", ann.id.String(), "--write", "--reason", "x",
-			fmt.Sprint("--strict=", strict))
-		if code != want || !strings.Contains(output, "witness: no process") ||
-			!strings.HasSuffix(output, "The erasure is incomplete.\n") {
-			t.Errorf("strict is %v: got exit code %d, want %d:\n%s", strict, code, want, output)
+	for _, c := range []struct {
+		flags, text string
+		code        int
+	}{
+		{"", "witness: no process", operate.ExitProblems},
+		{"--caught-up witness", "The erasure is complete.", operate.ExitOK},
+		{"--caught-up other", "is not a consumer", operate.ExitFailed},
+	} {
+		code, output := w.command(strings.Fields(
+			fmt.Sprint("erase --write --reason x --subject ", ann.id, " ", c.flags))...)
+		if code != c.code || !strings.Contains(output, c.text) {
+			t.Errorf("%q: got exit code %d, want %d and %q:\n%s", c.flags, code, c.code, c.text,
+				output)
 		}
 	}
 }

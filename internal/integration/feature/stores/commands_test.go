@@ -275,11 +275,12 @@ func TestErasureSucceedsOnlyIfItCoversEveryStore(t *testing.T) {
 				has(`^Store a:\nRows erased: 1`, `^Store b:\nRows erased: 1`,
 					`^ *witness: no process`, `^The erasure is incomplete in stores a, b, c\.`)
 			w.command(2, erase+" --json").
-				has(`^{"stores":3,"complete":false,"incomplete_stores":\["c"\],` +
+				has(`^{"stores":3,"complete":false,"incomplete_stores":\["a","b","c"\],` +
 					`"final":false,"not_final_stores":\["a","b","c"\]}`)
 			w.relist(stores.Location{Name: "c", Retired: true})
-			w.command(0, erase).has(`^Stores searched: 2 of 2\.`, `^Retired, .* store c\.`)
-			w.command(1, erase+" --strict").has(`^The erasure is incomplete in stores a, b\.`)
+			w.command(0, erase+" --caught-up witness").
+				has(`^Stores searched: 2 of 2\.`, `^Retired, .* store c\.`)
+			w.command(1, erase).has(`^The erasure is incomplete in stores a, b\.`)
 			w.command(0, "status").has(`^a idle 1 `, `^b idle 1 `)
 		})
 	}

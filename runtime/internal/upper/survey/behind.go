@@ -13,6 +13,7 @@ import (
 type Delay struct {
 	Reason  string
 	Passing bool // further reports may soon end the delay
+	Unknown bool // nothing shows that the consumer is behind, but it cannot confirm the opposite
 }
 
 const (
@@ -47,7 +48,7 @@ func (r *Reader) Delay(ctx context.Context, consumer string, before time.Time) (
 	}
 	processes = slices.DeleteFunc(processes, func(p Process) bool { return p.State() != "running" })
 	if len(processes) == 0 {
-		d := Delay{Reason: "no process reports that it runs the consumer"}
+		d := Delay{Reason: "no process reports that it runs the consumer", Unknown: true}
 		ago, seen, err := w.LastSeen(ctx)
 		d.Passing = seen && ago < waitTimeout && age < firstReport
 		return d, err
@@ -74,13 +75,15 @@ func (p Process) delay(consumer string, age time.Duration) Delay {
 	case s.Direct, s.CaughtUp != nil && p.Ago+*s.CaughtUp <= age:
 		return Delay{}
 	case s.Unmeasured:
-		return Delay{Reason: "its transport cannot measure lag"}
+		return Delay{Reason: "its transport cannot measure lag", Unknown: true}
 	case !s.Connected:
-		return Delay{"it is not connected to the broker", true}
+		return Delay{Reason: "it is not connected to the broker", Passing: true}
 	case s.Lag != nil && *s.Lag > 0:
-		return Delay{fmt.Sprintf("its lag is %d", *s.Lag), s.Stalled < stalledLag}
+		return Delay{Reason: fmt.Sprintf("its lag is %d", *s.Lag), Passing: s.Stalled < stalledLag}
 	case s.Lag != nil && s.CaughtUp == nil && !s.Approximate:
 		return Delay{Reason: "process " + p.Name + " runs an older release"}
 	}
-	return Delay{"process " + p.Name + " has not yet confirmed that it has caught up", true}
+	return Delay{
+		Reason: "process " + p.Name + " has not yet confirmed that it has caught up", Passing: true,
+	}
 }
