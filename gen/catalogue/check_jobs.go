@@ -85,6 +85,7 @@ func (k *checker) checkSchedule(j, other *jobDraft) {
 			j.Name).WithHelp("keep the schedule on the latest version").
 			WithRelated(other.schedulePos, "the other schedule"))
 	}
+	k.checkCronSteps(j)
 	if j.Schedule.Missed == "all" && j.Unique != nil {
 		k.add(diag.New(diag.JobSchedule, j.schedulePos,
 			"missed ticks of a unique job would be duplicates of each other").

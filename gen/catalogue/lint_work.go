@@ -2,7 +2,6 @@ package catalogue
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -87,34 +86,6 @@ func (j *Job) ignoredState() *Field {
 		}
 	}
 	return nil
-}
-
-// cronFields describes the fields of a cron expression, in order. lintCronSteps reports a step that
-// does not divide size. For days it reports only a step above size, because months differ in length
-// and no step would divide them all.
-var cronFields = []struct {
-	unit, period string
-	size         int
-}{
-	{"minutes", "hour", 60}, {"hours", "day", 24}, {"days", "month", 31}, {"months", "year", 12},
-	{"days", "week", 7},
-}
-
-func (l *linter) lintCronSteps(j *jobDraft) {
-	if j.Schedule == nil {
-		return
-	}
-	fields := strings.Fields(j.Schedule.Cron)
-	for i, f := range cronFields[:min(len(fields), len(cronFields))] {
-		span, digits, _ := strings.Cut(fields[i], "/")
-		step, _ := strconv.Atoi(digits)
-		if step > f.size || step > 0 && span == "*" && f.unit != "days" && f.size%step != 0 {
-			l.list.Add(diag.New(diag.LintJobSchedule, j.schedulePos,
-				"%s does not mean every %d %s, because it restarts each %s",
-				fields[i], step, f.unit, f.period).
-				WithHelp("list the values, or let the job enqueue its successor with jobs.After"))
-		}
-	}
 }
 
 func (l *linter) lintEndpoints() {

@@ -325,7 +325,8 @@ func (c *comparer) compareField(o owner, p pair, old, next lock.Field, isReused 
 	switch {
 	case old.PII && !next.PII:
 		c.addViolation(diag.FieldPIIRemoved, 0, below(at, "pii"), subject,
-			fmt.Sprintf("%s is no longer personal data, so it can appear in logs", subject), "")
+			fmt.Sprintf("%s is no longer personal data, so it can appear in logs", subject),
+			"keep pii: true; or add an exception (breaking.allow)")
 	case next.PII && !old.PII:
 		c.addCompatible(at, subject, fmt.Sprintf("%s is now personal data, and is kept out of logs",
 			subject))

@@ -176,7 +176,7 @@ func (c *comparer) reportLostPII(before string, o owner, old, next lock.Type, se
 			subject := o.name + "." + p.next
 			c.addViolation(diag.FieldPIIRemoved, 0, below(o.at, p.next), subject,
 				fmt.Sprintf("%s can reach logs, but %s is personal data in %s", subject, p.old,
-					before), "add pii: true")
+					before), "add pii: true; or add an exception (breaking.allow)")
 		default:
 			descend(a.Type, b.Type)
 		}
