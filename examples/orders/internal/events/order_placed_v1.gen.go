@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -73,6 +74,11 @@ func (OrderPlacedV1) LogValue() slog.Value { return slog.StringValue("order.plac
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.placed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (OrderPlacedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("order.placed@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

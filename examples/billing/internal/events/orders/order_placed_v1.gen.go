@@ -3,6 +3,7 @@
 package orders
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -51,4 +52,9 @@ func (OrderPlacedV1) LogValue() slog.Value { return slog.StringValue("order.plac
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (OrderPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "order.placed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (OrderPlacedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("order.placed@1 can hold personal data: use payload.Marshal")
 }

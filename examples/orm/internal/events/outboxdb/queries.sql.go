@@ -923,8 +923,9 @@ FROM pg_catalog.pg_class c
 WHERE c.oid = to_regclass('"outbox_status"') AND EXISTS (
       SELECT FROM aclexplode(c.relacl) AS a WHERE a.privilege_type = 'SELECT' AND a.grantee <> c.relowner
         AND NOT EXISTS (SELECT FROM pg_catalog.pg_roles r WHERE r.oid = a.grantee AND (r.rolsuper OR r.rolbypassrls))
-        AND NOT EXISTS (SELECT FROM pg_catalog.pg_policy p WHERE p.polrelid = '"outbox"'::regclass AND p.polpermissive
-            AND p.polcmd IN ('*', 'r') AND a.grantee = ANY (p.polroles) AND pg_get_expr(p.polqual, p.polrelid) = 'true'))
+        AND (SELECT bool_or(pg_get_expr(p.polqual, p.polrelid) = 'true') AND bool_and(p.polpermissive)
+            FROM pg_catalog.pg_policy p WHERE p.polrelid = '"outbox"'::regclass
+            AND p.polcmd IN ('*', 'r') AND p.polroles && ARRAY[0::oid, a.grantee]) IS NOT TRUE)
   AND NOT EXISTS (SELECT FROM unnest(c.reloptions) AS o WHERE o ~* '^security_invoker=(t|y|on|1)')
   AND EXISTS (SELECT FROM pg_catalog.pg_class t WHERE t.relrowsecurity AND t.oid IN (
       '"outbox"'::regclass, '"outbox_dead"'::regclass))

@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -41,6 +42,11 @@ func (AvroGivenV1) LogValue() slog.Value { return slog.StringValue("avro.given@1
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (AvroGivenV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "avro.given@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (AvroGivenV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("avro.given@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -60,6 +61,11 @@ func (AvroPlacedV1) LogValue() slog.Value { return slog.StringValue("avro.placed
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (AvroPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "avro.placed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (AvroPlacedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("avro.placed@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -44,6 +45,11 @@ func (ProtobufGivenV1) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (ProtobufGivenV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "protobuf.given@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (ProtobufGivenV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("protobuf.given@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -4,6 +4,7 @@ package events
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -69,6 +70,11 @@ func (ProtobufPlacedV1) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (ProtobufPlacedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "protobuf.placed@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (ProtobufPlacedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("protobuf.placed@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

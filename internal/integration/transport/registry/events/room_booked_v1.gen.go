@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -44,6 +45,11 @@ func (RoomBookedV1) LogValue() slog.Value { return slog.StringValue("room.booked
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (RoomBookedV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "room.booked@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (RoomBookedV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("room.booked@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

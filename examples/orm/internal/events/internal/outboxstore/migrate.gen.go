@@ -5,12 +5,17 @@ package outboxstore
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
 func (s *Store) Migrate(ctx context.Context) error {
-	return migrations.Apply(ctx, s.migrationPool)
+	err := migrations.Apply(ctx, s.migrationPool)
+	if err == nil {
+		err = adapter.Protect(ctx, s)
+	}
+	return err
 }
 
 var migrations = migrator.Plan{

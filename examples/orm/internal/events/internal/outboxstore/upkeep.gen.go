@@ -56,6 +56,7 @@ func (s *Store) Maintain(
 ) (storage.MaintainResult, error) {
 	var result storage.MaintainResult
 	var errs []error
+	errs = append(errs, adapter.Protect(ctx, s)) // a new partition has the default privileges
 	if deadRetention > 0 {
 		now, err := s.db.ReadClock(ctx)
 		if err == nil {

@@ -3,6 +3,7 @@
 package events
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -36,6 +37,11 @@ func (ChargeSucceededV1) LogValue() slog.Value {
 // Format implements fmt.Formatter, omitting personal data for every verb.
 func (ChargeSucceededV1) Format(f fmt.State, _ rune) {
 	_, _ = io.WriteString(f, "charge.succeeded@1 [personal data]")
+}
+
+// MarshalJSON fails, so that JSON loggers cannot reveal personal data. Use payload.Marshal.
+func (ChargeSucceededV1) MarshalJSON() ([]byte, error) {
+	return nil, errors.New("charge.succeeded@1 can hold personal data: use payload.Marshal")
 }
 
 func init() {

@@ -276,6 +276,13 @@ func (s *Store) SchemaTables() []string {
 	}
 }
 
+// SchemaFunctions lists the functions of schema.sql, for the runtime's checks.
+func (s *Store) SchemaFunctions() []string {
+	return []string{
+		`"outbox_check_row"`, `"outbox_readable"`, `"outbox_text"`,
+	}
+}
+
 // QuerySchema runs a statement of the runtime's checks of sequences and grants.
 func (s *Store) QuerySchema(ctx context.Context, query string, args ...any) (text string, _ error) {
 	err := planned{s.pool, ""}.QueryRow(ctx, query, args...).Scan(&text)

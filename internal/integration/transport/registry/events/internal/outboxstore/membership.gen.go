@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/events/outboxdb"
+	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -19,6 +20,9 @@ import (
 func (s *Store) Join(ctx context.Context, p storage.JoinParams) (storage.JoinResult, error) {
 	misordered := s.checkOrder(ctx)
 	if err := cmp.Or(s.inspect(ctx), misordered); err != nil {
+		return storage.JoinResult{}, failed("outbox: join", err)
+	}
+	if err := adapter.Protect(ctx, s); err != nil {
 		return storage.JoinResult{}, failed("outbox: join", err)
 	}
 	s.move.Store(nil)

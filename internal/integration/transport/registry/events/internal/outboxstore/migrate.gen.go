@@ -6,6 +6,7 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
 )
 
@@ -13,7 +14,11 @@ import (
 func (s *Store) Migrate(ctx context.Context) error {
 	db := stdlib.OpenDBFromPool(s.pool)
 	defer func() { _ = db.Close() }() // the pool stays open
-	return migrations.Apply(ctx, db)
+	err := migrations.Apply(ctx, db)
+	if err == nil {
+		err = adapter.Protect(ctx, s)
+	}
+	return err
 }
 
 var migrations = migrator.Plan{

@@ -57,6 +57,7 @@ func (s *Store) Maintain(
 	var result storage.MaintainResult
 	var errs []error
 	errs = append(errs, s.maintainSent(ctx, 24*time.Hour))
+	errs = append(errs, adapter.Protect(ctx, s)) // a new partition has the default privileges
 	if deadRetention > 0 {
 		now, err := s.db.ReadClock(ctx)
 		if err == nil {
