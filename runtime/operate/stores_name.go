@@ -66,7 +66,7 @@ func (t *multiStoreCommand) rename(ctx context.Context, from string) error {
 	store, ok := st.Store.(renamer)
 	switch {
 	case !ok:
-		return errors.New("the generated code is too old for this command; run outboxgen generate")
+		return errors.New("this command needs the generated store, which the program has wrapped")
 	case st.Identity.Name == "":
 		return advice.Migrate{Err: errors.New("the database has no name yet")}
 	}

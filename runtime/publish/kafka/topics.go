@@ -91,7 +91,6 @@ func findOrCreate(
 
 // CheckTopic returns an error if a topic does not exist or can lose events, or if no broker answers
 // before ctx ends. It checks settings only if the brokers let the user read them (DescribeConfigs).
-// Package operate calls it to verify a deployment.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	found, err := describe(ctx, p.client, topic)
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {

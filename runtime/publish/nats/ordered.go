@@ -160,8 +160,7 @@ func (s *OrderedSubscriber) Stats() SubscriberStats { return s.subscriber.Stats(
 // HeldBytes returns the approximate size of the messages in memory.
 func (s *OrderedSubscriber) HeldBytes() int64 { return s.subscriber.HeldBytes() }
 
-// CheckOrder returns an error if this replica cannot exchange heartbeats. The verify command calls
-// it.
+// CheckOrder returns an error if this replica cannot exchange heartbeats.
 func (s *OrderedSubscriber) CheckOrder(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, replicaTimeout)
 	defer cancel()

@@ -14,7 +14,7 @@ import (
 var _ outbox.SizeLimiter = (*Publisher)(nil)
 
 // CheckTopic returns an error if the topic has no stream, the stream would lose or refuse events,
-// or JetStream does not respond before ctx is done. The verify command calls it.
+// or JetStream does not respond before ctx is done.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	config, err := p.streamOf(ctx, topic)
 	if err != nil {

@@ -21,8 +21,8 @@ func (w warning) Error() string { return "outboxrabbitmq: " + string(w) }
 func (warning) Warning() bool   { return true }
 
 // CheckTopic returns an error if the topic's exchange is missing or unsafe. With
-// Server.ManagementURL it also checks the bound queues and their policies. It creates nothing. The
-// verify command calls it, and treats an error with a true Warning method as a warning.
+// Server.ManagementURL it also checks the bound queues and their policies. It creates nothing. An
+// error whose method Warning returns true is only advice.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	if err := validateNames(topic); err != nil {
 		return err
@@ -44,7 +44,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 }
 
 // CheckOrder returns an error if the queue could reorder or lose events. It checks policies if
-// Server.ManagementURL is set. The verify command calls it.
+// Server.ManagementURL is set.
 func (s *Subscriber) CheckOrder(ctx context.Context) error {
 	queue := s.config.Queue
 	err := s.server.with(ctx, func(c *connection) error {

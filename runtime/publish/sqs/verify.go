@@ -38,8 +38,7 @@ func (f *findings) warn(q queue, text string) {
 }
 
 // CheckTopic returns an error if the topic is missing, or if one of its queues could lose or
-// reorder events. It creates nothing. The verify command calls it, and treats an error with a true
-// Warning method as a warning.
+// reorder events. It creates nothing. An error whose method Warning returns true is only advice.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	t, err := p.account.findTarget(ctx, topic)
 	if isMissing(err) {
@@ -71,8 +70,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	return f.err()
 }
 
-// CheckOrder returns an error if the queue or its subscriptions could reorder or lose events. The
-// verify command calls it.
+// CheckOrder returns an error if the queue or its subscriptions could reorder or lose events.
 func (s *Subscriber) CheckOrder(ctx context.Context) error {
 	q, err := s.account.findQueue(ctx, s.config.Queue.Name)
 	if err != nil {

@@ -101,7 +101,7 @@ func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
 				if store, ok := r.store.(delayEnder); ok {
 					return store.EndDelay(ctx, e)
 				}
-				return errors.New("this store cannot skip delays; run outboxgen generate")
+				return errors.New("only a generated store can skip delays")
 			}}
 			if state == storage.StateDelayed {
 				d.due = e.At

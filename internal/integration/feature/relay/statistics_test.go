@@ -155,7 +155,7 @@ func (w *world) arguments() map[string]any {
 		"CheckRelay": relay, "LeaveRelay": relay, "ListDead": int32(20), "ListEnqueued": int64(20),
 		"DeleteProcess": some, "SaveProcess.Relay": some, "Report": "{}", "RenameStore": "store:a",
 		"Maintain": int64(0), "RedispatchCaused": some, "RedispatchSet": dead,
-		"EnqueueDue": int32(20), "ListBlocking": int32(20), "ListActions": int32(20),
+		"ListBlocking": int32(20), "ListActions": int32(20),
 		"Diagnose": int32(16), "ListEnqueuedDelayed": int64(20),
 		"State": "dead", "Since": time.Time{}, "Before": time.Now(), "Error": "",
 		"Most": int64(20), "Numbers": []int64{1, 2, 3}, "ReplayID": some, "Topics": "",

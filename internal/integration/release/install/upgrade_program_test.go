@@ -21,14 +21,31 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 		"sed", "-i.old", "s#"+root+"/examples/shop#shop.example/shop#", "{}", "+")
 	writeScaffolds(t, m, generator(t, checkout))
 
-	// If the changelog asks these programs for further steps, take them here.
 	m.use(t, today)
+	checkCompilerSaysToRegenerate(t, m)
+
+	// If the changelog asks these programs for further steps, take them here.
 	m.run(t, "go", "generate", "./...")
 
 	m.checkCompiles(t, "./...")
 	out := m.run(t, "go", "test", "-count=1", "-vet=off", ".", "./example-sqlite")
 	if strings.Count(out, "ok  \t") != 2 || strings.Contains(out, "no tests to run") {
 		t.Errorf("want the tests of the shop and of the example to pass, got:\n%s", out)
+	}
+}
+
+// checkCompilerSaysToRegenerate compiles the stores that the previous release generated. The first
+// error in each of them must give the fix.
+func checkCompilerSaysToRegenerate(t *testing.T, m shell) {
+	out, _ := m.command(t, "go", "build", "./...").CombinedOutput()
+	firstErrors := regexp.MustCompile(`(?m)^# .*\n(.*)`).FindAllStringSubmatch(string(out), -1)
+	if len(firstErrors) == 0 {
+		t.Fatalf("want the old generated code not to compile, got:\n%s", out)
+	}
+	for _, found := range firstErrors {
+		if !strings.Contains(found[1], "regenerate") && !strings.Contains(found[1], "handshake") {
+			t.Errorf("the first error does not lead to the advice to regenerate:\n%s", found[0])
+		}
 	}
 }
 

@@ -52,7 +52,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	want := []string{
 		"AddDeadMessage", "BeginAttempt", "BlockKeys", "CheckDeadMessages", "CountBacklog",
 		"CountDeadMessages", "CountEvents", "CountFailure", "CountPurgeable", "Diagnose",
-		"DiscardBlocking", "DiscardDeadMessages", "EditDead", "EndAttempt", "EnqueueDue",
+		"DiscardBlocking", "DiscardDeadMessages", "EditDead", "EndAttempt",
 		"FindEvents", "ForgetAttempts", "HurryEvents", "InsertDelayed", "InsertEventWithPolicy",
 		"ListActions", "ListDeadMessages", "ListEnqueued", "ListEnqueuedDelayed",
 		"ListUnreachable", "ListWaitingMessages", "MarkReplay", "MoveDueEvents",

@@ -14,7 +14,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -49,7 +49,9 @@ func drain() {
 	must(jobs.Replay(ctx, store, id("dead")))
 	must(store.ReplayDeadLetters(ctx, storage.ReplayDeadLettersParams{IDs: []outbox.ID{id("dead")}}))
 	must(store.ReplayDeadMessages(ctx,
-		inbox.ReplayDeadMessagesParams{Consumer: "witness", IDs: []outbox.ID{id("parked")}}))
+		inboxstore.ReplayDeadMessagesParams{
+			Consumer: "witness", IDs: []outbox.ID{id("parked")},
+		}))
 	must(witness.Handle(ctx, &outbox.Message{
 		ID: id("done"), Type: "thing.happened", Version: 1, Source: events.Service,
 		Topic: "things", Key: "done", Payload: []byte(`{"name":"done"}`),
