@@ -391,8 +391,8 @@ func TestMistakesAreExplained(t *testing.T) {
 		"purge":                      "--dead",
 		"purge --inbox 2h":           "no consumers",
 		"events replay --all":        "--consumer",
-		"relay":                      "Publisher",
-		"consume":                    "Consumers",
+		"relay":                      "Handlers",
+		"consume":                    "Handlers",
 	} {
 		_, errs := w.run(operate.ExitFailed, line)
 		w.contains(errs, want)
