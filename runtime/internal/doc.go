@@ -31,6 +31,7 @@
 //   - broker has the code that the transports share.
 //   - broker/codecs applies a service's codec for the transports.
 //   - broker/report collects the findings of a transport's check.
+//   - durability holds the topics whose events a broker would lose.
 //   - relayed connects the relay with publishers that deliver straight to consumers.
 //   - incoming turns received messages into events.
 //   - external has the type names of other systems' messages.

@@ -134,7 +134,9 @@ func runSetup(ctx context.Context, c *call) error {
 	defer func() { _ = s.Transport.Close() }() // nothing was published
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	if err := s.Transport.Ensure(ctx, s.Topology()); err != nil {
+	topology := s.Topology()
+	topology.Upgrade = true
+	if err := s.Transport.Ensure(ctx, topology); err != nil {
 		return fmt.Errorf("setup: %w", err)
 	}
 	return c.printDone("The broker is set up. Run verify to check it.")

@@ -184,10 +184,9 @@ func (c *call) try(
 	}
 	v.Consumer = consumer.Name
 	if m, err = r.Identify(m, err); errors.Is(err, cloudevents.ErrForeign) {
-		if m, err = r.Unmatched(m); m == nil {
-			v.Result, v.Reason = "rejected", "it is not an outbox event, and its topic has no "+
-				"external events"
-			return v, nil
+		foreign := m
+		if m, err = r.Unmatched(foreign); m == nil {
+			m, err = incoming.Unrecognised(foreign)
 		}
 	}
 	if t, known := c.typeOf(m.Type, m.Version); known && err == nil {

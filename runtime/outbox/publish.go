@@ -30,7 +30,7 @@ func (w worker) run(ctx context.Context) {
 		spanCtx, span := w.startSpan(ctx, a)
 		topic := a.Events[0].Topic
 		began := time.Now()
-		outcomes = w.chargeAndPublish(spanCtx, a)
+		outcomes = w.publishUnlessHeld(spanCtx, a)
 
 		if w.config.Observer != nil && outcomes[0].Result != ledger.NotTried {
 			w.config.observe(metrics.PublishTime, time.Since(began).Seconds(), topic)
@@ -42,6 +42,27 @@ func (w worker) run(ctx context.Context) {
 			common.Publisher.Leave()
 		}
 	}
+}
+
+// publishUnlessHeld publishes the events of an attempt, unless the broker would lose them.
+func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
+	topic := messageOf(a.Events[0].Item).Topic
+	err := w.guard.admit(w.reading, topic)
+	if err == nil {
+		outcomes := w.chargeAndPublish(ctx, a)
+		w.guard.noteOutcomes(ctx, topic, outcomes)
+		return outcomes
+	}
+
+	outcomes := a.NotTried()
+	if w.reading.Err() != nil { // the shutdown may have interrupted the check
+		return outcomes
+	}
+	for i := range outcomes {
+		outcomes[i] = outcomeOf(ctx, err)
+	}
+	cleanOutcomes(a.Events, outcomes)
+	return outcomes
 }
 
 // chargeAndPublish publishes the events of an attempt, as a batch if it can. If an event may have

@@ -51,6 +51,14 @@ func (r router) MaxPayload(ctx context.Context, topic string) (int, error) {
 	return 0, nil
 }
 
+// CheckDurability implements DurabilityChecker, if the topic's publisher does.
+func (r router) CheckDurability(ctx context.Context, topic string) ([]string, error) {
+	if c, ok := r.of(topic).(DurabilityChecker); ok {
+		return c.CheckDurability(ctx, topic)
+	}
+	return nil, nil
+}
+
 func (r router) of(topic string) Publisher {
 	if p := r.byTopic[topic]; p != nil {
 		return p

@@ -31,6 +31,7 @@ type sessionState struct {
 	leftovers leftovers
 	identity  storage.Identity // set by membership.join
 	publisher Publisher
+	guard     *topicGuard
 	config    Config
 	health    *health
 	counters  *counters
@@ -63,7 +64,7 @@ func (r *Relay) newSession() (*session, error) {
 	state := &sessionState{
 		id: id, store: r.store, publisher: r.publisher, config: r.config, health: r.health,
 		counters: &r.counters, ledger: ledger.New(ledgerConfig(r.config, r.publisher)),
-		announced: newAnnouncements(), delayed: r.upkeep.delayed,
+		announced: newAnnouncements(), delayed: r.upkeep.delayed, guard: r.guard,
 		shareChanged: make(chan struct{}, 1), inherited: make(chan struct{}, 1),
 	}
 	state.operator, _ = r.store.(storage.Operator)

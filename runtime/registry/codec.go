@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/twmb/franz-go/pkg/sr"
 
@@ -31,7 +30,6 @@ type Codec struct {
 	readers   cache[readerKey, *reader]
 	rebuilds  cache[readerKey, *reader] // of provisional readers
 	writers   cache[writerKey, *writer]
-	warned    sync.Map // by readerKey; see warnOfNoHistory
 }
 
 var _ transport.Codec = (*Codec)(nil)

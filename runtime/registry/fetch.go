@@ -17,8 +17,6 @@ import (
 var (
 	errNotRegistered = errors.New("not registered")
 	errRefused       = errors.New("the registry refused the credentials")
-	// errForbidden means that the credentials are valid, but lack the right to make the request.
-	errForbidden = fmt.Errorf("%w (status %d)", errRefused, http.StatusForbidden)
 )
 
 var notFound = []int{
@@ -34,9 +32,7 @@ func classify(err error) error {
 		return outbox.Unreachable(fmt.Errorf("the registry is unreachable: %w", err))
 	case r.StatusCode == http.StatusNotFound && slices.Contains(notFound, r.ErrorCode):
 		return errNotRegistered
-	case r.StatusCode == http.StatusForbidden:
-		return outbox.Unreachable(errForbidden)
-	case r.StatusCode == http.StatusUnauthorized:
+	case r.StatusCode == http.StatusUnauthorized, r.StatusCode == http.StatusForbidden:
 		return outbox.Unreachable(fmt.Errorf("%w (status %d)", errRefused, r.StatusCode))
 	}
 	return outbox.Unreachable(fmt.Errorf("the registry answered with status %d and error code %d",

@@ -3,7 +3,6 @@ package outboxregistry
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -54,56 +53,48 @@ func renamedField(t *testing.T) (s subject, body string) {
 	return s, s.register(message("int32 b = 1;")) + "\x00\x08\x07"
 }
 
-func TestMessageWaitsWhileTheHistoryIsRefusedForItsCredentials(t *testing.T) {
-	t.Parallel()
-	s, body := renamedField(t)
-	s.answer("/s/versions", http.StatusUnauthorized, "{}")
-	got, err := s.Decode(t.Context(), &outbox.Message{Payload: []byte(body)})
-	if !errors.Is(err, outbox.ErrUnreachable) {
-		t.Errorf("got %s and %v, want an outage", got, err)
-	}
-}
-
-func TestReaderWithoutTheWholeHistoryIsBuiltAgain(t *testing.T) {
+func TestMessageWaitsUntilTheHistoryCanBeRead(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		status int
 		answer string
 	}{
+		{http.StatusUnauthorized, "{}"},
 		{http.StatusForbidden, "{}"},
 		{http.StatusNotFound, `{"error_code":40401}`},
 		{http.StatusOK, "[]"},
 	} {
 		s, body := renamedField(t)
 		s.answer("/s/versions", c.status, c.answer)
-		first := s.read(body)
+		got, err := s.Decode(t.Context(), &outbox.Message{Payload: []byte(body)})
+		if !errors.Is(err, outbox.ErrUnreachable) || !strings.Contains(err.Error(), "subject s") {
+			t.Errorf("%+v: got %s and %v, want an outage that names the subject", c, got, err)
+		}
+
 		s.registry.ClearInterceptors()
-		s.answer("", http.StatusServiceUnavailable, "{}")
-		if got := s.readLater(body); got != first || !strings.HasPrefix(got, "R{") {
-			t.Errorf("%+v: got %s during an outage, and %s before it", c, got, first)
-		}
-		s.registry.ClearInterceptors()
-		if got := s.readLater(body); got != `R{"a":7}` {
-			t.Errorf("%+v: got %s, want the renamed field", c, got)
-		}
-		s.readLater(body)
-		if len(s.rebuilds.entries) > 0 {
-			t.Errorf("%+v: a reader with the whole history was built again", c)
-		}
+		forgetAll(&s.histories)
+		forgetAll(&s.readers)
+		s.wantRead(body, `R{"a":7}`)
 	}
 }
 
-// This test is not parallel, because it replaces the default logger.
-func TestReaderWithoutAnyHistoryWarnsOnce(t *testing.T) {
-	var logged strings.Builder
-	defer slog.SetDefault(slog.Default())
-	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, nil)))
+func TestReaderWithoutTheWritersVersionIsBuiltAgain(t *testing.T) {
+	t.Parallel()
 	s, body := renamedField(t)
-	s.answer("/s/versions", http.StatusForbidden, "{}")
-	s.read(body)
+	s.answer("/s/versions", http.StatusOK, "[1]")
+	s.wantRead(body, `R{"a":7}`)
+
+	s.registry.ClearInterceptors()
+	s.answer("", http.StatusServiceUnavailable, "{}")
+	if got := s.readLater(body); got != `R{"a":7}` || len(s.rebuilds.entries) == 0 {
+		t.Errorf("got %s and %d rebuilds during an outage", got, len(s.rebuilds.entries))
+	}
+
+	s.registry.ClearInterceptors()
 	s.readLater(body)
-	if n := strings.Count(logged.String(), "record schema.definition"); n != 1 {
-		t.Errorf("got %d warnings, want 1:\n%s", n, &logged)
+	s.readLater(body)
+	if len(s.rebuilds.entries) > 0 {
+		t.Error("a reader with the whole history was built again")
 	}
 }
 

@@ -2,7 +2,6 @@ package outboxregistry
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -87,12 +86,12 @@ func (c *Codec) recorded(
 		return record, false, nil
 	}
 	// The definition needs more references. Those of its own version are best, but a consumer may
-	// not know the subject or have the right to read it.
+	// not know the subject.
 	w, err := c.lookUp(ctx, e.Schema, e.payload)
 	switch {
 	case err == nil:
 		written = w.schema
-	case isOutage(err) && !errors.Is(err, errForbidden):
+	case isOutage(err):
 		return nil, false, err
 	default:
 		isGuess = true

@@ -3,8 +3,7 @@ package outboxregistry
 import (
 	"cmp"
 	"context"
-	"errors"
-	"log/slog"
+	"fmt"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -118,17 +117,18 @@ func (r *resolution) replaces(
 	return isInSubject && resembles, err
 }
 
-// versions returns the recent versions of an event's subject. The only error is an outage, because
-// a consumer need not know the subject or have the right to read it. If the versions do not include
-// the writer's, as when a node of the registry lags, the reader becomes provisional.
+// versions returns the recent versions of an event's subject. The only error is an outage, which
+// includes a refusal, because a renamed field or record would be missed without the versions. If
+// they do not include the writer's, as when a node of the registry lags, the reader becomes
+// provisional.
 func (r *resolution) versions(ctx context.Context, e expected) ([]*writer, error) {
 	if r.key.isKey { // the subject describes values
 		return nil, nil
 	}
 	subject := outbox.Schema{Codec: e.Schema.Codec, Subject: e.Schema.Subject}
 	all, err := r.codec.history(ctx, writerKey{Schema: subject})
-	if isOutage(err) && !errors.Is(err, errForbidden) {
-		return nil, err
+	if isOutage(err) {
+		return nil, fmt.Errorf("read the versions of the subject %s: %w", e.Schema.Subject, err)
 	}
 	if !slices.ContainsFunc(all, func(v *writer) bool { return v.id == r.key.id.number }) {
 		r.markProvisional()
@@ -160,7 +160,9 @@ func (r *resolution) adapt(ctx context.Context, e expected, name string) error {
 func (r *resolution) borrow(ctx context.Context, e expected, record *convert.Record) error {
 	versions, err := r.versions(ctx, e)
 	if err == nil && len(versions) == 0 && !r.key.isKey {
-		r.warnOfNoHistory(ctx, e)
+		return outbox.Unreachable(fmt.Errorf("schema %s differs from %s, and the subject %s has "+
+			"no versions that could reveal a renamed field; correct schema.subject, or record "+
+			"schema.definition", r.key.id, e.EventType, e.Schema.Subject))
 	}
 	for _, v := range versions {
 		other, _ := v.schema.Record(record.Name)
@@ -172,15 +174,4 @@ func (r *resolution) borrow(ctx context.Context, e expected, record *convert.Rec
 		}
 	}
 	return err
-}
-
-// warnOfNoHistory logs once for each schema that a renamed field would be missed. The messages are
-// still read, because the field may only have been removed, and earlier releases read them too.
-func (r *resolution) warnOfNoHistory(ctx context.Context, e expected) {
-	if _, hasWarned := r.codec.warned.LoadOrStore(r.key, true); !hasWarned {
-		slog.WarnContext(ctx, "a writer's schema differs from the event, and the subject's "+
-			"versions cannot be read, so a renamed field is read as absent; record "+
-			"schema.definition, or let the service read the subject",
-			"event", e.EventType.String(), "subject", e.Schema.Subject, "schema", r.key.id.number)
-	}
 }

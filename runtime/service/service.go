@@ -57,6 +57,7 @@ type Service struct {
 	ran      atomic.Bool
 	mounted  atomic.Bool      // the caller serves the endpoints
 	serving  chan struct{}    // closed once routes is set
+	recheck  chan struct{}    // see recheckBroker
 	progress metrics.Observer // nil except in RunOnce
 
 	// Run sets these.
@@ -108,7 +109,10 @@ func New(c Config) (*Service, error) {
 	if err := c.Handlers.Check(); err != nil {
 		return nil, err
 	}
-	s := &Service{config: c.withDefaults(), topology: c.Topology(), serving: make(chan struct{})}
+	s := &Service{
+		config: c.withDefaults(), topology: c.Topology(),
+		serving: make(chan struct{}), recheck: make(chan struct{}, 1),
+	}
 	if c.Stores != nil {
 		if err := s.useStores(); err != nil {
 			return nil, err

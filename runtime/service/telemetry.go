@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -60,6 +61,7 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 		s.ofStores = joinObservers(append(ofRoles, s.reporter)...)
 		s.observer = joinObservers(s.exporter, s.reporter)
 		s.config.Jobs.Observer = joinObservers(s.config.Jobs.Observer, s.reporter)
+		s.reporter.OnLoss = s.recheckBroker
 		e.Reporter = s.reporter
 	}
 	e.Observer, e.Attempts, e.Readiness = s.observer, &s.attempts, s.config.Health
@@ -70,6 +72,7 @@ func (s *Service) startTelemetry(ctx context.Context) (_ context.Context, flush 
 		}
 	}
 	e.Isolation, e.KeepSlowSets = make(chan struct{}, 1), s.config.KeepSlowSets
+	e.Recheck, e.Durability = s.recheckBroker, &durability.Gate{OnChange: s.recheckBroker}
 	e.OnUnreachable = func(store string, err error) {
 		s.noteLogin(login{byBroker, "relay " + store}, err)
 	}

@@ -111,13 +111,22 @@ func (s *Subscriber) admitUnmatched(d *Delivery) bool {
 	return s.admit(d)
 }
 
-// admitForeign passes on a message that is about to be rejected, so that a generated inbox can keep
-// it for a release that has a format for its topic.
+// admitForeign passes on a message that is no event, so that the inbox parks it. A message that
+// Config.Adopt has declined is rejected instead, once the inbox has confirmed that no running
+// release has a format for its topic.
 func (s *Subscriber) admitForeign(d *Delivery) bool {
-	if _, ok := s.handler.(unreadableHandler); !ok || !s.reader.HasTopics() ||
-		d.Message == nil || !errors.Is(d.Err, cloudevents.ErrForeign) {
+	_, canPark := s.handler.(unreadableHandler)
+	if !canPark || d.Message == nil || !errors.Is(d.Err, cloudevents.ErrForeign) {
 		return false
 	}
+	if s.config.Adopt == nil {
+		d.Message, d.Err = incoming.Unrecognised(d.Message)
+		return true
+	}
+	if !s.reader.HasTopics() {
+		return false
+	}
+
 	m := *d.Message
 	m.Type, m.Version = external.Foreign, 1
 	d.Message = &m

@@ -75,10 +75,11 @@ type Delivery struct {
 	// or nil. It belongs to the handler: the adapter does not keep or reuse any of it, and
 	// redelivers a copy.
 	Message *outbox.Message
-	// Err reports why the message cannot be read. If it wraps cloudevents.ErrForeign, the message
-	// is rejected unless Config.Adopt accepts it. After any other error it goes to the dead inbox
-	// (inbox.Inbox.HandleUnreadable) or, without one or without a Message, is redelivered after
-	// MaxRetryDelay. The text must not contain the payload, the key or header values.
+	// Err reports why the message cannot be read. Such a message goes to the dead inbox
+	// (inbox.Inbox.HandleUnreadable), unless Err wraps cloudevents.ErrForeign and Config.Adopt
+	// decides on it. Without a dead inbox or a Message, a foreign message is rejected, and any
+	// other is redelivered after MaxRetryDelay. The text must not contain the payload, the key or
+	// header values.
 	Err error
 	// Topic is where the message was published.
 	Topic string

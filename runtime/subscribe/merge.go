@@ -30,6 +30,13 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	e.Pause = cmp.Or(e.Pause, other.Pause)
 	e.IgnoresAdvice = e.IgnoresAdvice || other.IgnoresAdvice
 	e.LockTimeout = cmp.Or(e.LockTimeout, other.LockTimeout)
+	e.Durability = cmp.Or(e.Durability, other.Durability)
+	if e.Recheck == nil {
+		e.Recheck = other.Recheck
+	}
+	if e.OnLoss == nil {
+		e.OnLoss = other.OnLoss
+	}
 	if e.OnUnreachable == nil {
 		e.OnUnreachable = other.OnUnreachable
 	}

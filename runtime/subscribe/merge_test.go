@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -18,6 +19,7 @@ func TestMergeKeepsEveryFieldOfTheEnv(t *testing.T) {
 		Pause: struct{ env.Pause }{}, IgnoresAdvice: true,
 		OnUnreachable: func(string, error) {}, LockTimeout: 1,
 		Isolation: make(chan struct{}), KeepSlowSets: true,
+		Durability: new(durability.Gate), Recheck: func() {}, OnLoss: func(string, string) {},
 	})
 	empty := env.With(t.Context(), env.Env{})
 	for _, ctx := range []context.Context{mergeEnv(empty, full), mergeEnv(full, empty)} {

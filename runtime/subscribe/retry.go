@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -12,6 +13,7 @@ import (
 // awaited is a failed event that must be redelivered before its successors are handled.
 type awaited struct {
 	sequence  uint64
+	topic     string
 	id        outbox.ID     // other versions of the same event do not wait for it
 	times     relayed.Times // a delayed original of the event does wait
 	until     time.Time     // when it is overdue
@@ -27,7 +29,7 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 	})
 	if delay > 0 {
 		at.awaited = append(at.awaited, &awaited{
-			sequence: done.Sequence, id: done.Message.ID, size: done.size,
+			sequence: done.Sequence, topic: done.Topic, id: done.Message.ID, size: done.size,
 			until:     time.Now().Add(delay + l.ackWait),
 			isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
 		})
@@ -85,6 +87,7 @@ func (s *Subscriber) mayPass(ctx context.Context, source Source, a *awaited) boo
 			return false
 		}
 		cause = "the broker removed it"
+		env.From(ctx).ReportLoss(a.topic, "the broker removed a message that was still failing")
 	}
 	s.config.Logger.ErrorContext(ctx, "a failed event was not redelivered, and its key continues "+
 		"without it; check the broker's retention limit (MaxAge)",

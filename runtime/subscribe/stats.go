@@ -33,7 +33,7 @@ type Stats struct {
 	// Malformed counts deliveries left with the broker because their attributes or payload cannot
 	// be read.
 	Malformed int64
-	// Foreign counts deliveries that were rejected because they are not outbox events.
+	// Foreign counts deliveries of other systems' messages that were rejected rather than parked.
 	Foreign int64
 	// Stored counts deliveries that were acknowledged to wait in the database.
 	Stored int64

@@ -24,6 +24,7 @@
 //   - If its refusals can also mean an outage, mark them with outbox.Doubtful.
 //   - If it has secrets, read them with [Reloading].
 //   - If it cannot count its backlog, return errors.ErrUnsupported from Lag, except in an outage.
+//   - If a setting can make it lose events, implement outbox.DurabilityChecker.
 //   - If it has a size limit, implement outbox.SizeLimiter.
 //   - If its client can publish asynchronously, implement outbox.BatchPublisher. That saves a
 //     goroutine wake-up and a write per event, but a slow message delays its batch by up to

@@ -33,6 +33,9 @@ type Topology struct {
 	// ReadOnly is set by a check that needs a publisher only for its limits. Transport.Publisher
 	// must then change nothing, and start no maintenance.
 	ReadOnly bool
+	// Upgrade is set by the setup command. Transport.Ensure may then also add redundancy to the
+	// topics that it has created earlier.
+	Upgrade bool
 	// Logger receives the transport's messages, and the failures of any consumers that its
 	// publisher calls. If it is nil, the transport uses slog.Default().
 	Logger *slog.Logger

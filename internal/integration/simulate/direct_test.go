@@ -74,7 +74,7 @@ func (l *loopback) Publisher(context.Context, transport.Topology) (outbox.Publis
 		Endpoints: map[string]outboxwebhook.Endpoint{
 			"charges": {URL: "http://localhost", Secrets: secrets},
 		},
-		Transport: l, CompareStatuses: true,
+		Transport: l,
 	})
 }
 

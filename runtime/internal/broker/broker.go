@@ -135,3 +135,8 @@ func ParseAge(text string) (time.Duration, error) {
 	}
 	return d, nil
 }
+
+// OrAccept adds a broker's switch to the remedy of a setting that loses events.
+func OrAccept(remedy, variable string) string {
+	return remedy + ", or accept the loss with " + variable + "=true"
+}

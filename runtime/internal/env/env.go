@@ -11,6 +11,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
@@ -27,6 +28,11 @@ type Env struct {
 	Failing   Failing // of the consumer whose subscriber is running
 	// OnUnreachable regularly receives the errors of a relay's unreachable topics, or nil.
 	OnUnreachable func(store string, err error)
+	Durability    *durability.Gate // for all the service's relays
+	// Recheck makes the service repeat its check of the broker at once.
+	Recheck func()
+	// OnLoss receives the losses that the running subscriber finds; see ReportLoss.
+	OnLoss func(topic, cause string)
 	// Isolation has an element while a message runs that may have crashed a process.
 	Isolation    chan struct{}
 	KeepSlowSets bool // see service.Config
@@ -54,4 +60,12 @@ func From(ctx context.Context) Env {
 // With returns a context whose Env is e. To keep the other fields, start from the result of From.
 func With(ctx context.Context, e Env) context.Context {
 	return context.WithValue(ctx, key{}, &e)
+}
+
+// ReportLoss tells the service, if there is one, that the broker has removed messages before the
+// running subscriber's consumer handled them. The cause is stored, so it must quote no message.
+func (e Env) ReportLoss(topic, cause string) {
+	if e.OnLoss != nil {
+		e.OnLoss(topic, cause)
+	}
 }

@@ -192,6 +192,13 @@ func (r *Reader) Unmatched(m *outbox.Message) (*outbox.Message, error) {
 	return &ignored, nil
 }
 
+// Unrecognised takes a message for which Unmatched returned nil. It returns the message in the form
+// in which it is parked, and the reason.
+func Unrecognised(m *outbox.Message) (*outbox.Message, error) {
+	return untyped(m), unreadable(
+		errors.New("it is not an outbox event, and its topic has no external events"))
+}
+
 // untyped returns m in the form in which it is parked without an event.
 func untyped(m *outbox.Message) *outbox.Message {
 	parked := *m

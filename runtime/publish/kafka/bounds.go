@@ -16,6 +16,8 @@ const (
 	boundsTimeout = 2 * time.Second
 	// logStart and logEnd are the special timestamps of a ListOffsets request.
 	logStart, logEnd = -2, -1
+	// lostByBrokers is the cause of a loss that shortened a log.
+	lostByBrokers = "the brokers have lost messages, or the topic was replaced"
 )
 
 // checkBounds compares the commits of newly assigned partitions with their logs, since Kafka
@@ -76,13 +78,19 @@ func (p *partition) fit(start, end int64) {
 		p.log.Error("the group's commit is beyond the end of the log: it is from another cluster "+
 			"or topic, or brokers have lost messages; reading from an earlier offset",
 			"committed", p.progress.End(), "end", end, "first offset", from)
+		p.env.ReportLoss(p.topic, lostByBrokers)
 		p.progress = progress.Resume(from, "", maxWaiting)
 		p.rewind, p.epoch = from, -1
 	}
 	p.truncate(start)
+
+	// A partition without a commit looks new, so nobody would notice if its messages expired.
+	if p.progress.End() < 0 {
+		p.progress.Truncate(start)
+	}
 }
 
-// truncate records where the log starts, and logs messages that the group may have missed.
+// truncate records where the log starts, and reports messages that the group may have missed.
 func (p *partition) truncate(start int64) {
 	if start <= 0 {
 		return
@@ -93,8 +101,9 @@ func (p *partition) truncate(start int64) {
 			"first offset", start)
 	}
 	if p.progress.Truncate(start) {
-		p.log.Error("the topic's retention has removed messages that were not handled",
-			"first offset", start)
+		const cause = "the topic's retention has removed messages that were not handled"
+		p.log.Error(cause, "first offset", start)
+		p.env.ReportLoss(p.topic, cause)
 	}
 }
 
@@ -113,5 +122,6 @@ func (p *partition) lossIn(f kgo.FetchPartition) (loss *kgo.ErrDataLoss) {
 	p.log.Error("the group's offset is not in the log: it is from another cluster or topic, or "+
 		"brokers have lost messages; reading from an earlier offset",
 		"offset", p.expected, "first offset", loss.ResetTo)
+	p.env.ReportLoss(p.topic, lostByBrokers)
 	return loss
 }

@@ -50,7 +50,7 @@ func (t *Transport) Check(
 	}
 	limits := t.recordLimits(topology)
 	for _, topic := range slices.Sorted(maps.Keys(needs)) {
-		settings := checkTopic(ctx, client, r.About("", topic), topic, needs[topic])
+		settings := t.checkTopic(ctx, client, r.About("", topic), topic, needs[topic])
 		limits.report(r.About("", topic), topic, settings)
 		if kept, ok := settings[retentionTime]; ok {
 			d, _ := time.ParseDuration(kept + "ms") // 0, for ever, on overflow
@@ -74,7 +74,7 @@ func (r right) missingFrom(authorised int32) bool {
 	return authorised > 0 && authorised&(1<<r.operation) == 0
 }
 
-func checkTopic(
+func (t *Transport) checkTopic(
 	ctx context.Context, client *kgo.Client, about report.Subject, topic string, needs []right,
 ) (settings map[string]string) {
 	found, err := describe(ctx, client, topic)
@@ -92,15 +92,13 @@ func checkTopic(
 		about.Error(setupError(err))
 	case len(found.settings) == 0:
 		about.Warning("its settings were not checked", "grant DescribeConfigs on the topic")
+		t.checkLosses(ctx, client, about, found)
 	default:
-		about.Problems(found.problems())
+		t.checkLosses(ctx, client, about, found)
 		// Newer brokers lower the setting to the number of replicas, so this is only a warning.
 		if n, _ := strconv.Atoi(found.settings[minInSync]); n > found.replicas {
 			about.Warning("it has fewer replicas than min.insync.replicas, so the brokers may "+
 				"refuse every event", "add replicas, or lower the setting")
-		}
-		if fix := found.belowDefault(ctx, client); fix != "" {
-			about.Warning("it is less durable than the cluster's default", fix)
 		}
 	}
 	return found.settings

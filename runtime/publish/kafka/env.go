@@ -38,6 +38,9 @@ func TransportFromEnv(config TransportConfig, options ...kgo.Opt) *Transport {
 	config.Replicas = cmp.Or(env.Count("OUTBOXGEN_KAFKA_REPLICAS", math.MaxInt16), config.Replicas)
 	config.Poll = env.Bool("OUTBOX_POLL") || config.Poll
 	config.AllowSmallTopics = env.Bool(allowSmallVariable) || config.AllowSmallTopics
+	if env.String(acceptVariable) != "" {
+		config.AcceptLoss = env.Bool(acceptVariable)
+	}
 	p := &config.Publisher
 	p.MaxRequestBytes = cmp.Or(env.Count(requestVariable, maxRequestBytes), p.MaxRequestBytes)
 	p.Compression = cmp.Or(strings.ToLower(env.String(compressionVariable)), p.Compression)

@@ -102,16 +102,11 @@ func messageLimit(settings map[string]string) (limit int, known bool) {
 
 // CheckLimits returns an error if the max.message.bytes of a captured type's topic is below the
 // size that the connector may send; see SweeperConfig.AllowSmallTopics. It returns a warning for
-// each limit that it cannot read. A relay calls it when it starts. With RefuseSmallTopics, the
-// error stops the relay, which otherwise logs it.
+// each limit that it cannot read. A relay calls it when it starts, and stops at the error.
 func (s *Sweeper) CheckLimits(
 	ctx context.Context, types []outbox.PayloadType,
 ) (warnings []string, err error) {
-	warnings, err = recordLimitsOf(types, s.config.AllowSmallTopics).check(ctx, s.topics.client)
-	if err != nil && !s.config.RefuseSmallTopics {
-		err = warning{err}
-	}
-	return warnings, err
+	return recordLimitsOf(types, s.config.AllowSmallTopics).check(ctx, s.topics.client)
 }
 
 // CheckLimits is like Sweeper.CheckLimits, and does nothing if the relay publishes the events. A

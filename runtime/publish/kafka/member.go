@@ -16,6 +16,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -129,6 +130,7 @@ func (m *member) assigned(
 				at := place{topic.Topic, from.Partition}
 				if from.ErrorCode == 0 {
 					p := newPartition(at, from, m.log).withScheme(m.parts.KeyScheme(at.topic))
+					p.env = env.From(m.ctx)
 					partitions = append(partitions, p)
 				}
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/publish/kafka/internal/progress"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -30,6 +31,7 @@ const (
 type partition struct {
 	place
 	log        *slog.Logger
+	env        env.Env // receives the losses
 	subscriber *subscribe.Subscriber
 	room       int                // bytes of blocked successors that stay in memory; 0 for any
 	scheme     string             // prefixes commit metadata; see Subscriber.KeyScheme
@@ -98,7 +100,7 @@ func (p *partition) after(loss *kgo.ErrDataLoss, log *slog.Logger) *partition {
 	next := newPartition(p.place, kmsg.OffsetFetchResponseGroupTopicPartition{
 		Offset: c.Offset, LeaderEpoch: loss.ResetToEpoch, Metadata: &c.metadata,
 	}, log).withScheme(p.scheme)
-	next.fitted = true
+	next.fitted, next.env = true, p.env
 	next.progress.Cut(loss.ResetTo)
 	next.rewind, _ = next.progress.Commit()
 	return next
@@ -284,6 +286,7 @@ func (p *partition) nextRecord() *kgo.Record {
 	// A later leader writes behind all that was read, unless some of that is lost.
 	if p.epoch >= 0 && r.LeaderEpoch > p.epoch && p.progress.Cut(r.Offset) {
 		p.log.Error("brokers have lost messages that were read", "first offset", r.Offset)
+		p.env.ReportLoss(p.topic, lostByBrokers)
 	}
 	p.epoch = max(p.epoch, r.LeaderEpoch)
 	if f.Records = f.Records[1:]; len(f.Records) == 0 {

@@ -31,6 +31,9 @@ type PublisherConfig struct {
 	// Compression is none, gzip, snappy, lz4 or zstd. Defaults to snappy. If the brokers refuse the
 	// codec for a topic, the publisher logs a warning and stops compressing that topic's messages.
 	Compression string
+	// AcceptLoss lets the relay publish to a topic whose events the broker would lose; see
+	// CheckDurability. TransportConfig.AcceptLoss implies it.
+	AcceptLoss bool
 }
 
 // Publisher publishes events to Kafka as CloudEvents 1.0 in binary mode. An event's key selects its
@@ -40,10 +43,11 @@ type PublisherConfig struct {
 // Adding partitions to a topic moves keys and breaks their order, so create a topic with as many
 // partitions as it will need.
 type Publisher struct {
-	client   *kgo.Client
-	spares   *spares
-	encoder  codecs.Encoder
-	fallback *uncompressed
+	client      *kgo.Client
+	spares      *spares
+	encoder     codecs.Encoder
+	fallback    *uncompressed
+	acceptsLoss bool
 }
 
 var _ outbox.BatchPublisher = (*Publisher)(nil)
@@ -86,7 +90,7 @@ func NewPublisher(options []kgo.Opt, config PublisherConfig) (*Publisher, error)
 		}
 	}
 	encoder := codecs.Encoder{Codec: config.Codec, Framed: true}
-	return &Publisher{client, new(spares), encoder, new(uncompressed)}, nil
+	return &Publisher{client, new(spares), encoder, new(uncompressed), config.AcceptLoss}, nil
 }
 
 func deliverWithin(timeout time.Duration) []kgo.Opt {

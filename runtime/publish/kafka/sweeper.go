@@ -20,14 +20,13 @@ type SweeperConfig struct {
 	// Group is the consumer group of this outbox's sweepers, which nothing else may use. It is
 	// required. A new group starts at the oldest message.
 	Group string
-	// RefuseSmallTopics keeps the sweeper from starting if a topic's max.message.bytes is below the
+	// AllowSmallTopics lets the sweeper start although a topic's max.message.bytes is below the
 	// catalogue's largest max_bytes plus 64 KiB. Later events can overtake one that such a topic
-	// refuses. By default the sweeper starts with a warning, and the verify command fails.
-	RefuseSmallTopics bool
-	// AllowSmallTopics declares that such topics are safe, because Kafka Connect runs in
-	// exactly-once mode. They then fail verify only if they are too small for their own events.
-	// It takes precedence over RefuseSmallTopics.
+	// refuses, unless Kafka Connect runs in exactly-once mode. These topics then fail verify only
+	// if they are too small for their own events.
 	AllowSmallTopics bool
+	// AcceptLoss lets the sweeper remove the events of a compacted topic from the outbox.
+	AcceptLoss bool
 }
 
 // Sweeper finds the events that Debezium has published. Pass it to outbox.NewRelay, unwrapped, in
@@ -55,7 +54,7 @@ func NewSweeper(options []kgo.Opt, config SweeperConfig) (*Sweeper, error) {
 	if err := kgo.ValidateOpts(all...); err != nil {
 		return nil, fmt.Errorf("outboxkafka: new sweeper: %w", err)
 	}
-	topics, err := NewPublisher(options, PublisherConfig{})
+	topics, err := NewPublisher(options, PublisherConfig{AcceptLoss: config.AcceptLoss})
 	if err != nil {
 		return nil, err
 	}

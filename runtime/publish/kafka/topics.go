@@ -262,9 +262,7 @@ func lacks(ctx context.Context, client *kgo.Client, key kmsg.Key, version int16)
 
 // problems lists the settings that can lose events, each with its fix.
 func (d description) problems() (all []string) {
-	if policy := d.settings[cleanupPolicy]; strings.Contains(policy, "compact") {
-		all = append(all, "it keeps only the last event of a key: set cleanup.policy to delete")
-	}
+	all = d.compaction()
 	if n, err := strconv.Atoi(d.settings[minInSync]); err == nil && n < 2 && d.replicas > 2 {
 		all = append(all, "an event stored on one broker counts as published, and is lost if that "+
 			"broker fails: set min.insync.replicas to 2")

@@ -26,6 +26,9 @@ type TransportConfig struct {
 	Partitions int
 	// Replicas is the replica count of new topics; see TopicConfig.
 	Replicas int
+	// AcceptLoss accepts that a topic can lose events. No topic is then held, and Check reports
+	// neither such settings nor too few replicas.
+	AcceptLoss bool
 	// Poll makes the relay publish events itself, even if the catalogue assigns that to Debezium.
 	Poll bool
 	// AllowSmallTopics is as in SweeperConfig. Without it, such topics keep the whole service from
@@ -143,11 +146,13 @@ func (t *Transport) Publisher(
 	}
 	if group := t.sweeperGroup(topology); group != "" {
 		p, err = NewSweeper(t.options, SweeperConfig{
-			Group: group, RefuseSmallTopics: true, AllowSmallTopics: t.config.AllowSmallTopics,
+			Group: group, AllowSmallTopics: t.config.AllowSmallTopics,
+			AcceptLoss: t.config.AcceptLoss,
 		})
 	} else {
 		config := t.config.Publisher
 		config.Codec = cmp.Or(config.Codec, topology.Codec)
+		config.AcceptLoss = config.AcceptLoss || t.config.AcceptLoss
 		p, err = NewPublisher(t.options, config)
 	}
 	if err != nil {

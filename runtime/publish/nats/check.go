@@ -3,7 +3,6 @@ package outboxnats
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -89,15 +88,10 @@ func (t *Transport) checkStream(
 		return nil, err
 	}
 	config := stream.CachedInfo().Config
-	about.Problems(streamProblems(config))
-	if config.PersistMode == jetstream.AsyncPersistMode {
-		about.Problem("its stream acknowledges messages before writing them",
-			"recreate it without AsyncPersistMode")
-	}
-	if config.Replicas < t.config.Replicas ||
-		config.Replicas == 1 && t.js.Conn().ConnectedClusterName() != "" {
-		about.Warning(fmt.Sprintf("its stream's replica count is %d", config.Replicas),
-			fmt.Sprintf("raise it to %d", max(3, t.config.Replicas)))
+	about.Problems(streamRefusals(config))
+	if !t.config.AcceptLoss {
+		about.Problems(orAccept(slices.Concat(streamLosses(config), streamLimits(config))))
+		t.checkReplicas(about, topic, stream.CachedInfo())
 	}
 	return stream, nil
 }

@@ -5,14 +5,15 @@
 //
 // # Stream settings
 //
-//   - Use FileStorage, because memory storage loses messages on restart.
-//   - If the stream has a limit, use DiscardNew. Otherwise a full stream drops its oldest messages,
-//     handled or not.
-//   - Do not use InterestPolicy, which drops messages published before the first consumer exists.
-//   - Do not use AsyncPersistMode, which acknowledges before writing. EnsureStream only warns of
-//     it.
-//   - With MaxAge, subscribers log an error when a failing event disappears. They also log messages
-//     that expired unread, if the consumer came from EnsureConsumer or is ordered.
+// The relay holds a topic whose stream has one of these settings, unless AcceptLoss is set:
+//
+//   - MemoryStorage, which loses messages on restart;
+//   - InterestPolicy, which drops messages published before the first consumer exists;
+//   - AsyncPersistMode, which acknowledges before writing;
+//   - a MaxMsgsPerSubject of 1, which keeps only the last event.
+//
+// If a stream has a size limit, use DiscardNew. Otherwise a full stream drops its oldest messages,
+// handled or not. Subscribers report the messages that such a limit or MaxAge has removed unread.
 //
 // # Consumer settings
 //

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -22,7 +21,7 @@ import (
 //
 // An existing stream is never changed. EnsureStream returns an error that names the fix if the
 // stream or config would lose or refuse events, or if the stream lacks one of config's subjects or
-// has fewer replicas. It logs a warning for AsyncPersistMode. Other differences are ignored.
+// has fewer replicas. Other differences are ignored.
 func EnsureStream(
 	ctx context.Context, js jetstream.JetStream, config jetstream.StreamConfig,
 ) (jetstream.Stream, error) {
@@ -52,9 +51,6 @@ func EnsureStream(
 	}
 	if err != nil {
 		return nil, err
-	}
-	if err := streamWarning(found); err != nil {
-		slog.WarnContext(ctx, err.Error())
 	}
 	return stream, nil
 }

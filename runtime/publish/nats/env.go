@@ -32,6 +32,9 @@ func TransportFromEnv(config TransportConfig, options ...nats.Option) *Transport
 	config.Replicas = cmp.Or(env.Count("OUTBOXGEN_NATS_REPLICAS", 5), config.Replicas)
 	config.Partitions = cmp.Or(env.Count("OUTBOXGEN_NATS_PARTITIONS", maxPartitions),
 		config.Partitions)
+	if env.String(acceptVariable) != "" {
+		config.AcceptLoss = env.Bool(acceptVariable)
+	}
 	t := NewTransport(nil, config)
 	t.env = env
 	t.dial = func() (jetstream.JetStream, error) {

@@ -1,14 +1,18 @@
 package outboxnats
 
 import (
+	"cmp"
 	"context"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
-// expiry schedules a source's checks for messages that MaxAge removed before they were read.
+// expiry schedules a source's checks for messages that a stream's limits removed before they were read.
 type expiry struct {
 	mu       sync.Mutex
 	maxAge   time.Duration // at the last check
@@ -22,8 +26,8 @@ func (e *expiry) noteCaughtUp(at time.Time) {
 	e.caughtUp = at
 }
 
-// reportExpired logs an error if the stream has dropped messages beyond the consumer's position. It
-// must run before a pull, which moves that position. A consumer that keeps up is not checked.
+// reportExpired reports a loss if the stream has dropped messages beyond the consumer's position.
+// It must run before a pull, which moves that position. A consumer that keeps up is not checked.
 func (s *source) reportExpired(ctx context.Context) {
 	e := &s.expiry
 	e.mu.Lock()
@@ -42,15 +46,24 @@ func (s *source) reportExpired(ctx context.Context) {
 	if err != nil {
 		return // a subscriber does not need the right to read the stream's info
 	}
+
 	config, first := stream.CachedInfo().Config, stream.CachedInfo().State.FirstSeq
-	if config.MaxAge == 0 || config.Retention != jetstream.LimitsPolicy {
+	hasSizeLimit := len(streamLimits(config)) > 0
+	if config.MaxAge == 0 && !hasSizeLimit || config.Retention != jetstream.LimitsPolicy {
 		return // under other policies, acknowledgements also remove messages
 	}
-	e.maxAge, e.next = config.MaxAge, time.Now().Add(min(config.MaxAge/10, 10*time.Second))
+	e.maxAge = config.MaxAge
+	if hasSizeLimit { // which can remove a message of any age
+		e.maxAge = min(cmp.Or(config.MaxAge, time.Second), time.Second)
+	}
+	e.next = time.Now().Add(min(e.maxAge/10, 10*time.Second))
+
 	unread := max(c.Delivered.Stream, s.floor) + 1
-	if first > unread && (c.Delivered.Consumer > 0 || time.Since(c.Created) > config.MaxAge) {
-		s.log.ErrorContext(ctx, "outboxnats: messages expired before the consumer read them, so "+
-			"events may be lost; raise the stream's MaxAge",
-			"durable", s.name, "from", unread, "to", first-1)
+	hasOutlivedMessages := config.MaxAge > 0 && time.Since(c.Created) > config.MaxAge
+	if first > unread && (c.Delivered.Consumer > 0 || hasOutlivedMessages) {
+		const cause = "messages expired before the consumer read them"
+		s.log.ErrorContext(ctx, "outboxnats: "+cause+", so events may be lost; raise the "+
+			"stream's MaxAge or size limit", "durable", s.name, "from", unread, "to", first-1)
+		env.From(ctx).ReportLoss(strings.Join(filters(c.Config), ", "), cause)
 	}
 }

@@ -26,6 +26,9 @@ type PublisherConfig struct {
 	// Codec encodes the events of topics with framing: none. Without it, they stay pending. In a
 	// Transport it defaults to the service's.
 	Codec transport.Codec
+	// AcceptLoss lets the relay publish to a topic whose events the broker would lose; see
+	// CheckDurability. TransportConfig.AcceptLoss implies it.
+	AcceptLoss bool
 }
 
 func (c PublisherConfig) withDefaults() PublisherConfig {
@@ -53,12 +56,13 @@ func (c PublisherConfig) validate() error {
 // another body, such as a correction, the Publisher sends it again with a hash of the body after
 // the message id. A Publisher is safe for concurrent use.
 type Publisher struct {
-	js         jetstream.JetStream
-	async      jetstream.JetStream // for batches
-	attempts   int
-	retryDelay time.Duration
-	watch      watch
-	encoder    codecs.Encoder
+	js          jetstream.JetStream
+	async       jetstream.JetStream // for batches
+	attempts    int
+	retryDelay  time.Duration
+	watch       watch
+	encoder     codecs.Encoder
+	acceptsLoss bool
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -81,7 +85,7 @@ func NewPublisher(js jetstream.JetStream, config PublisherConfig) (*Publisher, e
 	}
 	p := &Publisher{
 		js: js, async: async, attempts: config.MaxAttempts, retryDelay: config.RetryDelay,
-		encoder: codecs.Encoder{Codec: config.Codec},
+		encoder: codecs.Encoder{Codec: config.Codec}, acceptsLoss: config.AcceptLoss,
 	}
 	nc := js.Conn()
 	own := nc.ErrorHandler()

@@ -8,37 +8,45 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// streamProblems returns what about a stream loses events, or keeps them from being published. Each
-// says how to mend it.
-func streamProblems(c jetstream.StreamConfig) (problems []string) {
+// streamProblems lists the settings with which a stream loses or refuses events, each in the form
+// "message: fix".
+func streamProblems(c jetstream.StreamConfig) []string {
+	return slices.Concat(streamRefusals(c), streamLosses(c), streamLimits(c))
+}
+
+// streamRefusals lists the settings with which no publish succeeds.
+func streamRefusals(c jetstream.StreamConfig) (problems []string) {
 	add := problemList(&problems)
 	add(c.NoAck, "it sends no acknowledgements, so publishing never succeeds: set NoAck to "+
 		"false")
 	add(c.Sealed, "it is sealed: publish to another stream")
-	add(c.Storage == jetstream.MemoryStorage, "it keeps messages in memory and loses them on "+
-		"restart: recreate it with FileStorage")
-	add(c.Retention == jetstream.InterestPolicy, "it drops messages published while there "+
-		"is no consumer: set Retention to LimitsPolicy")
-	full := c.MaxMsgs > 0 || c.MaxBytes > 0
-	add(full && c.Discard != jetstream.DiscardNew, "once it is full it removes the oldest "+
-		"messages, handled or not: set Discard to DiscardNew, so that events wait in the outbox")
-	add(c.MaxMsgsPerSubject > 0 && !c.DiscardNewPerSubject, "it keeps %d messages per subject, "+
-		"handled or not: set MaxMsgsPerSubject to -1", c.MaxMsgsPerSubject)
 	return problems
 }
 
-// warning is a finding that verify reports without failing.
-type warning struct{ error }
+// streamLosses lists the settings with which a restart or ordinary running loses events. The relay
+// holds the topics of such a stream.
+func streamLosses(c jetstream.StreamConfig) (problems []string) {
+	add := problemList(&problems)
+	add(c.Storage == jetstream.MemoryStorage, "its stream keeps messages in memory and loses "+
+		"them on restart: recreate it with FileStorage")
+	add(c.Retention == jetstream.InterestPolicy, "its stream has InterestPolicy, which drops "+
+		"messages published while there is no consumer: set Retention to LimitsPolicy")
+	add(c.PersistMode == jetstream.AsyncPersistMode, "its stream acknowledges messages before "+
+		"writing them, so a crash loses events: recreate it without AsyncPersistMode")
+	add(c.MaxMsgsPerSubject == 1 && !c.DiscardNewPerSubject, "its stream keeps only the last "+
+		"message of a subject: set MaxMsgsPerSubject to -1")
+	return problems
+}
 
-func (warning) Warning() bool { return true }
-
-// streamWarning describes a risk that the stream's owner may have chosen, or returns nil.
-func streamWarning(c jetstream.StreamConfig) error {
-	if c.PersistMode != jetstream.AsyncPersistMode {
-		return nil
-	}
-	return warning{fmt.Errorf("outboxnats: stream %s acknowledges messages before writing them, "+
-		"so a crash loses events: recreate it without AsyncPersistMode", c.Name)}
+// streamLimits lists the size limits at which a stream removes unhandled messages.
+func streamLimits(c jetstream.StreamConfig) (problems []string) {
+	add := problemList(&problems)
+	full := c.MaxMsgs > 0 || c.MaxBytes > 0
+	add(full && c.Discard != jetstream.DiscardNew, "once it is full it removes the oldest "+
+		"messages, handled or not: set Discard to DiscardNew, so that events wait in the outbox")
+	add(c.MaxMsgsPerSubject > 1 && !c.DiscardNewPerSubject, "it keeps %d messages per subject, "+
+		"handled or not: set MaxMsgsPerSubject to -1", c.MaxMsgsPerSubject)
+	return problems
 }
 
 // consumerProblems describes the settings of a consumer with which a subscriber loses events.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
-	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/nats-io/nats.go/jetstream"
 
@@ -22,9 +22,11 @@ const (
 
 // createStream creates a topic's stream, and chooses a size if the account requires one. Without a
 // size or an age, the stream keeps every message, and so grows until the server is full.
-func (t *Transport) createStream(ctx context.Context, topic string, log *slog.Logger) error {
+func (t *Transport) createStream(
+	ctx context.Context, topic string, replicas int, log *slog.Logger,
+) error {
 	config := jetstream.StreamConfig{
-		Name: validName(topic), Subjects: []string{topic}, Replicas: t.config.Replicas,
+		Name: validName(topic), Subjects: []string{topic}, Replicas: replicas,
 		MaxBytes: t.config.MaxStreamBytes, MaxAge: t.config.MaxAge,
 	}
 	if config.MaxBytes <= 0 {
@@ -105,11 +107,15 @@ func (t *Transport) checkStorage(ctx context.Context, r *report.Report) error {
 	if err != nil {
 		return err
 	}
-	tiers := append(slices.Collect(maps.Values(account.Tiers)), account.Tier)
-	isShort := func(tier jetstream.Tier) bool {
-		return isNearlyFull(tier.Store, tier.Limits.MaxStore)
+
+	// A tier's use counts every replica, and the server multiplies the tier's limit to match. It
+	// does not multiply the limit of an account without tiers.
+	isShort := isNearlyFull(account.Store, account.Limits.MaxStore)
+	for name, tier := range account.Tiers {
+		replicas, _ := strconv.ParseInt(strings.TrimPrefix(name, "R"), 10, 64)
+		isShort = isShort || isNearlyFull(tier.Store, tier.Limits.MaxStore*max(1, replicas))
 	}
-	if slices.ContainsFunc(tiers, isShort) {
+	if isShort {
 		r.About("", "").Warning("the account's storage is over 80% full",
 			"raise its limit, or give the streams a MaxAge")
 	}

@@ -1,7 +1,6 @@
 package outboxnats
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,7 +19,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(problem("stream", config.Name, streamProblems(config)), streamWarning(config))
+	return problem("stream", config.Name, streamProblems(config))
 }
 
 // MaxPayload implements outbox.SizeLimiter, using the lower of the server's and the stream's limit.

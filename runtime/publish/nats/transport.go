@@ -22,8 +22,12 @@ import (
 
 // TransportConfig configures a Transport. A zero field selects its default.
 type TransportConfig struct {
-	// Replicas is the replica count of new streams. Defaults to 1; use 3 on a cluster.
+	// Replicas is the replica count of new streams. By default it is three, or as many as the
+	// servers and the account allow.
 	Replicas int
+	// AcceptLoss accepts that a stream can lose events. No topic is then held, and Check reports
+	// neither such settings nor too few replicas.
+	AcceptLoss bool
 	// Partitions is how many replicas of a consumer can work at once; see OrderedConfig.
 	Partitions int
 	// MaxStreamBytes limits the size of new streams. A full stream refuses events, which then wait
@@ -53,7 +57,7 @@ type Transport struct {
 
 // NewTransport returns a transport on a connection that the caller owns; see NewPublisher.
 func NewTransport(js jetstream.JetStream, config TransportConfig) *Transport {
-	config.Replicas, config.Partitions = cmp.Or(config.Replicas, 1), cmp.Or(config.Partitions, 1)
+	config.Partitions = cmp.Or(config.Partitions, 1)
 	return &Transport{
 		config: config, turn: make(chan struct{}, 1),
 		dial: func() (jetstream.JetStream, error) { return js, nil },
@@ -68,11 +72,12 @@ func (t *Transport) Close() error { return t.opened.Close() }
 
 // Ensure implements transport.Transport. It creates only the streams of the service's own topics
 // and, if permitted, of the others. Streams keep messages for durables that Subscriber adds later.
+// For the setup command, it also raises the replicas of the streams that it has created.
 func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) error {
 	log := cmp.Or(topology.Logger, slog.Default())
 	for _, topic := range topology.AllTopics() {
 		err := t.with(ctx, func(ctx context.Context) error {
-			return t.ensureStream(ctx, topic, log)
+			return t.ensureStream(ctx, topic, topology.Upgrade, log)
 		})
 		denied := errors.Is(err, nats.ErrPermissionViolation)
 		if err != nil && (!denied || topology.Publishes(topic)) {
@@ -82,14 +87,20 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 	return nil
 }
 
-func (t *Transport) ensureStream(ctx context.Context, topic string, log *slog.Logger) error {
-	_, err := t.js.StreamNameBySubject(ctx, topic)
-	if errors.Is(err, jetstream.ErrStreamNotFound) {
-		err = t.createStream(ctx, topic, log)
-	} else if err != nil {
-		err = fmt.Errorf("outboxnats: find the stream of %s: %w", topic, err)
+func (t *Transport) ensureStream(
+	ctx context.Context, topic string, upgrade bool, log *slog.Logger,
+) error {
+	switch name, err := t.js.StreamNameBySubject(ctx, topic); {
+	case errors.Is(err, jetstream.ErrStreamNotFound):
+		return t.withMostReplicas(1, func(replicas int) error {
+			return t.createStream(ctx, topic, replicas, log)
+		})
+	case err != nil:
+		return fmt.Errorf("outboxnats: find the stream of %s: %w", topic, err)
+	case upgrade:
+		return t.raiseReplicas(ctx, topic, name, log)
 	}
-	return err
+	return nil
 }
 
 var notInName = regexp.MustCompile(`[^\w-]`)
@@ -113,6 +124,7 @@ func (t *Transport) Publisher(
 ) (outbox.Publisher, error) {
 	config := t.config.Publisher
 	config.Codec = cmp.Or(config.Codec, topology.Codec)
+	config.AcceptLoss = config.AcceptLoss || t.config.AcceptLoss
 	if err := t.with(ctx, func(context.Context) (err error) {
 		if t.publisher == nil {
 			t.publisher, err = NewPublisher(t.js, config)

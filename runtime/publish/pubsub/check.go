@@ -21,7 +21,7 @@ import (
 func (t *Transport) Check(
 	ctx context.Context, topology transport.Topology,
 ) ([]transport.Finding, error) {
-	p, err := t.project()
+	p, err := t.projectFor(topology)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +82,9 @@ func (p *project) checkSubscription(
 		for _, f := range p.faultsOf(s, found) {
 			about.Problem(s.name+": "+f.message, f.fix)
 		}
-		checkLosses(about, s, found)
+		if !p.config.AcceptLoss {
+			checkLosses(about, s, found)
+		}
 		checkTransforms(about, s.name, found.MessageTransforms)
 		checkDelays(about, s, found)
 	}

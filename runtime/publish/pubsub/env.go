@@ -18,12 +18,13 @@ import (
 
 // TransportFromEnv returns a transport for the project PUBSUB_PROJECT_ID. On first use it loads
 // Application Default Credentials. If a variable is invalid, the transport's methods return an
-// error. These variables are optional:
+// error. It also reads these variables:
 //
-//   - PUBSUB_ENDPOINT is the HOST:PORT of a regional endpoint.
+//   - PUBSUB_ENDPOINT is the HOST:PORT of a regional endpoint. A service that publishes needs it.
 //   - PUBSUB_EMULATOR_HOST is the HOST:PORT of an emulator, which needs no credentials or TLS.
 //   - PUBSUB_TOPICS overrides config.Topics, as in uploads=projects/media/topics/bucket-events.
 //   - PUBSUB_SUBSCRIPTIONS overrides config.Subscriptions, as in indexer/uploads=shop-uploads.
+//   - OUTBOXGEN_PUBSUB_ACCEPT_LOSS overrides config.AcceptLoss.
 func TransportFromEnv(config TransportConfig) *Transport {
 	t := &Transport{}
 	id := t.env.String("PUBSUB_PROJECT_ID")
@@ -31,6 +32,10 @@ func TransportFromEnv(config TransportConfig) *Transport {
 		t.env.Errorf("set PUBSUB_PROJECT_ID to the id of a Google Cloud project")
 	}
 	endpoint, emulator := t.readAddress("PUBSUB_ENDPOINT"), t.readAddress("PUBSUB_EMULATOR_HOST")
+	t.lacksEndpoint = endpoint == "" && emulator == ""
+	if t.env.String(acceptVariable) != "" {
+		config.AcceptLoss = t.env.Bool(acceptVariable)
+	}
 	config.Topics = t.readNames("PUBSUB_TOPICS", "TOPIC=NAME", config.Topics)
 	config.Subscriptions = t.readNames("PUBSUB_SUBSCRIPTIONS", "CONSUMER/TOPIC=NAME",
 		config.Subscriptions)

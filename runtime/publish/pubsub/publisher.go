@@ -18,8 +18,9 @@ import (
 // publisher sends events to Pub/Sub. A publish succeeds once Pub/Sub has stored the message.
 type publisher struct {
 	*project
-	topics  sync.Map // topic to *topicState
-	encoder codecs.Encoder
+	topics        sync.Map // topic to *topicState
+	encoder       codecs.Encoder
+	subscriptions []subscription // of the service's consumers
 }
 
 var (

@@ -75,7 +75,7 @@ func (p *project) checkNames(t transport.Topology) error {
 // because the roles Publisher and Subscriber do not include that permission. It returns an error
 // if the subscription of a consumer in this program cannot keep the guarantees.
 func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) error {
-	p, err := t.project()
+	p, err := t.projectFor(topology)
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,9 @@ type TransportConfig struct {
 	// StopWait is how long a stopping subscriber waits for the answer to its last pull. Messages in
 	// an abandoned answer are redelivered only after their deadline. Defaults to 2 s.
 	StopWait time.Duration
+	// AcceptLoss accepts that a subscription's filter or expiry can lose events. No topic is then
+	// held, and Check does not report those settings.
+	AcceptLoss bool
 }
 
 func (c TransportConfig) withDefaults() TransportConfig {
@@ -68,17 +71,19 @@ const (
 // Cloud Monitoring knows the backlog.
 type Transport struct {
 	transport.Base
-	config  TransportConfig
-	project func() (*project, error)
-	env     transport.Env
-	opened  broker.Closers
+	config        TransportConfig
+	project       func() (*project, error)
+	env           transport.Env
+	opened        broker.Closers
+	lacksEndpoint bool // see projectFor
 }
 
 // NewTransport returns a transport for the client's project. It sends no request, and its Close
 // method leaves the client open. If config is invalid, the transport's methods return an error.
 //
 // The transport cannot replace the client's connections if they go silent, as that of
-// TransportFromEnv does. Give the client keepalive parameters instead.
+// TransportFromEnv does. Give the client keepalive parameters instead. Also give every replica's
+// client the same regional endpoint, because Pub/Sub keeps a key's order only within a region.
 func NewTransport(client *pubsub.Client, config TransportConfig) *Transport {
 	t := &Transport{}
 	t.configure(config, func() (currentClient, error) {
@@ -105,6 +110,17 @@ func (t *Transport) configure(config TransportConfig, open func() (currentClient
 	})
 }
 
+// projectFor returns the project, unless the service publishes without a fixed endpoint. The
+// default endpoint leads each relay to its nearest region.
+func (t *Transport) projectFor(topology transport.Topology) (*project, error) {
+	if t.lacksEndpoint && len(topology.Topics) > 0 && t.env.Err() == nil {
+		return nil, errors.New("outboxpubsub: Pub/Sub keeps a key's order only within a region; " +
+			"give all replicas the same PUBSUB_ENDPOINT, such as " +
+			"europe-west1-pubsub.googleapis.com:443")
+	}
+	return t.project()
+}
+
 // CheckCodecs implements transport.Transport. It accepts only Protobuf without framing.
 func (t *Transport) CheckCodecs(topology transport.Topology) error {
 	return codecs.Encoder{Codec: topology.Codec}.Check(topology)
@@ -114,11 +130,15 @@ func (t *Transport) CheckCodecs(topology transport.Topology) error {
 func (t *Transport) Publisher(
 	_ context.Context, topology transport.Topology,
 ) (outbox.Publisher, error) {
-	p, err := t.project()
+	p, err := t.projectFor(topology)
 	if err != nil {
 		return nil, err
 	}
-	return &publisher{project: p, encoder: codecs.Encoder{Codec: topology.Codec}}, nil
+	result := &publisher{project: p, encoder: codecs.Encoder{Codec: topology.Codec}}
+	for _, c := range topology.Consumers {
+		result.subscriptions = append(result.subscriptions, p.subscriptionsOf(topology, c)...)
+	}
+	return result, nil
 }
 
 // Retention implements transport.Transport. It returns the longest retention that a topic or a

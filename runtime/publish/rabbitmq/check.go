@@ -26,7 +26,7 @@ func (t *Transport) Check(
 	}
 	if err := t.server.with(ctx, func(c *connection) error {
 		for _, topic := range topology.Topics {
-			c.checkTopic(ctx, r.About("", topic), topic)
+			t.checkTopic(ctx, c, r.About("", topic), topic)
 		}
 		for _, consumer := range topology.Consumers {
 			t.checkConsumer(ctx, c, &r, consumer, t.queue(topology, consumer))
@@ -41,16 +41,21 @@ func (t *Transport) Check(
 	return r.Result()
 }
 
-func (c *connection) checkTopic(ctx context.Context, about report.Subject, topic string) {
+func (t *Transport) checkTopic(
+	ctx context.Context, c *connection, about report.Subject, topic string,
+) {
 	if isMissing(c.findExchange(topic)) {
 		about.Problem("its exchange does not exist", "create it, or run setup")
 		return
 	}
-	about.Error(c.declareExchange(topic))
+	err := c.declareExchange(topic)
+	if !t.config.AcceptLoss || !isTransient(err) {
+		about.Error(err)
+	}
 	if !c.mayWrite(topic) {
 		about.Problem("the user may not publish to it", "grant the write permission")
 	}
-	if c.server.ManagementURL != "" {
+	if c.server.ManagementURL != "" && !t.config.AcceptLoss {
 		about.Error(c.server.checkBindings(ctx, topic))
 	}
 }

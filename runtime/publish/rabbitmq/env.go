@@ -12,13 +12,16 @@ import (
 )
 
 // TransportFromEnv returns a transport that is configured by RABBITMQ_URL, RABBITMQ_MANAGEMENT_URL
-// and the OUTBOXGEN_RABBITMQ_TLS variables. If one is invalid, its methods return an error.
+// and the OUTBOXGEN_RABBITMQ_ variables. If one is invalid, its methods return an error.
 func TransportFromEnv(config TransportConfig) *Transport {
 	var env transport.Env
 	secure := env.ReloadingTLS("OUTBOXGEN_RABBITMQ_TLS")
 	hasTLS := secure() != nil
 	current := transport.Reloading(&env,
 		func(env *transport.Env) Server { return readURLs(env, hasTLS) })
+	if env.String(acceptVariable) != "" {
+		config.AcceptLoss = env.Bool(acceptVariable)
+	}
 	t := NewTransport(current(), config)
 	t.server.reload = current
 	if hasTLS {

@@ -24,6 +24,7 @@ var errNoManagement = errors.New("outboxrabbitmq: Server.ManagementURL is not se
 // exchange is the management API's description of an exchange.
 type exchange struct {
 	Type, Policy string
+	Durable      bool
 	Arguments    map[string]any
 	bindings     []exchangeBinding
 }
@@ -46,6 +47,7 @@ func (s Server) exchange(ctx context.Context, name string) (e exchange, err erro
 // queueInfo is the management API's description of a queue.
 type queueInfo struct {
 	Type      string
+	Durable   bool
 	Arguments map[string]any
 	Members   []string
 	Policy    any `json:"effective_policy_definition"` // an empty array on some versions

@@ -25,6 +25,9 @@ type PublisherConfig struct {
 	// Codec encodes the events of topics with framing: none. Without it, they stay pending. In a
 	// Transport it defaults to the service's.
 	Codec transport.Codec
+	// AcceptLoss lets the relay publish to a topic whose events the broker would lose; see
+	// CheckDurability. TransportConfig.AcceptLoss implies it.
+	AcceptLoss bool
 }
 
 // Publisher publishes each event to the exchange named by its topic, with the event's name as the
@@ -36,6 +39,7 @@ type PublisherConfig struct {
 type Publisher struct {
 	server Server
 	config PublisherConfig
+	passed sync.Map // the topics that checkExchange has found no fault with
 
 	mu       sync.Mutex
 	link     *link

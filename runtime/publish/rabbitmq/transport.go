@@ -26,6 +26,9 @@ type TransportConfig struct {
 	Arguments amqp.Table
 	// MaxHold is as in SubscriberConfig.
 	MaxHold time.Duration
+	// AcceptLoss accepts that an exchange or its queues can lose events. No topic is then held, and
+	// Check does not examine the queues of other services.
+	AcceptLoss bool
 	// Publisher configures the publisher.
 	Publisher PublisherConfig
 }
@@ -111,6 +114,7 @@ func (t *Transport) Publisher(
 ) (outbox.Publisher, error) {
 	config := t.config.Publisher
 	config.Codec = cmp.Or(config.Codec, topology.Codec)
+	config.AcceptLoss = config.AcceptLoss || t.config.AcceptLoss
 	p, err := NewPublisher(t.server, config)
 	if err = cmp.Or(t.env.Err(), err); err != nil {
 		return nil, err

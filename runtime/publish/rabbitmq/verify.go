@@ -96,6 +96,10 @@ func (s Server) checkBindings(ctx context.Context, topic string) error {
 	if len(e.bindings) == 0 {
 		return warning("no queue is bound to the exchange, so its events stay pending")
 	}
+	if s.hasOnlyTransientQueues(ctx, e) {
+		return errTransientQueues
+	}
+
 	var problems []error
 	var warnings []string
 	for _, b := range e.bindings {

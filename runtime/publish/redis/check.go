@@ -11,6 +11,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -30,15 +31,19 @@ func (t *Transport) Check(
 		if err != nil {
 			return nil, setupError(err)
 		}
-		if name := settings["name"]; !isChecked[name] {
-			isChecked[name] = true
-			checkServer(r.About("", ""), name, settings)
-			if !t.config.AcceptLoss {
-				t.checkPersistence(r.About("", ""), name, settings)
-			}
-			if topology.Publishes(topic) {
-				t.checkReplicas(r.About("", ""), name, settings)
-			}
+		if isChecked[settings["name"]] {
+			continue
+		}
+		isChecked[settings["name"]] = true
+		replicas, err := t.server.requiredReplicas(ctx, topic, t.config, false)
+		if err != nil {
+			return nil, setupError(err)
+		}
+
+		about := r.About("", "")
+		t.checkServer(about, settings, replicas)
+		if topology.Publishes(topic) {
+			t.checkReplicas(about, topic, settings, replicas)
 		}
 	}
 
@@ -80,33 +85,53 @@ func (s *server) settings(ctx context.Context, stream string) (map[string]string
 	})
 }
 
-func checkServer(about report.Subject, name string, settings map[string]string) {
+// evictionRisk describes a policy that deletes streams, in the form "message: fix".
+func evictionRisk(settings map[string]string) []string {
 	policy := cmp.Or(settings["maxmemory-policy"], settings["maxmemory_policy"])
-	if strings.HasPrefix(policy, "allkeys-") {
-		about.Problem(name+" has maxmemory-policy "+policy+", so it deletes whole streams when "+
-			"it is full", "set maxmemory-policy noeviction")
+	if !strings.HasPrefix(policy, "allkeys-") {
+		return nil
 	}
+	return []string{settings["name"] + " has maxmemory-policy " + policy + ", so it deletes " +
+		"whole streams when it is full: set maxmemory-policy noeviction"}
+}
+
+// restartRisk is like evictionRisk for a server that has the only copy of its events in memory.
+func restartRisk(settings map[string]string, replicas int) []string {
+	if !lacksFile(settings) || replicas > 0 {
+		return nil
+	}
+	return []string{settings["name"] + " has appendonly no and no replica, so a restart loses " +
+		"events: " + broker.OrAccept("set appendonly yes", acceptVariable)}
+}
+
+// appendOnly returns the setting as CONFIG or INFO spells it, or "" if both were refused.
+func appendOnly(settings map[string]string) string {
+	return cmp.Or(settings["appendonly"], settings["aof_enabled"])
+}
+
+func lacksFile(settings map[string]string) bool {
+	return appendOnly(settings) == "no" || appendOnly(settings) == "0"
+}
+
+// checkServer takes the number of replicas that must confirm an event.
+func (t *Transport) checkServer(about report.Subject, settings map[string]string, replicas int) {
+	name := settings["name"]
+	about.Problems(evictionRisk(settings))
 	if settings["role"] == "slave" {
 		about.Problem(name+" is a replica", "put the primary or its Sentinels in the URL")
 	}
-}
+	if t.config.AcceptLoss {
+		return
+	}
 
-func (t *Transport) checkPersistence(
-	about report.Subject, name string, settings map[string]string,
-) {
-	const orAccept = ", or accept the risk with " + acceptVariable + "=true"
-	connected, _ := strconv.Atoi(settings["connected_slaves"])
-	switch appendOnly := cmp.Or(settings["appendonly"], settings["aof_enabled"]); {
-	case appendOnly == "":
+	about.Problems(restartRisk(settings, replicas))
+	switch {
+	case appendOnly(settings) == "":
 		about.Warning("appendonly and maxmemory-policy of "+name+" were not checked",
-			"allow INFO"+orAccept)
-	case appendOnly == "yes" || appendOnly == "1":
-	case t.config.Replicas > 0 && connected > 0:
+			broker.OrAccept("allow INFO", acceptVariable))
+	case lacksFile(settings) && replicas > 0:
 		about.Warning(name+" has appendonly no, so events are lost if it restarts before a "+
-			"replica has taken over", "set appendonly yes"+orAccept)
-	default:
-		about.Problem(name+" has appendonly no, so a restart loses events",
-			"set appendonly yes, or make replicas confirm with "+replicasVariable+orAccept)
+			"replica has taken over", broker.OrAccept("set appendonly yes", acceptVariable))
 	}
 
 	if settings["appendfsync"] == "no" {
@@ -119,19 +144,21 @@ func (t *Transport) checkPersistence(
 	}
 }
 
-func (t *Transport) checkReplicas(about report.Subject, name string, settings map[string]string) {
+func (t *Transport) checkReplicas(
+	about report.Subject, topic string, settings map[string]string, required int,
+) {
+	name := settings["name"]
 	switch connected, err := strconv.Atoi(settings["connected_slaves"]); {
-	case err == nil && connected < t.config.Replicas:
+	case err == nil && connected < required:
 		about.Problem(fmt.Sprintf("%s has %d of the %d replicas that must confirm each event",
-			name, connected, t.config.Replicas), "start the replicas, or lower "+replicasVariable)
+			name, connected, required), replicasRemedy(topic, t.config))
 	case t.config.AcceptLoss:
 	case err != nil:
 		about.Warning("the replicas of "+name+" were not checked", "allow INFO")
-	case connected > t.config.Replicas:
-		about.Warning(fmt.Sprintf("%s has replicas, but events wait for %d of the %d, so any "+
-			"failover can lose events", name, t.config.Replicas, connected),
-			fmt.Sprintf("set %s=%d, with which events wait in the outbox while a replica is down",
-				replicasVariable, connected))
+	case t.config.Replicas > 0 && connected > required:
+		about.Problem(fmt.Sprintf("%s has replicas, but events wait for %d of the %d, so any "+
+			"failover can lose events", name, required, connected),
+			broker.OrAccept("remove "+replicasVariable, acceptVariable))
 	}
 }
 
@@ -177,7 +204,12 @@ func (t *Transport) checkStream(
 		}
 	}
 	r.CompareRetention(topology, topic, retention)
-	return t.server.run(ctx, rightsScript, subject{stream: topic}, t.config.Replicas > 0).Err()
+
+	replicas, err := t.server.requiredReplicas(ctx, topic, t.config, false)
+	if err != nil {
+		return err
+	}
+	return t.server.run(ctx, rightsScript, subject{stream: topic}, replicas > 0).Err()
 }
 
 func (t *Transport) checkGroup(

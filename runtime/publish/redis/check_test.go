@@ -26,8 +26,7 @@ func TestEachValueOfASettingIsSafeOrAProblem(t *testing.T) {
 				settings[test.name] = value
 
 				var r report.Report
-				checkServer(r.About("", ""), "the server", settings)
-				new(Transport).checkPersistence(r.About("", ""), "the server", settings)
+				new(Transport).checkServer(r.About("", ""), settings, 0)
 				got, _ := r.Result()
 				if len(got) != want || want > 0 && got[0].Severity != transport.Problem {
 					t.Errorf("%s %s: got %v, want %d problems", test.name, value, got, want)

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
@@ -27,16 +27,33 @@ const (
 // rather than another, apart from its size, so every error of the server is an outage.
 type publisher struct {
 	server        *server
-	replicas      int
+	config        TransportConfig
 	encoder       codecs.Encoder
 	isClosed      atomic.Bool
+	replicas      sync.Map // by topic, the last replicaCount
 	lacksReplicas sync.Map // by topic, whether the last WAIT found too few
 }
 
 var (
-	_ outbox.BatchPublisher = (*publisher)(nil)
-	_ outbox.SizeLimiter    = (*publisher)(nil)
+	_ outbox.BatchPublisher    = (*publisher)(nil)
+	_ outbox.SizeLimiter       = (*publisher)(nil)
+	_ outbox.DurabilityChecker = (*publisher)(nil)
 )
+
+func (p *publisher) CheckDurability(ctx context.Context, topic string) ([]string, error) {
+	if p.config.AcceptLoss || p.isClosed.Load() {
+		return nil, nil
+	}
+	settings, err := p.server.settings(ctx, topic)
+	if err != nil {
+		return nil, asOutage(ctx, topic, err)
+	}
+	replicas, err := p.requiredReplicas(ctx, topic)
+	if err != nil {
+		return nil, asOutage(ctx, topic, err)
+	}
+	return slices.Concat(evictionRisk(settings), restartRisk(settings, replicas)), nil
+}
 
 func (p *publisher) MaxPayload(ctx context.Context, topic string) (int, error) {
 	limit, err := p.bodyLimit(ctx, topic)
@@ -116,9 +133,15 @@ func (p *publisher) send(
 	if err != nil {
 		return nil, err
 	}
+	replicas, err := p.requiredReplicas(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+
 	// Without this check, each retry would add another copy of the events until replicas return.
-	if lacking, _ := p.lacksReplicas.Load(topic); lacking == true {
-		if err := p.confirm(topic, primary.Do(ctx, p.waitCommand(ctx)...)); err != nil {
+	if lacking, _ := p.lacksReplicas.Load(topic); lacking == true && replicas > 0 {
+		wait := primary.Do(ctx, waitCommand(ctx, replicas)...)
+		if err := p.confirm(topic, replicas, wait); err != nil {
 			return nil, err
 		}
 	}
@@ -127,13 +150,13 @@ func (p *publisher) send(
 	for _, command := range commands {
 		pipeline.Do(ctx, command...)
 	}
-	if p.replicas > 0 {
-		pipeline.Do(ctx, p.waitCommand(ctx)...)
+	if replicas > 0 {
+		pipeline.Do(ctx, waitCommand(ctx, replicas)...)
 	}
 	replies, err := pipeline.Exec(ctx)
-	if p.replicas > 0 {
+	if replicas > 0 {
 		wait := replies[len(commands)].(*redis.Cmd)
-		if unconfirmed := p.confirm(topic, wait); unconfirmed != nil {
+		if unconfirmed := p.confirm(topic, replicas, wait); unconfirmed != nil {
 			return nil, cmp.Or(err, unconfirmed)
 		}
 	}
@@ -144,26 +167,6 @@ func (p *publisher) send(
 		isStored = append(isStored, id != "")
 	}
 	return isStored, err
-}
-
-// waitCommand returns a WAIT that ends before ctx does, so that the error can name the cause.
-func (p *publisher) waitCommand(ctx context.Context) []any {
-	timeout := 2 * time.Second
-	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(deadline)/2)
-	}
-	return []any{"wait", p.replicas, max(1, timeout.Milliseconds())} // 0 would wait for ever
-}
-
-// confirm returns an error unless a WAIT has found enough replicas, and remembers the answer.
-func (p *publisher) confirm(topic string, wait *redis.Cmd) error {
-	confirmed, err := wait.Int()
-	p.lacksReplicas.Store(topic, confirmed < p.replicas)
-	if err == nil && confirmed < p.replicas {
-		err = errors.New("too few replicas have confirmed the events; start them, or lower " +
-			replicasVariable)
-	}
-	return err
 }
 
 // asOutage describes a failed publish, and marks the error as outbox.Publisher requires.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -31,7 +32,6 @@ type reader struct {
 	token        string // identifies this reader in the lease
 	log          *slog.Logger
 	reportJoined func()
-	losses       chan<- struct{} // see Transport.LossFound
 
 	progress broker.Progress
 	failure  atomic.Pointer[error] // why the last attempt to join failed, or nil
@@ -89,7 +89,9 @@ func (r *reader) join(ctx context.Context) error {
 // reportLoss logs a loss that a script has recorded, and asks the service to repeat its check.
 func (r *reader) reportLoss(ctx context.Context, cause string, attrs ...any) {
 	r.log.ErrorContext(ctx, "outboxredis: "+cause+lossAdvice, attrs...)
-	waits.Signal(r.losses)
+	if recheck := env.From(ctx).Recheck; recheck != nil {
+		recheck()
+	}
 }
 
 // setLease takes or renews the lease, or releases it if d is 0. It reports false if another replica

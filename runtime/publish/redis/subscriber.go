@@ -48,7 +48,7 @@ func (t *Transport) Subscriber(
 	for _, topic := range topics {
 		s.readers = append(s.readers, &reader{
 			subject: subject{topic, group}, server: t.server, core: core,
-			lease: t.config.Lease, token: rand.Text(), losses: t.losses,
+			lease: t.config.Lease, token: rand.Text(),
 			log: cmp.Or(config.Logger, slog.Default()).With("topic", topic, "group", group),
 			reportJoined: sync.OnceFunc(func() {
 				if joined.Add(1) == int64(len(topics)) {

@@ -18,11 +18,12 @@ import (
 // TransportConfig configures a Transport. A zero field selects its default.
 type TransportConfig struct {
 	// Replicas is the number of the server's replicas that must have an event before it counts as
-	// published. With fewer than all, any failover can lose events. With all, events wait in the
-	// outbox while a replica is down. Defaults to 0.
+	// published. By default it is the most that the server has had, so events wait in the outbox
+	// while a replica is down. With fewer than all, any failover can lose events.
 	Replicas int
-	// AcceptLoss accepts that a restart, a power cut or a failover of the server can lose events,
-	// so that Check does not report those risks. It still reports a loss that has happened.
+	// AcceptLoss accepts that the server can lose events. No topic is then held, and events wait
+	// for no replica unless Replicas is set. Check still reports eviction, and a loss that has
+	// happened.
 	AcceptLoss bool
 	// Retention is how long the service's own streams keep an entry. An entry stays longer until
 	// every group has acknowledged it. Defaults to 24 h.
@@ -40,7 +41,6 @@ type Transport struct {
 	config TransportConfig
 	env    transport.Env // has any errors of the configuration
 	opened broker.Closers
-	losses chan struct{}
 }
 
 // NewTransport returns a transport, which connects on first use. The URL has the form of REDIS_URL.
@@ -61,15 +61,11 @@ func newTransport(s *server, config TransportConfig, env transport.Env) *Transpo
 	if config.Replicas < 0 || config.Retention < 0 || config.Lease < time.Second {
 		env.Errorf("outboxredis: a setting is negative, or Lease is below 1 s")
 	}
-	return &Transport{server: s, config: config, env: env, losses: make(chan struct{}, 1)}
+	return &Transport{server: s, config: config, env: env}
 }
 
 // Variables implements transport.Transport.
 func (t *Transport) Variables() []string { return t.env.Names() }
-
-// LossFound returns a channel that receives when a subscriber has found a loss. A service then
-// calls Check at once, which reports the loss.
-func (t *Transport) LossFound() <-chan struct{} { return t.losses }
 
 // Close implements transport.Transport.
 func (t *Transport) Close() error {
@@ -107,6 +103,8 @@ func (t *Transport) Ensure(ctx context.Context, topology transport.Topology) err
 				"topic", s.stream, "group", s.group)
 		case s.group == "":
 			t.recordRetention(ctx, s.stream, "nx") // until a relay records its own
+			// The relay repeats this, but a replica may be down by then.
+			_, _ = t.server.requiredReplicas(ctx, s.stream, t.config, true)
 		}
 	}
 	return nil
@@ -126,7 +124,7 @@ func (t *Transport) Publisher(
 		return nil, err
 	}
 	encoder := codecs.Encoder{Codec: topology.Codec}
-	p := &publisher{server: t.server, replicas: t.config.Replicas, encoder: encoder}
+	p := &publisher{server: t.server, config: t.config, encoder: encoder}
 	t.opened.Add(func() { p.isClosed.Store(true) })
 	if topology.ReadOnly {
 		return p, nil

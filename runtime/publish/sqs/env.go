@@ -18,7 +18,8 @@ import (
 // SQS_EMULATOR_URL is set, uses that endpoint with dummy ones. If a variable is invalid, the
 // transport's methods return an error.
 //
-// SQS_QUEUES overrides config.Queues, as in uploads=bucket-events,audit=audit.fifo.
+// SQS_QUEUES overrides config.Queues, as in uploads=bucket-events,audit=audit.fifo, and
+// OUTBOXGEN_SQS_ACCEPT_LOSS overrides config.AcceptLoss.
 func TransportFromEnv(config TransportConfig) *Transport {
 	t := &Transport{config: config}
 	prefix, emulator := t.env.String("SNS_TOPIC_PREFIX"), t.env.String("SQS_EMULATOR_URL")
@@ -30,6 +31,9 @@ func TransportFromEnv(config TransportConfig) *Transport {
 				t.env.Errorf("SQS_QUEUES is invalid; list CONSUMER=QUEUE")
 			}
 		}
+	}
+	if t.env.String(acceptVariable) != "" {
+		t.config.AcceptLoss = t.env.Bool(acceptVariable)
 	}
 	t.account = sync.OnceValues(func() (Account, error) {
 		if err := t.env.Err(); err != nil {

@@ -96,7 +96,7 @@ type received struct {
 }
 
 // unwrap removes the envelope that SNS adds without raw delivery. Otherwise that setting would make
-// every event a foreign message, which is deleted.
+// every event a foreign message, which is parked.
 func unwrap(m sqstypes.Message) received {
 	in := received{
 		id: aws.ToString(m.MessageId), body: aws.ToString(m.Body), attributes: map[string]string{},

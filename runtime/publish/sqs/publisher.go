@@ -17,6 +17,9 @@ type PublisherConfig struct {
 	// RefreshInterval is how long the publisher relies on a topic's size limit, and on its having
 	// a subscription. Defaults to 30 s.
 	RefreshInterval time.Duration
+	// AcceptLoss lets the relay publish to a topic whose events the broker would lose; see
+	// CheckDurability. TransportConfig.AcceptLoss implies it.
+	AcceptLoss bool
 }
 
 // Publisher sends events to SNS or SQS. A publish succeeds once AWS has stored the message, or

@@ -21,6 +21,9 @@ type TransportConfig struct {
 	Subscriber SubscriberConfig
 	// Queues replaces the queues of some consumers, by consumer name; see QueueConfig.Name.
 	Queues map[string]string
+	// AcceptLoss lets the relay publish to a topic although SNS cannot deliver to one of its
+	// queues. Check still reports that queue.
+	AcceptLoss bool
 }
 
 // Transport connects a service to SNS and SQS. A consumer's queue is the [Name] of its
@@ -107,7 +110,9 @@ func (t *Transport) Publisher(context.Context, transport.Topology) (outbox.Publi
 	if err != nil {
 		return nil, err
 	}
-	p, err := NewPublisher(account, t.config.Publisher)
+	config := t.config.Publisher
+	config.AcceptLoss = config.AcceptLoss || t.config.AcceptLoss
+	p, err := NewPublisher(account, config)
 	if err != nil {
 		return nil, err
 	}

@@ -177,6 +177,15 @@ func (f *findings) checkSubscription(
 
 // checkDelivery finds reasons for which SNS would discard a message after acknowledging it.
 func (f *findings) checkDelivery(q queue, t target) {
+	f.checkAdmission(q, t)
+	if q.number("MaximumMessageSize") < t.maxBytes {
+		f.fail(q, fmt.Sprintf("SNS discards large events; raise MaximumMessageSize to %d",
+			t.maxBytes))
+	}
+}
+
+// checkAdmission finds the reasons that apply to every message.
+func (f *findings) checkAdmission(q queue, t target) {
 	allows, denies := evaluate(q.attributes["Policy"], q.attributes["QueueArn"], t.address)
 	switch {
 	case allows == no || denies == yes:
@@ -186,9 +195,5 @@ func (f *findings) checkDelivery(q queue, t target) {
 	}
 	if strings.HasSuffix(q.attributes["KmsMasterKeyId"], "alias/aws/sqs") {
 		f.fail(q, "SNS cannot use its KmsMasterKeyId; use SSE-SQS or a customer managed key")
-	}
-	if q.number("MaximumMessageSize") < t.maxBytes {
-		f.fail(q, fmt.Sprintf("SNS discards large events; raise MaximumMessageSize to %d",
-			t.maxBytes))
 	}
 }

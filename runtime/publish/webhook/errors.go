@@ -78,14 +78,9 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 		return nil
 	}
 	err, delay := statusError(r.StatusCode), min(retryAfter(r.Header), p.maxRetryAfter)
-	switch {
-	case p.trusts, !isDoubtful(r.StatusCode):
-	case r.Header.Get(headerMaxBytes) != "": // a Receiver, whose statuses are exact
-	case p.compares:
+	isReceiver := r.Header.Get(headerMaxBytes) != "" // whose statuses are exact
+	if isDoubtful(r.StatusCode) && !p.trusts && !isReceiver {
 		err = outbox.Doubtful(err)
-	case !isOutage(r.StatusCode):
-		err = fmt.Errorf("%w; if the endpoint also answers this during an outage, "+
-			"set CompareStatuses to avoid dead letters", err)
 	}
 	switch reason := r.Header.Get(headerWait); {
 	case r.StatusCode == http.StatusRequestEntityTooLarge:

@@ -256,23 +256,10 @@ func TestTrustStatusesMakesALoneInvalidEventADeadLetter(t *testing.T) {
 	}, 422, 500)
 }
 
-func TestNewPublisherPassesARejectedEventOnAQuietTopic(t *testing.T) {
+func TestTrustStatusesChargesNoAttemptForAMissingEndpoint(t *testing.T) {
 	forStatuses(t, func(t *testing.T, status int) {
-		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
-		for n := range 3 {
-			h.enqueue("a", n)
-		}
-		time.Sleep(time.Hour)
-		h.expect(2, 1)
-		if !strings.Contains(h.log.String(), "set CompareStatuses") {
-			t.Errorf("the log does not offer the setting:\n%s", h.log)
-		}
-	}, 301, 400, 405, 408, 409, 422, 500, 501, 520)
-}
-
-func TestNewPublisherChargesNoAttemptForAMissingEndpoint(t *testing.T) {
-	forStatuses(t, func(t *testing.T, status int) {
-		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
+		config := PublisherConfig{TrustStatuses: true}
+		h := startHookWith(t, viaNewPublisher, config, refuseFirst(status))
 		h.enqueue("refused", 0)
 		for n := range 120 {
 			h.enqueue("accepted", n+1)
@@ -282,19 +269,19 @@ func TestNewPublisherChargesNoAttemptForAMissingEndpoint(t *testing.T) {
 	}, 403, 404, 410)
 }
 
-func TestCompareStatusesMakesNoDeadLetterOfALoneEvent(t *testing.T) {
+func TestNewPublisherMakesNoDeadLetterOfALoneEvent(t *testing.T) {
 	forStatuses(t, func(t *testing.T, status int) {
-		config := PublisherConfig{CompareStatuses: true}
-		h := startHookWith(t, viaNewPublisher, config, refuseFirst(status))
+		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
 		h.enqueue("a", 0)
 		time.Sleep(time.Hour)
 		h.expect(0, 0)
 	}, 422, 500)
 }
 
-func TestNewPublisherOnlyWarnsOfAnEndpointThatFailsOnOptions(t *testing.T) {
+func TestTrustStatusesOnlyWarnsOfAnEndpointThatFailsOnOptions(t *testing.T) {
 	forStatuses(t, func(t *testing.T, status int) {
-		h := startHookWith(t, viaNewPublisher, PublisherConfig{}, refuseFirst(status))
+		config := PublisherConfig{TrustStatuses: true}
+		h := startHookWith(t, viaNewPublisher, config, refuseFirst(status))
 		types := []outbox.PayloadType{outbox.PayloadTypeOf[outboxtest.Event]()}
 		c := servicetest.OnBroker(h.store, servicetest.Publishing(h.publisher), types)
 		out := servicetest.Command(t, c, "verify")

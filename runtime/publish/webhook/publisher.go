@@ -43,13 +43,9 @@ type PublisherConfig struct {
 	MaxRetryAfter time.Duration
 	// TrustStatuses makes a status such as 400, 422 or 500 cost an attempt even if the endpoint has
 	// accepted no other event. An invalid event on a quiet topic then becomes a dead letter without
-	// an operator, but so does every event while the endpoint refuses them all. It is the default
-	// of NewPublisher, and takes precedence over CompareStatuses.
+	// an operator, but so does every event while the endpoint refuses them all. By default those
+	// statuses, and 403, 404 and 410, cost an attempt only while the endpoint accepts other events.
 	TrustStatuses bool
-	// CompareStatuses makes those statuses, and 403, 404 and 410, cost an attempt only while the
-	// endpoint accepts other events. An outage then makes no dead letters, but an invalid event on
-	// a quiet topic holds its key until an operator parks it. It is the default of a Transport.
-	CompareStatuses bool
 }
 
 // Publisher posts each event to its topic's endpoint. It never follows redirects, and reads at most
@@ -60,7 +56,6 @@ type Publisher struct {
 	transport     http.RoundTripper
 	maxRetryAfter time.Duration
 	trusts        bool // PublisherConfig.TrustStatuses
-	compares      bool // PublisherConfig.CompareStatuses
 }
 
 var _ outbox.Publisher = (*Publisher)(nil)
@@ -91,7 +86,6 @@ func NewPublisher(config PublisherConfig) (*Publisher, error) {
 	p := &Publisher{
 		endpoints: map[string]*endpoint{}, transport: config.Transport,
 		maxRetryAfter: cmp.Or(config.MaxRetryAfter, time.Hour), trusts: config.TrustStatuses,
-		compares: config.CompareStatuses,
 	}
 	// After a crash, only an endpoint's next answer can show that none of its consumers insists.
 	p.insistence = relayed.InsistOn(func(string) bool { return true })
@@ -139,7 +133,7 @@ func (p *Publisher) Close() { (&http.Client{Transport: p.transport}).CloseIdleCo
 //   - ctx.Err() if ctx ended first; the endpoint may still apply the event;
 //   - none of these for other statuses.
 //
-// Those other statuses cost the event an attempt; see also PublisherConfig.CompareStatuses.
+// Those other statuses are [outbox.Doubtful], unless PublisherConfig.TrustStatuses is set.
 //
 // Retry-After pauses the topic if the endpoint is unreachable, and otherwise delays the event.
 // After several 429s without it, requests are paced to the rate that the endpoint accepted.

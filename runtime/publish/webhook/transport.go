@@ -33,7 +33,7 @@ type TransportConfig struct {
 	Name string
 	// MaxBytes limits the body of an incoming request; see ReceiverConfig.
 	MaxBytes int
-	// Publisher configures the publisher, which always has CompareStatuses.
+	// Publisher configures the publisher.
 	Publisher PublisherConfig
 }
 
@@ -61,7 +61,6 @@ var (
 // NewTransport returns a transport, which does not listen yet.
 func NewTransport(config TransportConfig) *Transport {
 	config.Listen = cmp.Or(config.Listen, "127.0.0.1:8090")
-	config.Publisher.CompareStatuses = true
 	return &Transport{config: config}
 }
 

@@ -18,15 +18,15 @@ func (warning) Warning() bool { return true }
 
 // CheckTopic sends a signed OPTIONS request to the topic's endpoint. It fails if the endpoint is
 // missing, down or redirects, or is a Receiver that rejects the signature. Other endpoints need not
-// support OPTIONS, so their refusals are warnings, as is unencrypted HTTP beyond loopback. With
-// CompareStatuses, a server error such as 500 counts as down.
+// support OPTIONS, so their refusals are warnings, as is unencrypted HTTP beyond loopback. Without
+// TrustStatuses, a server error such as 500 counts as down.
 func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 	status, limit, err := p.probe(ctx, topic)
 	serverError := status >= 500 && status != http.StatusNotImplemented
 	switch {
 	case err != nil:
 		return err
-	case status/100 == 3, isOutage(status) && (limit > 0 || serverError), serverError && p.compares:
+	case status/100 == 3, isOutage(status) && (limit > 0 || serverError), serverError && !p.trusts:
 		return statusError(status)
 	case isOutage(status), serverError:
 		return warning{fmt.Errorf("OPTIONS failed: %w", statusError(status))}

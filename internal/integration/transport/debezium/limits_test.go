@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -145,7 +144,7 @@ func TestSweeperRefusesATopicBelowTheConnectorsLimit(t *testing.T) {
 	c.must(over.Ensure(t.Context(), c.topology()))
 
 	c.limit(c.connector - 1)
-	err := c.sweeper(outboxkafka.SweeperConfig{RefuseSmallTopics: true})(t.Context())
+	err := c.sweeper(outboxkafka.SweeperConfig{})(t.Context())
 	if c.expectRefusal(err, c.connector-1); !errors.Is(err, outbox.ErrUnusable) {
 		t.Errorf("got %v, want ErrUnusable", err)
 	}
@@ -155,29 +154,20 @@ func TestSweeperRefusesATopicBelowTheConnectorsLimit(t *testing.T) {
 	c.must(c.transport(outboxkafka.TransportConfig{Poll: true}).Ensure(t.Context(), c.topology()))
 }
 
-func TestSweeperWiredByHandStartsOnASmallTopicButFailsVerify(t *testing.T) {
-	for name, start := range map[string]func(*cluster){
-		"NewRelay": func(c *cluster) { servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{})) },
-		"relay command": func(c *cluster) {
-			c.sweeper(outboxkafka.SweeperConfig{})
-			p, err := c.publisher(c.Context())
-			c.must(err)
-			c.relay(p)
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
-			c.must(c.transport(outboxkafka.TransportConfig{}).Ensure(t.Context(), c.topology()))
-			c.limit(c.connector - 1)
-			// Only a running sweeper moves a delayed event.
-			c.enqueue(thing, outbox.After(time.Hour))
-			c.exec("UPDATE shop.app_outbox_delayed SET due_at = now()")
-			start(c)
-			c.awaitCount(1, "shop.app_outbox")
-			c.awaitLog(fmt.Sprint("raise max.message.bytes to ", c.connector))
-			c.operate("verify", operate.ExitProblems, "raise max.message.bytes")
-		})
+func TestSweeperLeavesACompactedTopicsEventsInTheOutbox(t *testing.T) {
+	c := newCluster(t)
+	c.must(c.transport(outboxkafka.TransportConfig{}).Ensure(t.Context(), c.topology()))
+	setPolicy := func(policy string) {
+		_, err := c.admin.AlterTopicConfigs(t.Context(),
+			[]kadm.AlterConfig{{Name: "cleanup.policy", Value: &policy}}, "things")
+		c.must(err)
 	}
+	setPolicy("compact")
+	servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{}))
+	c.awaitLog("set cleanup.policy to delete")
+
+	setPolicy("delete")
+	c.awaitLog("sweeping the topic things works again")
 }
 
 func TestAllowedSmallTopicIsLoggedAndListed(t *testing.T) {
@@ -206,7 +196,7 @@ func TestUnreadableLimitOnlyWarns(t *testing.T) {
 		})
 	over := c.transport(outboxkafka.TransportConfig{})
 	c.must(over.Ensure(t.Context(), c.topology()))
-	stop := servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{RefuseSmallTopics: true}))
+	stop := servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{}))
 	c.awaitLog("grant DescribeConfigs")
 	stop()
 

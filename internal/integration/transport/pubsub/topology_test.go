@@ -65,6 +65,15 @@ var (
 	}
 )
 
+func TestFilterOnAnOwnSubscriptionHoldsTheTopic(t *testing.T) {
+	t.Parallel()
+	w := openEmpty(t).provision(filtered)
+	transporttest.ExpectRisk(t, w.newPublisher(), topic, "filter")
+	w.config.AcceptLoss = true
+	transporttest.ExpectRisk(t, w.newPublisher(), topic, "")
+	transporttest.ExpectRisk(t, open(t).newPublisher(), topic, "")
+}
+
 func TestUnsafeSubscriptionsAreReported(t *testing.T) {
 	t.Parallel()
 	day := durationpb.New(24 * time.Hour)
@@ -177,7 +186,7 @@ func TestVariablesNameTopicsAndSubscriptions(t *testing.T) {
 	variables := map[string]string{
 		"PUBSUB_PROJECT_ID": pubsubenv.Project, "PUBSUB_EMULATOR_HOST": w.address,
 		"PUBSUB_TOPICS": topic + "=" + theirs, "PUBSUB_SUBSCRIPTIONS": "stock/" + topic + "=ours",
-		"PUBSUB_ENDPOINT": "",
+		"PUBSUB_ENDPOINT": "", "OUTBOXGEN_PUBSUB_ACCEPT_LOSS": "",
 	}
 	for name, value := range variables {
 		t.Setenv(name, value)
@@ -197,6 +206,7 @@ func TestVariablesNameTopicsAndSubscriptions(t *testing.T) {
 	for _, c := range []struct{ name, value, want string }{
 		{"PUBSUB_PROJECT_ID", "", "set PUBSUB_PROJECT_ID"},
 		{"PUBSUB_ENDPOINT", "https://" + secret, "PUBSUB_ENDPOINT is invalid"},
+		{"PUBSUB_EMULATOR_HOST", "", "the same PUBSUB_ENDPOINT"},
 		{"PUBSUB_TOPICS", secret, "PUBSUB_TOPICS is invalid"},
 		{"PUBSUB_TOPICS", "misspelt=theirs", "misspelt has a name in Pub/Sub"},
 		{"PUBSUB_SUBSCRIPTIONS", "stock=ours", "stock has a subscription"},

@@ -136,9 +136,34 @@ func TestServersTooFewReplicasAreAnOutageWithoutFurtherCopies(t *testing.T) {
 			w.Errorf("with a replica, got %s", findings)
 		}
 
-		w.use(w.server.URL(), outboxredis.TransportConfig{})
-		wantText(w.T, w.findings(), "warning the server has replicas", "OUTBOXGEN_REDIS_REPLICAS=1")
 		wantText(w.T, standby.findings(), "problem the server is a replica")
+	})
+}
+
+func TestServersEventsWaitForEveryReplicaThatTheServerHasHad(t *testing.T) {
+	inWorlds(t, func(w *world) {
+		standby, key := open(w.T, w.build), "{"+topic+"}::replicas"
+		standby.follow(w.server)
+		eventually.True(w.T, "the replica is recorded", func() bool {
+			w.use(w.server.URL(), outboxredis.TransportConfig{})
+			return w.admin.Get(w.Context(), key).Val() == "1"
+		})
+		w.publishEventually("a")
+		wantText(w.T, standby.payloads(), "a")
+
+		// A process that has never seen the replica waits for it too.
+		standby.server.Kill()
+		eventually.True(w.T, "the replica is gone", func() bool {
+			return strings.Contains(w.admin.Info(w.Context()).Val(), "connected_slaves:0")
+		})
+		w.use(w.server.URL(), outboxredis.TransportConfig{AcceptLoss: true})
+		w.publish("b")
+		w.use(w.server.URL(), outboxredis.TransportConfig{})
+		w.wantOutage("delete the key " + key)
+		wantText(w.T, w.findings(), "problem the server has 0 of the 1 replicas")
+
+		w.do("del", key)
+		w.publishEventually("c")
 	})
 }
 

@@ -20,7 +20,7 @@ import (
 	outboxredis "github.com/outboxgen/outboxgen/runtime/publish/redis"
 )
 
-func TestServersFailoversLoseNothingWithTheAdvisedReplicas(t *testing.T) {
+func TestServersFailoversLoseNothing(t *testing.T) {
 	inWorlds(t, func(w *world) {
 		ctx, servers := w.Context(), []*redisenv.Server{w.server}
 		for range 2 {
@@ -41,13 +41,14 @@ func TestServersFailoversLoseNothingWithTheAdvisedReplicas(t *testing.T) {
 			func() bool { return has("slaves=2") })
 
 		url := sentinel.URL() + "?master_name=events"
-		for replicas := range 2 {
-			w.use(url, outboxredis.TransportConfig{Replicas: replicas})
-			wantText(w.T, w.findings(), "warning", "REDIS_REPLICAS=2", "wait in the outbox")
-		}
-		w.use(url, outboxredis.TransportConfig{Replicas: 2})
+		w.use(url, outboxredis.TransportConfig{Replicas: 1})
+		wantText(w.T, w.findings(), "problem the server has replicas", "1 of the 2")
+		eventually.True(w.T, "both replicas are online", func() bool {
+			return strings.Count(w.admin.Info(ctx, "replication").Val(), "state=online") == 2
+		})
+		w.use(url, outboxredis.TransportConfig{})
 		if findings := w.findings(); findings != "" {
-			w.Errorf("with the advised setting, got %s", findings)
+			w.Errorf("by default, got %s", findings)
 		}
 
 		var confirmed atomic.Int64

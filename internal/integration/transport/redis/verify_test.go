@@ -43,9 +43,9 @@ func TestServersSettingsThatCannotBeReadAreAWarning(t *testing.T) {
 
 func TestServersServerWithoutAnAppendOnlyFileCanPass(t *testing.T) {
 	inWorlds(t, func(w *world) {
-		open(w.T, w.build).follow(w.server)
 		wantText(w.T, w.findings(), "problem the server has appendonly no")
 
+		open(w.T, w.build).follow(w.server)
 		w.use(w.server.URL(), outboxredis.TransportConfig{Replicas: 1})
 		w.publishEventually("a")
 		wantText(w.T, w.findings(), "warning the server has appendonly no")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs"
 
+	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxsqs "github.com/outboxgen/outboxgen/runtime/publish/sqs"
 )
@@ -56,6 +57,12 @@ func testUnsafeQueues(w *world) {
 		w.ensure("unsafe", "other")
 		w.setAttribute(c.attribute, c.value)
 		w.expectFinding(w.publisher.CheckTopic(w.Context(), "other"), c.isWarning, c.attribute)
+		risk := "" // a size limit or a short retention holds nothing
+		if c.attribute == "KmsMasterKeyId" || c.attribute == "Policy" {
+			risk = c.attribute
+		}
+		transporttest.ExpectRisk(w.T, w.publisher, "other", risk)
+
 		err := outboxsqs.EnsureQueue(w.Context(), w.account, w.queue)
 		switch c.attribute {
 		case "MessageRetentionPeriod":

@@ -142,3 +142,18 @@ func (s *Service) ExpectTakeover(standby *Service, m *outbox.Message) {
 		return len(standby.Handled) > 0
 	})
 }
+
+// ExpectRisk expects a publisher to report one risk that contains text and names the broker's
+// switch, or no risk if text is empty.
+func ExpectRisk(t *testing.T, p outbox.Publisher, topic, text string) {
+	t.Helper()
+	risks, err := p.(outbox.DurabilityChecker).CheckDurability(t.Context(), topic)
+	isWanted := len(risks) == 0
+	if text != "" {
+		isWanted = len(risks) == 1 && strings.Contains(risks[0], text) &&
+			strings.Contains(risks[0], "_ACCEPT_LOSS=true")
+	}
+	if !isWanted || err != nil {
+		t.Errorf("got the risks %q and %v, want %q", risks, err, text)
+	}
+}

@@ -59,8 +59,8 @@ func (s *Survey) Problems() []Problem {
 // ProcessProblems lists the problems that the processes report about the whole service.
 func (s *Survey) ProcessProblems() []Problem {
 	return slices.Concat(
-		s.loginProblems(), s.slowHandlerProblems(), s.brokerProblems(), s.upkeepProblems(),
-		s.troubles(func(r StoresReport) []Trouble { return r.Faults }))
+		s.loginProblems(), s.slowHandlerProblems(), s.brokerProblems(), s.lossProblems(),
+		s.upkeepProblems(), s.troubles(func(r StoresReport) []Trouble { return r.Faults }))
 }
 
 // StoreProblems lists the other problems.

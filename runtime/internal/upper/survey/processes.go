@@ -28,6 +28,7 @@ type Process struct {
 	Missing   map[string]int           `json:"missing,omitempty"`  // by type; -1 after an error
 	Broker    []string                 `json:"broker,omitempty"`   // problems of its settings
 	Rejected  []string                 `json:"rejected,omitempty"` // by these servers
+	Losses    []Loss                   `json:"losses,omitempty"`
 	Failures  []env.Failure            `json:"failures,omitempty"`
 	Ignored   []IgnoredCount           `json:"ignored,omitempty"` // since it started
 

@@ -22,9 +22,10 @@ const maxFailures, maxBrokerProblems = 100, 10
 
 // Reporter is a metrics.Observer that writes this process's report.
 type Reporter struct {
-	// Set these before the first report. Either may be nil.
+	// Set these before the first report. Each may be nil.
 	Attempts *delivery.Running   // whose slow attempts each report lists
 	Stores   func() StoresReport // of a service with several stores
+	OnLoss   func()              // called when a consumer and topic get a loss
 
 	store storage.ProcessStore
 	id    uuid.UUID
@@ -139,6 +140,9 @@ func (r *Reporter) Save(ctx context.Context, stopped bool) error {
 		return err
 	}
 	r.swept = time.Now()
+	if err := r.inheritLosses(ctx); err != nil {
+		return err
+	}
 	return presence.Sweep(ctx, r.store)
 }
 

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -125,6 +126,8 @@ func describeRefusal(text string) string {
 	switch {
 	case lacksDatabase(text):
 		return relayed.ErrDatabase.Error()
+	case strings.Contains(text, durability.ErrHeld.Error()):
+		return "it is held until the broker can keep its events"
 	case IsBrokerFull(text):
 		return "the broker is full; give it more room, or limit the age of its messages"
 	}

@@ -216,7 +216,7 @@ func TestRollingDeployKeepsNewExternalEvents(t *testing.T) {
 			onEachBroker(t, func(t *testing.T, w *world) {
 				old, stop := w.subscribe(w.earlierBilling(c.earlier...))
 				w.send(record{topic: "acme.stock", body: "no release reads this"})
-				eventually.Equal(t, "a rejection", func() int64 { return old.Stats().Foreign }, 1)
+				eventually.Equal(t, "parked", func() int64 { return old.Stats().Parked }, 1)
 
 				// The next release is running, but has no partition yet.
 				next := events.NewBilling(w.store, new(billing))

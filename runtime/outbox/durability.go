@@ -1,0 +1,63 @@
+package outbox
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/durability"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
+)
+
+// DurabilityChecker is implemented by publishers that can read their broker's settings. The relay
+// checks a topic before it first publishes to it, after an outage, and every 30 s while it
+// publishes. While a topic has a risk, its events stay in the outbox as they do in an outage.
+//
+// A Publisher that wraps another must forward the method, or the relay cannot hold a topic.
+type DurabilityChecker interface {
+	// CheckDurability describes each setting with which a restart or ordinary running of the
+	// broker would lose the topic's events, together with its remedy. A setting that may not be
+	// read is no risk, and nor is a missing topic. An error means that the broker has not answered.
+	CheckDurability(ctx context.Context, topic string) (risks []string, err error)
+}
+
+// topicGuard applies a durability.Gate to one relay's publisher.
+type topicGuard struct {
+	check durability.Check // nil unless the publisher is a DurabilityChecker
+	own   durability.Gate  // for a relay outside a service
+}
+
+func newTopicGuard(publisher Publisher, config Config) *topicGuard {
+	checker, ok := publisher.(DurabilityChecker)
+	if !ok {
+		return new(topicGuard)
+	}
+	return &topicGuard{check: func(ctx context.Context, topic string) ([]string, error) {
+		ctx, cancel := context.WithTimeout(ctx, config.PublishTimeout)
+		defer cancel()
+		return checker.CheckDurability(ctx, topic)
+	}}
+}
+
+func (g *topicGuard) gate(ctx context.Context) *durability.Gate {
+	return cmp.Or(env.From(ctx).Durability, &g.own)
+}
+
+// admit returns an error that wraps ErrUnreachable if a topic's events must stay in the outbox.
+func (g *topicGuard) admit(ctx context.Context, topic string) error {
+	if g.check == nil {
+		return nil
+	}
+	return Unreachable(g.gate(ctx).Admit(ctx, topic, g.check))
+}
+
+// noteOutcomes has a topic checked again if the broker did not answer a publish.
+func (g *topicGuard) noteOutcomes(ctx context.Context, topic string, outcomes []ledger.Outcome) {
+	isOutage := func(o ledger.Outcome) bool {
+		return o.Result == ledger.Unreachable || o.Result == ledger.Silent
+	}
+	if g.check != nil && slices.ContainsFunc(outcomes, isOutage) {
+		g.gate(ctx).Expire(topic)
+	}
+}
