@@ -52,15 +52,14 @@ var brokerViews = map[string]brokerView{
 	}},
 	"redis": {"redis", "redis", []string{
 		"Set REDIS_URL (redis://user:password@host:6379). The scheme rediss adds TLS.",
-		"The server needs appendonly yes. Set OUTBOXGEN_REDIS_REPLICAS to the number of its",
-		"replicas, or a failover can lose events. Events then wait while a replica is down.",
+		"The server needs appendonly yes. Events wait in the outbox while a replica is down.",
 	}},
 	"sqs": {"sqs", "aws_sqs", []string{
 		"Set SNS_TOPIC_PREFIX (arn:aws:sns:REGION:ACCOUNT:).", queueUsage,
 	}},
 	"pubsub": {"pubsub", "gcp_pubsub", []string{
 		"Set PUBSUB_PROJECT_ID. The program uses Application Default Credentials.",
-		"If relays run in several regions, give them all the same regional PUBSUB_ENDPOINT.",
+		"Give all replicas the same regional PUBSUB_ENDPOINT, which keeps each key in order.",
 		"Start other services first: a subscription receives only events published after its",
 		"creation.",
 	}},
