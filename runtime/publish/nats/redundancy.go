@@ -18,6 +18,7 @@ const clusterReplicas = 3
 // tooManyReplicas are the errors with which a server refuses a number of replicas.
 var tooManyReplicas = []error{
 	&jetstream.APIError{ErrorCode: 10005}, // the cluster has too few suitable servers
+	&jetstream.APIError{ErrorCode: 10047}, // no room for the copies; a single server says so first
 	&jetstream.APIError{ErrorCode: 10074}, // the server is not in a cluster
 	&jetstream.APIError{ErrorCode: 10120}, // the account has no tier for that number
 }
@@ -92,7 +93,10 @@ func (t *Transport) raiseReplicas(ctx context.Context, topic, name string, log *
 		return nil
 	})
 	if usesCluster && isAny(err, tooManyReplicas) {
-		return nil // the cluster has no more to give, and Check reports a single replica
+		if info.Config.Replicas == 1 { // which Check reports too
+			log.WarnContext(ctx, "outboxnats: a stream keeps its single replica", "error", err)
+		}
+		return nil
 	}
 	return err
 }

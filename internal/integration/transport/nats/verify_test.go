@@ -14,7 +14,7 @@ import (
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 )
 
-func TestVerifyWarnsOfAsynchronousPersistenceWithoutFailing(t *testing.T) {
+func TestVerifyFailsOnAsynchronousPersistence(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, func(c *jetstream.StreamConfig) { c.PersistMode = jetstream.AsyncPersistMode })
 	var placed outbox.PayloadType
@@ -22,8 +22,9 @@ func TestVerifyWarnsOfAsynchronousPersistenceWithoutFailing(t *testing.T) {
 	config := servicetest.OnBroker(outboxtest.NewMemStore(1),
 		outboxnats.NewTransport(w.js, outboxnats.TransportConfig{}), []outbox.PayloadType{placed})
 
-	if out := servicetest.Command(t, config, "verify"); !strings.Contains(out, "AsyncPersistMode") {
-		t.Errorf("want a warning about persistence, got:\n%s", out)
+	out, code := servicetest.Try(t, config, "verify")
+	if code == 0 || !strings.Contains(out, "AsyncPersistMode") {
+		t.Errorf("want a problem with persistence, got exit code %d and:\n%s", code, out)
 	}
 }
 

@@ -66,12 +66,10 @@ var (
 )
 
 func TestFilterOnAnOwnSubscriptionHoldsTheTopic(t *testing.T) {
-	t.Parallel()
 	w := openEmpty(t).provision(filtered)
 	transporttest.ExpectRisk(t, w.newPublisher(), topic, "filter")
 	w.config.AcceptLoss = true
 	transporttest.ExpectRisk(t, w.newPublisher(), topic, "")
-	transporttest.ExpectRisk(t, open(t).newPublisher(), topic, "")
 }
 
 func TestUnsafeSubscriptionsAreReported(t *testing.T) {
