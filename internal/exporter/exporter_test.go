@@ -135,6 +135,17 @@ events: {order.paid@1: {topic: orders, payload: {a: Tagged, b: Untagged}}}
 	visit(document)
 }
 
+func TestAsyncAPISaysWhereSQSAndWebhooksCarryAPropagatedHeader(t *testing.T) {
+	got := render(t, "asyncapi", "propagate: [request-id]\n")
+	_, header, _ := strings.Cut(got, `"request-id": {`)
+	header, _, _ = strings.Cut(header, "}")
+	for _, attribute := range []string{"outboxgen-headers", "outboxheaders"} {
+		if !strings.Contains(header, attribute) {
+			t.Errorf("the header's schema does not name %s:\n%s", attribute, header)
+		}
+	}
+}
+
 func TestExportsListPropagatedHeaders(t *testing.T) {
 	for _, format := range []string{"asyncapi", "markdown"} {
 		got := render(t, format, "propagate: [request-id, region]\n")

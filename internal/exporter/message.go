@@ -13,6 +13,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/payloadschema"
 )
 
+// headerCarriers describes the transports that do not send an event's header under its own name.
+// The export serves every transport, because a catalogue does not name one.
+const headerCarriers = "SQS and SNS carry this header in a JSON object in the message attribute " +
+	"`outboxgen-headers`, and webhooks in one in the CloudEvents attribute `outboxheaders`."
+
 // message returns an event's AsyncAPI message.
 func message(c *catalogue.Catalogue, e *catalogue.Event) object {
 	m := object{"name": e.TypeOnWire(), "payload": body(e)}
@@ -31,11 +36,12 @@ func message(c *catalogue.Catalogue, e *catalogue.Event) object {
 	}
 	for _, name := range propagatedHeaders(c, e) {
 		headers[name] = object{
-			"type": "string", "description": "Propagated from the work that caused the event.",
+			"type":        "string",
+			"description": "Propagated from the work that caused the event. " + headerCarriers,
 		}
 	}
 	for name, value := range e.Headers {
-		headers[name] = object{"type": "string", "default": value}
+		headers[name] = object{"type": "string", "default": value, "description": headerCarriers}
 	}
 	if len(headers) > 0 {
 		m["headers"] = objectSchema(headers, requiredPlaces(e, "header.")...)
