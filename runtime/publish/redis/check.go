@@ -219,7 +219,7 @@ func (t *Transport) checkGroup(
 		about.Warning("entries are not kept for it until the group "+on.group+" exists",
 			"run setup")
 	} else if group.IsShared {
-		about.Warning("another program reads the group "+on.group+", and takes its events",
+		about.Problem("another program reads the group "+on.group+", and takes its events",
 			"stop that program, or give it another group")
 	}
 

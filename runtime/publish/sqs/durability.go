@@ -3,8 +3,11 @@ package outboxsqs
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/sns"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -16,6 +19,7 @@ var _ outbox.DurabilityChecker = (*Publisher)(nil)
 
 // CheckDurability implements outbox.DurabilityChecker. It reports each subscribed queue to which
 // SNS cannot deliver, because SNS acknowledges the events and then discards that queue's copies.
+// A Transport's publisher also reports a filter on a subscription of the service's own consumers.
 func (p *Publisher) CheckDurability(ctx context.Context, topic string) ([]string, error) {
 	if p.config.AcceptLoss || p.account.SNS == nil {
 		return nil, nil
@@ -31,7 +35,9 @@ func (p *Publisher) CheckDurability(ctx context.Context, topic string) ([]string
 		q, err := p.account.findQueue(ctx, arn)
 		if err == nil {
 			f.checkAdmission(q, t)
-		} else if err := onlyOutage("queue "+arn, err); err != nil {
+			err = p.checkFilter(ctx, &f, q, t)
+		}
+		if err := onlyOutage("queue "+arn, err); err != nil {
 			return nil, err
 		}
 	}
@@ -40,6 +46,25 @@ func (p *Publisher) CheckDurability(ctx context.Context, topic string) ([]string
 	}
 	return f.problems, nil
 }
+
+// checkFilter adds a problem if a queue of this service has a filter. Other systems may want only
+// some events.
+func (p *Publisher) checkFilter(ctx context.Context, f *findings, q queue, t target) error {
+	isThisQueue := func(name string) bool { return bareName(name) == bareName(*q.url) }
+	if !slices.ContainsFunc(p.ownQueues, isThisQueue) {
+		return nil
+	}
+
+	out, err := p.account.SNS.GetSubscriptionAttributes(ctx,
+		&sns.GetSubscriptionAttributesInput{SubscriptionArn: t.subscriptionOf(q)})
+	if err == nil && hasFilter(out) {
+		f.fail(q, filterLoss+"; remove the policy")
+	}
+	return redact(err)
+}
+
+// bareName returns the name in a queue's name, URL or ARN.
+func bareName(queue string) string { return queue[strings.LastIndexAny(queue, "/:")+1:] }
 
 // onlyOutage returns nil if AWS has answered that a resource is missing or may not be read.
 func onlyOutage(subject string, err error) error {

@@ -28,9 +28,10 @@ type PublisherConfig struct {
 // All failures that are not due to the message are reported as outbox.ErrUnreachable. So is an SNS
 // topic without subscriptions, which would accept and discard events.
 type Publisher struct {
-	account Account
-	config  PublisherConfig
-	targets sync.Map // topic name to *cachedTarget
+	account   Account
+	config    PublisherConfig
+	targets   sync.Map // topic name to *cachedTarget
+	ownQueues []string // of the service's consumers; see QueueConfig.Name
 }
 
 var (

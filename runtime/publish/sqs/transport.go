@@ -21,7 +21,7 @@ type TransportConfig struct {
 	Subscriber SubscriberConfig
 	// Queues replaces the queues of some consumers, by consumer name; see QueueConfig.Name.
 	Queues map[string]string
-	// AcceptLoss lets the relay publish to a topic although SNS cannot deliver to one of its
+	// AcceptLoss lets the relay publish to a topic although SNS discards the events of one of its
 	// queues. Check still reports that queue.
 	AcceptLoss bool
 }
@@ -105,7 +105,9 @@ func (t *Transport) queueOf(
 }
 
 // Publisher implements transport.Transport.
-func (t *Transport) Publisher(context.Context, transport.Topology) (outbox.Publisher, error) {
+func (t *Transport) Publisher(
+	_ context.Context, topology transport.Topology,
+) (outbox.Publisher, error) {
 	account, err := t.account()
 	if err != nil {
 		return nil, err
@@ -115,6 +117,12 @@ func (t *Transport) Publisher(context.Context, transport.Topology) (outbox.Publi
 	p, err := NewPublisher(account, config)
 	if err != nil {
 		return nil, err
+	}
+
+	for _, c := range topology.Consumers {
+		if queue, err := t.queueOf(account, topology, c); err == nil { // Ensure reports an error
+			p.ownQueues = append(p.ownQueues, queue.Name)
+		}
 	}
 	return p, nil
 }

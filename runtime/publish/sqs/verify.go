@@ -65,7 +65,7 @@ func (p *Publisher) CheckTopic(ctx context.Context, topic string) error {
 			continue
 		}
 		f.checkQueue(q)
-		f.checkSubscription(ctx, p.account, q, t, false)
+		f.checkSubscription(ctx, p.account, q, t, subscriptionNeeds{})
 	}
 	return f.err()
 }
@@ -102,8 +102,10 @@ func (a Account) checkConsumer(ctx context.Context, q queue, config QueueConfig)
 		case err != nil:
 			return setupError("topic "+topic, err)
 		default:
-			needsEnvelope := len(config.Topics) > 1 && slices.Contains(config.External, topic)
-			f.checkSubscription(ctx, a, q, t, needsEnvelope)
+			isExternal := slices.Contains(config.External, topic)
+			f.checkSubscription(ctx, a, q, t, subscriptionNeeds{
+				envelope: isExternal && len(config.Topics) > 1, allEvents: !isExternal,
+			})
 		}
 	}
 	return f.err()
@@ -151,8 +153,14 @@ func (f *findings) checkRetention(q queue) {
 	}
 }
 
+// subscriptionNeeds says what a queue's reader needs of its subscription to a topic.
+type subscriptionNeeds struct {
+	envelope  bool // SNS's envelope, which names the topic
+	allEvents bool // false for other systems' queues and messages, which may be filtered by choice
+}
+
 func (f *findings) checkSubscription(
-	ctx context.Context, a Account, q queue, t target, needsEnvelope bool,
+	ctx context.Context, a Account, q queue, t target, needs subscriptionNeeds,
 ) {
 	arn := t.subscriptionOf(q)
 	if arn == nil {
@@ -166,13 +174,23 @@ func (f *findings) checkSubscription(
 		f.warn(q, "its subscription was not checked: "+redact(err).Error())
 		return
 	}
-	if needsEnvelope && out.Attributes["RawMessageDelivery"] == "true" {
+	if needs.envelope && out.Attributes["RawMessageDelivery"] == "true" {
 		f.warn(q, "raw deliveries from "+t.address+" name no topic, and are parked unless their "+
 			"type identifies the event; turn off the subscription's RawMessageDelivery")
 	}
-	if cmp.Or(out.Attributes["FilterPolicy"], "{}") != "{}" {
-		f.warn(q, "its subscription's FilterPolicy discards events that do not match")
+	switch {
+	case !hasFilter(out):
+	case needs.allEvents:
+		f.fail(q, filterLoss+"; remove the policy")
+	default:
+		f.warn(q, filterLoss)
 	}
+}
+
+const filterLoss = "its subscription's FilterPolicy discards events that do not match"
+
+func hasFilter(subscription *sns.GetSubscriptionAttributesOutput) bool {
+	return cmp.Or(subscription.Attributes["FilterPolicy"], "{}") != "{}"
 }
 
 // checkDelivery finds reasons for which SNS would discard a message after acknowledging it.

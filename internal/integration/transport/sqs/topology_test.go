@@ -88,7 +88,16 @@ func testUnsafeSubscriptions(w *world) {
 	w.expectFinding(r.CheckOrder(w.Context()), problem, "not subscribed")
 	w.subscribeQueue(map[string]string{"FilterPolicy": `{"type": ["x"]}`})
 	w.ensure("filtered", topic)
-	w.expectFinding(r.CheckOrder(w.Context()), warning, "FilterPolicy")
+	w.expectFinding(r.CheckOrder(w.Context()), problem, "FilterPolicy")
+
+	// Only a filter on one of the service's own queues holds the topic.
+	transporttest.ExpectRisk(w.T, w.publisher, topic, "")
+	own := outboxsqs.NewTransport(w.account,
+		outboxsqs.TransportConfig{Queues: map[string]string{"stock": *w.queueURL()}})
+	p, err := own.Publisher(w.Context(), transporttest.New(w.T, own, topic).Topology)
+	w.must(err)
+	transporttest.ExpectRisk(w.T, p, topic, "FilterPolicy")
+
 	w.expectFinding(outboxsqs.EnsureQueue(w.Context(), outboxsqs.Account{SQS: w.account.SQS},
 		w.queue), problem, "use SNS")
 }
