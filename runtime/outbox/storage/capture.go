@@ -23,8 +23,8 @@ type Sighting struct {
 	ID          ID
 	Transaction int64  // the id of the transaction that wrote the row
 	Topic, Key  string // if known, they let the sweeper notice overtaken events
-	// Unprotected reports that the record was not written in a transaction of the broker, so it
-	// could have overtaken a refused one.
+	// Unprotected reports that the record could have overtaken one that was too large: small topics
+	// are allowed, but the record was not written in a transaction of the broker.
 	Unprotected bool
 }
 

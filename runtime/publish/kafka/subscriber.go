@@ -36,9 +36,10 @@ import (
 // handled after a blocked one, so few are redelivered. If the committed offset is beyond the end of
 // the log, the subscriber logs an error and reads the partition from its start.
 //
-// A message that is not handled within the topic's retention is lost, and an error is logged. If
-// the group's offsets have expired too, it looks like a new group, and a warning is logged instead.
-// Run also warns about topic settings that can lose messages.
+// A message that is not handled within the topic's retention is lost. Run logs an error, and in a
+// service it also raises an alert. If the group's offsets have expired too, it looks like a new
+// group, and a warning is logged instead. A subscriber from NewSubscriber also warns about topic
+// settings that can lose messages.
 type Subscriber struct {
 	options []kgo.Opt
 	config  SubscriberConfig
@@ -47,7 +48,8 @@ type Subscriber struct {
 	client  atomic.Pointer[kgo.Client] // of member
 	joined  broker.Signal
 
-	progress sync.Map // from each place to its *broker.Progress
+	progress     sync.Map // from each place to its *broker.Progress
+	hasTransport bool     // whose Check reports the topics' settings, unless their loss is accepted
 }
 
 // SubscriberConfig configures a Subscriber. A zero field selects its default.
@@ -169,7 +171,9 @@ func (s *Subscriber) runMember(running context.Context) error {
 	defer m.commitRegularly(client)()
 	m.waitForBrokers(client)
 	var checking sync.WaitGroup
-	checking.Go(func() { m.checkTopics(client) })
+	if !s.hasTransport {
+		checking.Go(func() { m.checkTopics(client) })
+	}
 	checking.Go(func() {
 		if m.awaitJoin(client) {
 			s.joined.Fire()

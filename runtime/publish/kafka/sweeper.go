@@ -127,7 +127,7 @@ func (s *Sweeper) WatchBroker(ctx context.Context, p outbox.WatchParams) error {
 				client.AddConsumeTopics(topic)
 			}
 		}
-		if err := sweep(ctx, client, p); err != nil {
+		if err := s.sweep(ctx, client, p); err != nil {
 			return fmt.Errorf("outboxkafka: sweep: %w", err)
 		}
 	}
@@ -138,7 +138,7 @@ func (s *Sweeper) WatchBroker(ctx context.Context, p outbox.WatchParams) error {
 }
 
 // sweep settles the next records. After an error, such as a recreated topic, it needs a new client.
-func sweep(ctx context.Context, client *kgo.Client, p outbox.WatchParams) error {
+func (s *Sweeper) sweep(ctx context.Context, client *kgo.Client, p outbox.WatchParams) error {
 	polling, cancel := context.WithTimeout(ctx, sweepIdle)
 	defer cancel()
 	fetches := client.PollRecords(polling, sweepSize)
@@ -151,10 +151,10 @@ func sweep(ctx context.Context, client *kgo.Client, p outbox.WatchParams) error 
 	}
 	var seen []storage.Sighting
 	for _, r := range records {
-		if s, ok := sightingOf(r); ok {
-			s.Topic, s.Key = r.Topic, string(r.Key)
-			s.Unprotected = !r.Attrs.IsTransactional()
-			seen = append(seen, s)
+		if found, ok := sightingOf(r); ok {
+			found.Topic, found.Key = r.Topic, string(r.Key)
+			found.Unprotected = s.config.AllowSmallTopics && !r.Attrs.IsTransactional()
+			seen = append(seen, found)
 		}
 	}
 	if err := p.Settle(seen); err != nil {

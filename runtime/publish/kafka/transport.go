@@ -178,6 +178,7 @@ func (t *Transport) Subscriber(
 	if err != nil {
 		return nil, err
 	}
+	s.hasTransport = true
 	return s, nil
 }
 

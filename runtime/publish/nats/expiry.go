@@ -12,7 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
-// expiry schedules a source's checks for messages that a stream's limits removed before they were read.
+// expiry schedules a source's checks for unread messages that the stream's limits have removed.
 type expiry struct {
 	mu       sync.Mutex
 	maxAge   time.Duration // at the last check

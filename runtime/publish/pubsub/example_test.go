@@ -9,7 +9,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
-// PUBSUB_PROJECT_ID selects the project.
+// PUBSUB_PROJECT_ID selects the project, and PUBSUB_ENDPOINT the region.
 // A service passes the transport to service.Config, which makes these calls for it.
 func ExampleTransportFromEnv() {
 	t := outboxpubsub.TransportFromEnv(outboxpubsub.TransportConfig{})

@@ -78,6 +78,23 @@ func (c *cluster) awaitLog(text string) {
 	})
 }
 
+// capture enqueues an event, and writes the record that the connector would write for it.
+func (c *cluster) capture() {
+	id := c.enqueue(thing).String()
+	var seq, writer string
+	const query = "SELECT seq::text, writer::text FROM shop.app_outbox WHERE id = $1"
+	c.must(c.pool.QueryRow(c.Context(), query, id).Scan(&seq, &writer))
+	record := &kgo.Record{Topic: "things", Key: []byte("a"), Headers: []kgo.RecordHeader{
+		{Key: "id", Value: []byte(id)}, {Key: "ce_id", Value: []byte(id)},
+		{Key: "outbox_seq", Value: []byte(seq)}, {Key: "outbox_xid", Value: []byte(writer)},
+	}}
+
+	client, err := kgo.NewClient(c.brokers...)
+	c.must(err)
+	defer client.Close()
+	c.must(client.ProduceSync(c.Context(), record).FirstErr())
+}
+
 // limit creates the topic things if necessary, and sets its max.message.bytes.
 func (c *cluster) limit(bytes int) {
 	c.must(outboxkafka.EnsureTopic(c.Context(), c.brokers,
@@ -163,11 +180,34 @@ func TestSweeperLeavesACompactedTopicsEventsInTheOutbox(t *testing.T) {
 		c.must(err)
 	}
 	setPolicy("compact")
+	c.capture()
 	servicetest.Go(c, c.sweeper(outboxkafka.SweeperConfig{}))
 	c.awaitLog("set cleanup.policy to delete")
+	c.expect(1, "shop.app_outbox")
 
 	setPolicy("delete")
 	c.awaitLog("sweeping the topic things works again")
+	c.awaitCount(0, "shop.app_outbox")
+}
+
+func TestSweeperAsksForExactlyOnceModeOnlyIfSmallTopicsAreAllowed(t *testing.T) {
+	for _, isAllowed := range []bool{false, true} {
+		t.Run(fmt.Sprint("allowed=", isAllowed), func(t *testing.T) {
+			c := newCluster(t)
+			c.must(c.transport(outboxkafka.TransportConfig{}).Ensure(t.Context(), c.topology()))
+			c.capture()
+			config := outboxkafka.SweeperConfig{AllowSmallTopics: isAllowed}
+			stop := servicetest.Go(c, c.sweeper(config))
+			c.awaitCount(0, "shop.app_outbox")
+			stop()
+
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if got := strings.Contains(c.logged.String(), "Exactly-once mode"); got != isAllowed {
+				t.Errorf("warned: got %t, want %t:\n%s", got, isAllowed, &c.logged)
+			}
+		})
+	}
 }
 
 func TestAllowedSmallTopicIsLoggedAndListed(t *testing.T) {
