@@ -49,7 +49,8 @@ func TestServersVerifyNamesAnotherReaderOfTheGroup(t *testing.T) {
 		eventually.True(w.T, "the finding", func() bool {
 			w.publish("a")
 			w.readAs("old", 1)
-			return strings.Contains(w.findings(), "problem another program reads the group "+group)
+			return strings.Contains(w.findings(),
+				"problem consumer stock: topic "+topic+": another program reads the group "+group)
 		})
 	})
 }
