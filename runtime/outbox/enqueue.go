@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -154,30 +153,41 @@ func Encode[E Event](
 	if o.id != uuid.Nil && len(events) != 1 {
 		return nil, &EventError{Err: fmt.Errorf("WithID requires one event, not %d", len(events))}
 	}
-	rows, err := encodeRows(ctx, events, shards, o)
-	warnOfVersions(ctx, rows)
-	return rows, err
+	return encodeRows(ctx, events, shards, o)
 }
 
-// warnOfVersions logs a warning if rows hold two versions of one name and key under different ids.
-// They are probably one fact, which consumers would apply twice; but they may be two.
-func warnOfVersions(ctx context.Context, rows []Row) {
+// checkFactsShareIDs returns an error if rows have several versions of one name and key, and some
+// id lacks one of those versions. They are probably one fact, which consumers would apply twice.
+func checkFactsShareIDs(rows []Row) error {
 	if !slices.ContainsFunc(rows, func(r Row) bool { return r.Version != rows[0].Version }) {
-		return
+		return nil
 	}
-	last := map[[2]string]*Row{}
-	for i := range rows {
-		r := &rows[i]
-		fact := [2]string{r.Type, r.Key}
-		if l := last[fact]; l != nil && l.Version != r.Version && l.ID != r.ID {
-			slog.WarnContext(ctx, "outbox: Enqueue was given two versions of one event and key, "+
-				"and consumers will apply both; if they are one fact, use EnqueueVersions",
-				"type", r.Type)
-			return
+
+	type group struct {
+		name, key string
+		id        ID // zero for all the rows of the name and key
+	}
+	versions := map[group][]int32{}
+	for _, r := range rows {
+		for _, g := range []group{{name: r.Type, key: r.Key}, {r.Type, r.Key, r.ID}} {
+			if !slices.Contains(versions[g], r.Version) {
+				versions[g] = append(versions[g], r.Version)
+			}
 		}
-		last[fact] = r
 	}
+
+	for _, r := range rows {
+		ofKey := versions[group{name: r.Type, key: r.Key}]
+		ofID := versions[group{r.Type, r.Key, r.ID}]
+		if len(ofID) < len(ofKey) {
+			return &EventError{Type: storage.TypeName(r.Type, int(r.Version)), Err: errTwoVersions}
+		}
+	}
+	return nil
 }
+
+var errTwoVersions = errors.New("the call has another version of this event with the same key, " +
+	"and consumers would apply both; use EnqueueVersions for one fact, or two calls for two facts")
 
 // EncodeVersions is like Encode for several versions of one fact, which must have the same name and
 // key. The rows share an id, so a consumer applies only one of them.
@@ -277,6 +287,10 @@ func encodeRows[E Event](
 			scrub.Note(ctx, scrub.Event(e.EventType().String(), rows[i].Payload))
 		}
 	}
+	if err := checkFactsShareIDs(rows); err != nil {
+		return nil, err
+	}
+
 	traceEnqueued(ctx, events, rows, o.headers)
 	observeEnqueued(ctx, rows)
 	return rows, nil

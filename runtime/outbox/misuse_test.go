@@ -2,7 +2,6 @@ package outbox_test
 
 import (
 	"errors"
-	"log"
 	"strings"
 	"testing"
 
@@ -32,14 +31,21 @@ func TestWithHeaderRefusesOnlyNamesThatNoBrokerDelivers(t *testing.T) {
 	}
 }
 
-func TestEnqueueWarnsOfTwoVersionsOfOneKey(t *testing.T) {
-	defer log.SetOutput(log.Writer())
-	for second, want := range map[invoiced]bool{{2, "a"}: true, {1, "a"}: false, {2, "b"}: false} {
-		var logged strings.Builder
-		log.SetOutput(&logged)
-		_, err := outbox.Encode(t.Context(), 1, []invoiced{{1, "a"}, second})
-		if got := strings.Contains(logged.String(), "EnqueueVersions"); got != want || err != nil {
-			t.Errorf("%v: got warning %v and error %v, want warning %v", second, got, err, want)
+func TestEnqueueRefusesTwoVersionsOfOneKey(t *testing.T) {
+	for _, test := range []struct {
+		events    []invoiced
+		isRefused bool
+	}{
+		{[]invoiced{{1, "a"}, {2, "a"}}, true},
+		{[]invoiced{{2, "a"}, {2, "b"}, {2, "a"}, {1, "a"}}, true},
+		{[]invoiced{{1, "a"}, {1, "a"}}, false},
+		{[]invoiced{{1, "a"}, {2, "b"}}, false},
+	} {
+		_, err := outbox.Encode(t.Context(), 1, test.events)
+		namesRemedy := errors.As(err, new(*outbox.EventError)) &&
+			strings.Contains(err.Error(), "EnqueueVersions")
+		if namesRemedy != test.isRefused || !test.isRefused && err != nil {
+			t.Errorf("%v: got %v, want a refusal: %t", test.events, err, test.isRefused)
 		}
 	}
 }
