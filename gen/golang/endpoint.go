@@ -22,12 +22,20 @@ func (g *generator) endpointSources() []func() source {
 				name: strings.TrimSuffix(e.FileName, "_bodies.gen.go") + "_endpoint.gen.go",
 				declarations: slices.Concat(
 					[]jen.Code{g.endpointValue(e)}, endpointErrors(e),
-					[]jen.Code{g.doMethod(e), g.middlewareMethod(e), g.txFrom(e)},
-					g.finishMethod(e), g.routeDeclarations(e), g.endpointTx(e)),
+					g.entryPoints(e), g.routeDeclarations(e), g.endpointTx(e)),
 			}
 		})
 	}
 	return sources
+}
+
+// entryPoints makes the ways to serve an endpoint without its route. Do and the middleware would
+// start no job, so an endpoint with finish has neither.
+func (g *generator) entryPoints(e *catalogue.Endpoint) []jen.Code {
+	if e.Finish != nil {
+		return []jen.Code{g.finishMethod(e)}
+	}
+	return []jen.Code{g.doMethod(e), g.middlewareMethod(e), g.txFrom(e)}
 }
 
 func endpointVar(e *catalogue.Endpoint) *jen.Statement { return jen.Id("endpoint" + e.GoName) }
@@ -107,17 +115,7 @@ func endpointErrors(e *catalogue.Endpoint) (all []jen.Code) {
 func (g *generator) doMethod(e *catalogue.Endpoint) jen.Code {
 	doc := " runs f once per key, and stores its response in the same transaction. Retries get " +
 		"that response. Test errors against idempotency.ErrKey, ErrInFlight and ErrMismatch."
-	return g.callMethod(e, "Do", doc+finishNote(e), jen.Index().Byte())
-}
-
-// finishNote returns a sentence for the doc comments of the methods that do not start the job in an
-// endpoint's finish key. It returns "" if the endpoint has no such job.
-func finishNote(e *catalogue.Endpoint) string {
-	if e.Finish == nil {
-		return ""
-	}
-	return " It does not start " + e.Finish.Job.TypeName() + ", and logs a warning; use " +
-		e.GoName + "Handler or Finish" + e.GoName + " instead."
+	return g.callMethod(e, "Do", doc, jen.Index().Byte())
 }
 
 // finishMethod makes the following for an endpoint with finish:
@@ -127,13 +125,11 @@ func finishNote(e *catalogue.Endpoint) string {
 //		f func(ctx context.Context, tx ChargeCreateTx) (PaymentCaptureV1, error),
 //		opts ...idempotency.Option,
 //	) (idempotency.Result, error)
-func (g *generator) finishMethod(e *catalogue.Endpoint) []jen.Code {
-	if e.Finish == nil {
-		return nil
-	}
-	doc := " is like Do" + e.GoName + ", but enqueues the job that f returns, and answers with " +
-		"the job's result as JSON. It returns idempotency.ErrInFlight if the job takes too long."
-	return []jen.Code{g.callMethod(e, "Finish", doc, jen.Id(e.Finish.Job.GoName))}
+func (g *generator) finishMethod(e *catalogue.Endpoint) jen.Code {
+	doc := " runs f once per key, enqueues the job that f returns, and answers with the job's " +
+		"result as JSON. It returns idempotency.ErrInFlight if the job takes too long. Also test " +
+		"errors against idempotency.ErrKey and ErrMismatch."
+	return g.callMethod(e, "Finish", doc, jen.Id(e.Finish.Job.GoName))
 }
 
 // callMethod makes the Store method that wraps idempotency.Do or idempotency.Finish, as verb says.
@@ -180,7 +176,7 @@ func httpHandler() *jen.Statement { return jen.Qual("net/http", "Handler") }
 func (g *generator) middlewareMethod(e *catalogue.Endpoint) jen.Code {
 	name := e.GoName + "Middleware"
 	return deprecatedComment(e.Deprecated, name+" makes a handler idempotent. The handler must "+
-		"write through "+e.GoName+"TxFrom."+scopeDoc+finishNote(e)).Line().
+		"write through "+e.GoName+"TxFrom."+scopeDoc).Line().
 		Func().Params(jen.Id("s").Op("*").Id("Store")).Id(name).
 		Add(longParams(scopeParam(), endpointOptions())).
 		Func().Params(httpHandler()).Add(httpHandler()).

@@ -102,11 +102,10 @@ func (f finisher[Tx, Args]) start(
 	return answer{job: ref.ID.String()}, err
 }
 
-// warnOfFinish reports a layer whose handler returns a response instead of a job. The request is
-// not refused, because that handler may do all the work by itself.
-func (s *settings) warnOfFinish(ctx context.Context, layer string) {
-	s.log(ctx, slog.LevelWarn, layer+" does not apply the endpoint's finish, so no job is started "+
-		"or awaited; use the generated handler or the store's Finish method for this endpoint")
+// needsFinish explains why a layer whose handler returns a response cannot serve the endpoint.
+func (e *Endpoint) needsFinish(layer string) string {
+	return "idempotency: " + layer + " cannot start the job that finishes " + e.Name +
+		"; use the generated handler or the store's Finish method"
 }
 
 // awaitJob completes an answer with the result of its job.
@@ -124,14 +123,13 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 	waiting, stop := context.WithTimeout(ctx, c.FinishWait)
 	defer stop()
 
-	var job jobs.Status
-	err = c.barrier().Read(ctx, func() (isFinished bool, err error) {
-		job, err = jobs.Wait(waiting, store, id)
-		if err != nil { // the wait may have been too short for a single read
+	job, err := jobs.Wait(waiting, store, id)
+	if err != nil { // the wait may have been too short for a single read
+		err = c.barrier().Read(ctx, func() (isFinished bool, err error) {
 			job, err = jobs.Find(ctx, store, id)
-		}
-		return !job.State.Unfinished(), err
-	})
+			return !job.State.Unfinished(), err
+		})
+	}
 
 	switch {
 	case errors.Is(err, jobs.ErrNotFound):

@@ -1,7 +1,6 @@
 package idempotency
 
 import (
-	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -9,7 +8,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"log/slog"
 	"net/http"
 	"strconv"
 	"strings"
@@ -25,22 +23,14 @@ type secrets struct {
 	cipher  cipher.AEAD
 }
 
-// checkNilKey warns of the nil UUID, or refuses it. A client that sends it has usually left its key
-// unset, so that its next request would be taken for a retry.
-func (s *settings) checkNilKey(ctx context.Context, key string) error {
-	if key != "00000000-0000-0000-0000-000000000000" {
-		return nil
-	}
-	if s.refuseNilKey {
-		return detailed(ErrKey, "the nil UUID is not a key; send a random UUID")
-	}
-	s.log(ctx, slog.LevelWarn, "a request has the nil UUID as its key, so the caller's next one "+
-		"may be taken for a retry; pass idempotency.RefuseNilKey to refuse such requests")
-	return nil
-}
-
 // checkKey returns key in its normal form.
 func (e *Endpoint) checkKey(key string) (string, error) {
+	// A client that sends the nil UUID has left its key unset, so its next request would be taken
+	// for a retry.
+	if id, err := uuid.Parse(key); err == nil && id == uuid.Nil {
+		return "", detailed(ErrKey, "the nil UUID is not a key; send a random UUID")
+	}
+
 	if !e.TextKey {
 		if len(key) != 36 || uuid.Validate(key) != nil {
 			return "", detailed(ErrKey, "send one Idempotency-Key, which must be a UUID")

@@ -20,14 +20,14 @@ import (
 // Middleware makes an existing handler idempotent. scope returns the caller's stable id. The
 // handler writes through [TxFrom] or Store.Atomically, and its response is held back until the
 // commit. A status of 400 or above rolls its writes back. GET, HEAD and OPTIONS pass through
-// without a transaction.
+// without a transaction. Middleware panics for an endpoint with "finish".
 func Middleware[Tx any](
 	store Store[Tx], e *Endpoint, scope func(*http.Request) string, opts ...Option,
 ) func(http.Handler) http.Handler {
 	s, warning := configure(e, opts), new(sync.Once)
 	s.once = true // routers keep their progress in the request
 	if s.Finish {
-		s.warnOfFinish(context.Background(), "the middleware")
+		panic(misuse(s.needsFinish("a middleware")))
 	}
 	return func(next http.Handler) http.Handler {
 		return &middleware[Tx]{s, store, scope, next, warning}

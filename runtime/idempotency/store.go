@@ -44,7 +44,6 @@ type Claim[Tx any] = keystore.Claim[Tx]
 // BaseStore holds a store's state within the process. The zero value is ready for use.
 type BaseStore struct {
 	running     sync.Map // the ids of running requests
-	warned      sync.Map // the names of the endpoints whose "finish" Do has reported
 	created     atomic.Int64
 	lastSweep   atomic.Int64 // in Unix seconds
 	lastFull    atomic.Int64 // the same, for the last one that read the index from its start

@@ -112,7 +112,7 @@ type (
 func echoHandler[T, Tx any](s *keySuite[Tx], store idempotency.Store[Tx]) http.Handler {
 	return idempotency.Handler(store, &s.endpoint, oneAccount,
 		func(ctx context.Context, tx Tx, in T) (T, error) { return in, s.write(ctx, tx) },
-		unlogged, idempotency.RefuseNilKey())
+		unlogged)
 }
 
 func (s *keySuite[Tx]) testBadRequests() {

@@ -6,8 +6,9 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"log/slog"
+	"fmt"
 	"net/http/httptest"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -63,19 +64,34 @@ func TestFinishAnswersAnyTransportWithTheJobsOutcome(t *testing.T) {
 	expectRows(t, db, 2, 1, 2)
 }
 
-func TestMiddlewareAndDoWarnThatTheyStartNoJob(t *testing.T) {
+func TestEndpointWithFinishCannotBeServedWithoutItsJob(t *testing.T) {
 	t.Parallel()
 	_, db := createSQLite(t)
-	store, log := events.NewStore(db), new(strings.Builder)
-	logger := idempotency.WithLogger(slog.New(slog.NewTextHandler(log, nil)))
-	store.ChargeCreateMiddleware(account, logger)
-	store.ChargePayMiddleware(account, logger)
-	equal(t, "warnings of the middleware", strings.Count(log.String(), "finish"), 1)
-	for range 2 {
-		r := idempotency.Request{Scope: "a", Key: uuid.NewString()}
-		_, err := store.DoChargePay(t.Context(), r,
-			func(context.Context, events.ChargePayTx) ([]byte, error) { return nil, nil }, logger)
-		must(t, err)
+	store := events.NewStore(db)
+	for _, name := range []string{"ChargePayMiddleware", "DoChargePay"} {
+		equal(t, "the store has "+name, reflect.ValueOf(store).MethodByName(name).IsValid(), false)
 	}
-	equal(t, "warnings after Do", strings.Count(log.String(), "finish"), 2)
+
+	e := &idempotency.Endpoint{Name: "pay", Finish: true}
+	_, err := idempotency.Do(t.Context(), store, e,
+		idempotency.Request{Scope: "a", Key: uuid.NewString()},
+		func(context.Context, *sql.Tx) ([]byte, error) { return nil, nil })
+	equal(t, "Do names Finish", strings.Contains(fmt.Sprint(err), "Finish method"), true)
+
+	defer func() { equal(t, "Middleware panics", recover() != nil, true) }()
+	idempotency.Middleware(store, e, account)
+}
+
+func TestNilUUIDIsNoKeyInAnyForm(t *testing.T) {
+	t.Parallel()
+	_, db := createSQLite(t)
+	store, none := events.NewStore(db), uuid.Nil.String()
+	handle := func(context.Context, *sql.Tx) ([]byte, error) { return nil, nil }
+	for _, e := range []idempotency.Endpoint{{}, {TextKey: true}, {OptionalKey: true}} {
+		for _, key := range []string{none, "{" + none + "}", strings.ReplaceAll(none, "-", "")} {
+			r := idempotency.Request{Scope: "a", Key: key}
+			_, err := idempotency.Do(t.Context(), store, &e, r, handle)
+			equal(t, key+" is refused", errors.Is(err, idempotency.ErrKey), true)
+		}
+	}
 }
