@@ -140,8 +140,9 @@ package jobs
 // is excused, or the Outcome for a death handler. Without the table, a retried hook gets Unknown.
 //
 // A transaction with a snapshot finds newer jobs on a second connection, which the store opens
-// beyond a full pool. If the server allows none, MySQL finds newer holders and tracked jobs with
-// locking reads. A locking read of standbys would make enqueuers wait, and could deadlock them.
+// beyond a full pool. If the server allows none, the change fails, unless MySQL can find the job by
+// its id with a locking read. A locking read of a unique value's standbys would make enqueuers
+// wait, and could deadlock them.
 //
 // # Idle queues
 //

@@ -77,17 +77,11 @@ func (c caller) hold(ctx context.Context, s selection) (held []*record, _ error)
 			again = again || s.id == uuid.Nil && !s.replaced && (r == nil || r.Cancel)
 		}
 	}
-	// A job that has released the value does not rule out a newer holder.
-	found := s.id != uuid.Nil && len(seqs) > 0 || slices.ContainsFunc(held,
-		func(r *record) bool { return r.live() && (r.Unique != uuid.Nil || r.standby()) })
-	if !stale || found || s.replaced || !guard.ConflictLocks {
+	// A stale search has succeeded only for an id.
+	if !stale || len(seqs) > 0 || !guard.ConflictLocks {
 		return held, nil
 	}
-	newer, err := c.holdNewer(ctx, s)
-	for _, r := range newer {
-		held = append(slices.DeleteFunc(held, func(h *record) bool { return h.Seq == r.Seq }), r)
-	}
-	return held, err
+	return c.holdNewer(ctx, s)
 }
 
 // search returns the sorted seqs of the selected jobs, and whether it saw only the caller's
@@ -107,9 +101,7 @@ func (c caller) search(
 	// An id selects one job, which the caller may have found already, or can find by locking it.
 	certain := s.id != uuid.Nil && (len(seqs) > 0 || s.id == s.self || guard.ConflictLocks)
 	if stale && !certain {
-		if err := refuseOrWarn(ctx, err); err != nil {
-			return nil, false, err
-		}
+		return nil, false, refuseStale(ctx, err)
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append(latest, seqs...)))), stale, nil
 }
@@ -134,6 +126,9 @@ func lookUp(ctx context.Context, e jobstore.Editor, s selection) (seqs []int64, 
 		}
 	}
 	twins, err := tracked(ctx, e, s.value)
+	if s.replaced || s.released { // a replacement has its effect even if it misses a twin
+		err = unlessTrackingDenied(err)
+	}
 	for _, r := range twins {
 		if r.ID != s.self {
 			seqs = append(seqs, r.Seq)

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"sync"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -28,50 +25,32 @@ func (c caller) lookUpLatest(ctx context.Context, s selection) (seqs []int64, er
 	return seqs, err
 }
 
-// refuseOrWarn handles an error of lookUpLatest. It asks the caller to repeat the transaction,
-// unless the repetition would fail too, and so keep the program from ever changing a job.
-func refuseOrWarn(ctx context.Context, cause error) error {
-	if ctx.Err() != nil {
+// refuseStale returns the error for a change that could miss a job, after an error of lookUpLatest.
+// It asks the caller to repeat the transaction, unless the repetition would fail too. The cause is
+// not wrapped, since it would seem to concern the caller's own connection.
+func refuseStale(ctx context.Context, cause error) error {
+	switch {
+	case ctx.Err() != nil:
 		return ctx.Err()
+	case errors.Is(cause, storage.ErrUnsupported):
+		return fmt.Errorf("jobs: the change could miss a job that is newer than the transaction's "+
+			"snapshot; allow the store another connection, or use READ COMMITTED (%v)", cause)
 	}
-	if !errors.Is(cause, storage.ErrUnsupported) {
-		// The cause is not wrapped, since it would seem to concern the caller's own connection.
-		return snapshotError(fmt.Sprintf("the search on a second connection failed (%v)", cause))
-	}
-	snapshotLog().WarnContext(ctx,
-		"jobs: without a second connection, this change can miss a job that is newer than the "+
-			"transaction's snapshot; allow another connection",
-		"error", cause)
-	return nil
+	return snapshotError(fmt.Sprintf("the search on a second connection failed (%v)", cause))
 }
 
-var snapshotLog = sync.OnceValue(func() *slog.Logger { return logs.Limit(slog.Default()) })
-
 // holdNewer is the last resort of a MySQL transaction that has no second connection. It locks the
-// selected jobs that are newer than the caller's snapshot, except standbys.
+// job that has the selected id, even if that job is newer than the caller's snapshot.
 func (c caller) holdNewer(ctx context.Context, s selection) ([]*record, error) {
+	if s.id == s.self { // Locate would lock the handler's own job
+		return nil, nil
+	}
 	e := c.Editor()
-	if s.self != uuid.Nil {
-		own, err := e.Inspect(ctx, s.self)
-		if err != nil || s.id == s.self || own != nil && s.id == uuid.Nil && own.Unique == s.value {
-			return nil, err // Locate would lock the handler's own job
-		}
-	}
-	if _, err := guardValue(ctx, e, s.value); err != nil { // enqueuers then do not wait
+	holder, err := e.Locate(ctx, s.id, uuid.Nil)
+	if holder == 0 || err != nil {
 		return nil, err
 	}
-	var seqs []int64
-	holder, err := e.Locate(ctx, s.id, s.value)
-	if err == nil && s.value != uuid.Nil {
-		seqs, err = readTracked(ctx, e, e.NewlyTracked, s.value)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if holder != 0 {
-		seqs = append(seqs, holder)
-	}
-	return holdAll(ctx, e, seqs)
+	return holdAll(ctx, e, []int64{holder})
 }
 
 // cancelNewerTwins completes a replacement that has just taken its unique value on MySQL. A twin

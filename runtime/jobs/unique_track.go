@@ -58,9 +58,28 @@ var warnOfDeniedTracking = sync.OnceFunc(func() {
 		"reported; grant the same rights on job_tracked as on job")
 })
 
-// readTracked calls one of e's methods that read job_tracked. If the role has no rights on the
-// table, readTracked finds nothing, and leaves the transaction usable.
+var errTrackingDenied = errors.New("jobs: ByUnique could miss a job that has started; grant " +
+	"SELECT on job_tracked")
+
+// readTracked is mustReadTracked, but finds nothing if the role has no rights on the table.
 func readTracked[P, R any](
+	ctx context.Context, e jobstore.Editor, read func(context.Context, P) (R, error), params P,
+) (R, error) {
+	result, err := mustReadTracked(ctx, e, read, params)
+	return result, unlessTrackingDenied(err)
+}
+
+func unlessTrackingDenied(err error) error {
+	if err == errTrackingDenied {
+		warnOfDeniedTracking()
+		return nil
+	}
+	return err
+}
+
+// mustReadTracked calls one of e's methods that read job_tracked. If the role has no rights on the
+// table, it returns errTrackingDenied, and leaves the transaction usable.
+func mustReadTracked[P, R any](
 	ctx context.Context, e jobstore.Editor, read func(context.Context, P) (R, error), params P,
 ) (none R, _ error) {
 	allowed, err := e.MayReadTracked(ctx)
@@ -68,12 +87,11 @@ func readTracked[P, R any](
 		return none, err
 	}
 	if !allowed {
-		warnOfDeniedTracking()
-		return none, nil
+		return none, errTrackingDenied
 	}
 	result, err := read(ctx, params)
-	if cannotTrack(err) && !deniedAndAborted(err) {
-		return none, nil
+	if handlertx.IsDenied(err) && !deniedAndAborted(err) {
+		return none, errTrackingDenied
 	}
 	return result, err
 }
@@ -93,9 +111,9 @@ func (a *Attempt) saveNote(ctx context.Context, s jobstore.Statements, n jobstor
 	return s.Editor().SaveNote(ctx, a.job.Seq, n, 0)
 }
 
-// tracked returns the unfinished jobs that were recorded with a unique value.
+// tracked returns the unfinished jobs that were recorded with a unique value, or errTrackingDenied.
 func tracked(ctx context.Context, e jobstore.Editor, value outbox.ID) (all []*record, _ error) {
-	rows, err := readTracked(ctx, e, e.Tracked, value)
+	rows, err := mustReadTracked(ctx, e, e.Tracked, value)
 	for _, row := range rows {
 		// Another job can have the seq if the job table has been truncated.
 		if r, _ := recordOf(row, nil); r.meta.Unique == value {

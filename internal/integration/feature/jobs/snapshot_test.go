@@ -53,7 +53,7 @@ func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
 	}
 }
 
-func TestChangeWithoutASecondConnectionFailsOnlyIfARepetitionCanHelp(t *testing.T) {
+func TestChangeWithoutASecondConnectionFailsUnlessItHasFoundTheJob(t *testing.T) {
 	t.Parallel()
 	for _, engine := range []string{"postgresql", "mysql"} {
 		w := newWorld(t, engine)
@@ -69,7 +69,9 @@ func TestChangeWithoutASecondConnectionFailsOnlyIfARepetitionCanHelp(t *testing.
 		w.must(cancel(jobs.ByID(w.enqueue(reminder).ID), brief))
 		w.enqueue(reminder)
 		w.want("code", adapter.SQLState(cancel(jobs.ByUnique(reminder), brief)), "40001")
-		w.must(cancel(jobs.ByUnique(reminder), storage.ErrUnsupported))
+		lasting := cancel(jobs.ByUnique(reminder), storage.ErrUnsupported)
+		w.want("a lasting failure is refused", lasting != nil, true)
+		w.want("its code", adapter.SQLState(lasting), "")
 	}
 }
 

@@ -2,7 +2,6 @@ package jobs_test
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -83,32 +82,28 @@ func TestJobsRunWithoutRightsOnTrackedJobs(t *testing.T) {
 		return err
 	}))
 	w.await("SELECT count(*) FROM job WHERE cancel", 1)
+
+	w.must(app.transact(t.Context(), func(tx any) error {
+		_, err := jobs.CancelTx(t.Context(), app.store, tx, jobs.ByUnique(reminder))
+		namesGrant := err != nil && strings.Contains(err.Error(), "grant SELECT on job_tracked")
+		w.want("a cancellation that could miss a job is refused", namesGrant, true)
+		return nil
+	}))
 }
 
-func TestMySQLSnapshotWithoutASecondConnectionFindsJobsThatStartedSince(t *testing.T) {
+func TestMySQLSnapshotWithoutASecondConnectionFindsAJobByItsID(t *testing.T) {
 	t.Parallel()
 	w, ctx := newWorld(t, "mysql"), t.Context()
 	app := open(t, w.url)
 	store := withoutSecondConnection{app.store, storage.ErrUnsupported}
-	for n, change := range []string{"cancel", "cancel", "replace"} {
-		w.must(app.transact(ctx, func(tx any) (err error) {
-			w.must(execIn(ctx, tx, "SELECT count(*) FROM job"))
-			w.enqueue(reminder)
-			w.snoozeReminders(1)
-			if change == "cancel" {
-				_, err = jobs.CancelTx(ctx, store, tx, jobs.ByUnique(reminder))
-			} else {
-				_, err = jobs.ReplaceTx(ctx, store, tx, jobs.ByUnique(reminder), reminder)
-			}
-			for other := range 6 { // the search must not block the claims of other values
-				w.enqueue(uniqueJob{Kind: "pending", By: fmt.Sprint(n, other)})
-			}
-			w.snoozeReminders(6)
-			return err
-		}))
-		w.await("SELECT count(*) FROM job WHERE cancel = 1", int64(n+1))
-	}
-	w.await("SELECT count(*) FROM job_tracked WHERE seq < 0", 0)
+	w.must(app.transact(ctx, func(tx any) error {
+		w.must(execIn(ctx, tx, "SELECT count(*) FROM job"))
+		newer := w.enqueue(reminder)
+		w.snoozeReminders(1)
+		_, err := jobs.CancelTx(ctx, store, tx, jobs.ByID(newer.ID))
+		return err
+	}))
+	w.await("SELECT count(*) FROM job WHERE cancel = 1", 1)
 }
 
 func TestBulkEnqueueIsRecognisedByItsGuards(t *testing.T) {
