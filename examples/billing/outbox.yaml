@@ -6,7 +6,6 @@ go:
   package: events
   dir: internal/events
   examples: true
-  join_by_pool: true
 
 database:
   engine: sqlite

@@ -7,7 +7,6 @@ go:
   gorm: true
   sqlx: true
   ent: ent
-  join_by_pool: true
 
 database:
   engine: postgresql

@@ -77,13 +77,10 @@ var encodings = []string{
 	"string", "unix_seconds", "unix_millis", "unix_micros", "unix_nanos", "zoneless",
 }
 
-// resolveEncoding applies json.allow_zero and go.strict_types, and checks that encode suits the
-// field or its elements.
+// resolveEncoding applies json.allow_zero, and checks that encode suits the field or its elements.
 func (k *checker) resolveEncoding(f *fieldDraft) {
 	base, help := innermost(f.Type).Base(), ""
 	f.AllowZero = k.allowZero && (base == Timestamp || base == UUID)
-	custom := innermost(f.Type).Go
-	f.Strict = k.Go.StrictTypes && custom != nil && custom.IsText
 	switch {
 	case f.Encode == "":
 	case f.restKey.isSet():

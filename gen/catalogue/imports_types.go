@@ -145,7 +145,7 @@ func (i *Import) copyFor(importer Go, custom customTypes) *Text {
 	copied.customTypes = custom
 	copied.settings = Go{
 		Package: i.Name, Dir: path.Join(parent, i.Name), Types: map[string]*GoType{},
-		Initialisms: importer.Initialisms, StrictTypes: importer.StrictTypes,
+		Initialisms: importer.Initialisms,
 	}
 	for name, t := range custom[copied.service()] {
 		if isScalarName(name) || slices.Contains(copied.namesIn("types"), name) {

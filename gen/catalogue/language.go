@@ -136,17 +136,23 @@ var goTable = table[Go]{what: "go", keys: []key[Go]{
 		func(d *decoder, p source.Pair, g *Go) {
 			d.goTypes(p.Value, g)
 		}},
-	{"strict_types", kindBool, false,
-		"true: refuse to enqueue a value that its custom type's UnmarshalText refuses",
-		func(_ *decoder, p source.Pair, g *Go) { g.StrictTypes = p.Value.Text == "true" }},
+	{"strict_types", kindBool, false, alwaysOnDoc, (*decoder).alwaysOn},
 	{"payloads", kindText, false, "the directory of a separate package for events and types",
 		func(d *decoder, p source.Pair, g *Go) { d.goDir(p, &g.Payloads) }},
 	{"initialisms", kindList, false, "further words that Go names have in capitals: [SKU, VAT]",
 		(*decoder).initialisms},
-	{"join_by_pool", kindBool, false,
-		"true: Atomically also joins the transactions of other stores on the same pool",
-		func(_ *decoder, p source.Pair, g *Go) { g.JoinByPool = p.Value.Text == "true" }},
+	{"join_by_pool", kindBool, false, alwaysOnDoc, (*decoder).alwaysOn},
 }}
+
+// alwaysOnDoc describes the keys that catalogues have because init used to write them.
+const alwaysOnDoc = "always true; the key can be removed"
+
+func (d *decoder) alwaysOn(p source.Pair, _ *Go) {
+	if p.Value.Text != "true" {
+		d.add(diag.New(diag.ValueRange, p.Value.Pos, "go.%s cannot be turned off", p.Key.Text).
+			WithHelp("remove the key"))
+	}
+}
 
 var databaseTable = table[Database]{what: "database", keys: []key[Database]{
 	{"engine", kindText, true, "the database engine: " + strings.Join(dialect.Engines(), ", "),

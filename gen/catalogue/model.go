@@ -88,10 +88,6 @@ type Go struct {
 	// Types maps scalars and named scalars to custom Go types. A name such as common.TenantID
 	// belongs to an import.
 	Types map[string]*GoType
-	// StrictTypes makes writers refuse a value that its custom type cannot read.
-	StrictTypes bool
-	// JoinByPool makes Store.Atomically join the transactions of other stores on the same pool.
-	JoinByPool bool
 	// SQLX enables the function that converts a transaction for sqlx.
 	SQLX bool
 	// Payloads is the directory of a separate package for events and named types, or "".
@@ -244,8 +240,6 @@ type Field struct {
 	Whole bool
 	// AllowZero lets writers send the zero time or UUID, which readers always accept.
 	AllowZero bool
-	// Strict makes writers refuse a value that the field's custom type cannot read.
-	Strict bool
 }
 
 // Constraints limit a field's value. Nil pointers and an empty pattern impose no limit.

@@ -117,9 +117,6 @@ func fieldTags(f *catalogue.Field) map[string]string {
 	if f.AllowZero {
 		tags["zero"] = "true"
 	}
-	if f.Strict {
-		tags["strict"] = "true"
-	}
 	if f.Rest {
 		tags["json"], tags["rest"] = "-", "true"
 		return tags

@@ -157,7 +157,6 @@ type templateData struct {
 	Tx, Pool                 string // the driver's types
 	DBTX                     string // the variable tx as an outboxdb.DBTX
 	Pgx                      bool   // the driver is pgx, without database/sql
-	JoinByPool               bool   // see catalogue.Go
 	Shards                   int
 	Retention, DeadRetention string              // Go expressions
 	Prefix                   string              // the prefix of the tables' names
@@ -239,7 +238,6 @@ func (g *generator) templateData() (h templateData, err error) {
 	h = templateData{
 		Engine:        g.dialect.Name,
 		Service:       c.Service,
-		JoinByPool:    c.Go.JoinByPool,
 		Tx:            driverTypeText(g.driver.Tx),
 		Pool:          driverTypeText(g.driver.Pool),
 		Shards:        c.Relay.Shards,

@@ -126,7 +126,7 @@ func TestTheModelLeavesOutNothingByMistake(t *testing.T) {
 			[]string{"File", "Migrations", "Exceptions", "FormerEvents", "Exports", "ExportFull",
 				"ExportPackage", "LegacyDefaults"}},
 		{reflect.TypeFor[catalogue.Go](), reflect.TypeFor[lock.Go](),
-			[]string{"Examples", "GORM", "Ent", "SQLX", "StrictTypes", "JoinByPool",
+			[]string{"Examples", "GORM", "Ent", "SQLX",
 				"Initialisms"}},
 		{reflect.TypeFor[catalogue.Database](), reflect.TypeFor[lock.Database](),
 			[]string{"SchemaPos", "PrefixPos", "Features", "Erasable",
@@ -143,7 +143,7 @@ func TestTheModelLeavesOutNothingByMistake(t *testing.T) {
 			[]string{"Name", "Version", "FileName", "Import", "Personal", "Captured", "Places",
 				"Subject", "Subjects", "schemaFiles", "derivation"}},
 		{reflect.TypeFor[catalogue.Field](), reflect.TypeFor[lock.Field](),
-			[]string{"Name", "Example", "AllowZero", "Strict"}},
+			[]string{"Name", "Example", "AllowZero"}},
 		{reflect.TypeFor[catalogue.Consumer](), reflect.TypeFor[lock.Consumer](),
 			[]string{"Name", "FileName", "DerivedSources",
 				"MinRetryDelay", "MaxRetryDelay"}}, // which are Backoff

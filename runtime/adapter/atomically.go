@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// Atomically implements Store.Atomically. Transact is the store's method, and control sends the
+// Atomically implements Store.Atomically. Transact begins a transaction, and control sends the
 // statements that set, release and roll back to a savepoint.
 func Atomically[Tx any](
 	ctx context.Context, bell *storage.Doorbell, f func(context.Context, Tx) error,
@@ -37,8 +37,10 @@ func AtomicallyAt[Tx any](
 		return err
 	}
 	if call == nil {
-		enclosing.CheckBegin(ctx) // the enclosing transaction may be another store's
-		return TransactSeparately(ctx, bell, f, transact)
+		if err := CheckBegin(ctx); err != nil { // the enclosing transaction is on another pool
+			return err
+		}
+		return begin(ctx, bell, f, transact)
 	}
 	defer call.Leave()
 	defer call.Settle(false) // after a panic
@@ -65,11 +67,20 @@ func AtomicallyAt[Tx any](
 	return enclosing.OwnError(err)
 }
 
-// SetPool records the pool and the service of a new store. If joins is set, Atomically also joins
-// the transactions of other stores on that pool.
-func SetPool[P any](bell *storage.Doorbell, pool *P, service string, joins bool) {
+// CheckBegin returns an error if ctx has an open transaction, whose rollback could not undo a
+// second one.
+func CheckBegin(ctx context.Context) error {
+	if err := enclosing.CheckBegin(ctx); err != nil {
+		return fmt.Errorf("outbox: begin: %w", err)
+	}
+	return nil
+}
+
+// SetPool records the pool and the service of a new store, so that Atomically joins the
+// transactions of other stores on that pool.
+func SetPool[P any](bell *storage.Doorbell, pool *P, service string) {
 	if pool != nil { // stores without a database have nothing in common
-		(*wake.Bell)(bell).SetOwner(wake.Owner{Pool: pool, Service: service, JoinsByPool: joins})
+		(*wake.Bell)(bell).SetOwner(wake.Owner{Pool: pool, Service: service})
 	}
 }
 
@@ -92,12 +103,22 @@ func join(ctx context.Context, bell *storage.Doorbell) (*enclosing.Call, error) 
 	return call, err
 }
 
-// TransactSeparately implements Store.TransactSeparately. Transact is the store's method.
+// TransactSeparately implements Store.TransactSeparately. Transact begins a transaction.
 func TransactSeparately[Tx any](
 	ctx context.Context, bell *storage.Doorbell, f func(context.Context, Tx) error,
 	transact func(context.Context, func(Tx) error) error,
 ) error {
-	// The new Tx is still closed when the driver begins, so the driver does not warn.
+	return begin(ctx, bell, func(ctx context.Context, tx Tx) error {
+		defer enclosing.AllowSeparately(tx)()
+		return f(ctx, tx)
+	}, transact)
+}
+
+// begin runs f in a new transaction, which calls with the function's context can join.
+func begin[Tx any](
+	ctx context.Context, bell *storage.Doorbell, f func(context.Context, Tx) error,
+	transact func(context.Context, func(Tx) error) error,
+) error {
 	own := new(enclosing.Tx)
 	ctx = own.Context(ctx, enclosing.Handler{Store: bell})
 	defer own.Settle(false) // after a panic

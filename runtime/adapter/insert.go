@@ -19,7 +19,9 @@ func Insert[Tx any](
 		recorder.Write(rows)
 		return nil
 	}
-	enclosing.CheckEnqueue(ctx, tx)
+	if err := enclosing.CheckEnqueue(ctx, tx); err != nil {
+		return err
+	}
 	if err := insert(ctx, tx, rows); err != nil {
 		return err
 	}

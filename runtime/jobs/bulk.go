@@ -43,7 +43,6 @@ func EnqueueMany[A Args](
 			queues = append(queues, queue)
 		}
 	}
-	enclosing.CheckEnqueue(ctx, tx)
 	defer c.wrote(queues...)
 	refs := make([]Ref, len(args))
 	for i, n := 0, 0; i < len(refs); i += n {

@@ -92,7 +92,6 @@ func ReplaceTx(
 		return Ref{}, err
 	}
 	enclosing.CheckEmit(ctx, d.spec.Type)
-	enclosing.CheckEnqueue(ctx, tx)
 	if d.chosenID { // a duplicate would leave no job to do the work
 		if same, err := c.Get(ctx, []outbox.ID{d.job.ID}, false); err != nil {
 			return Ref{}, err

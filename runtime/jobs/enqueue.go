@@ -131,7 +131,6 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 
 	d.note(ctx)
 	enclosing.CheckEmit(ctx, d.spec.Type)
-	enclosing.CheckEnqueue(ctx, tx)
 	defer c.wrote(d.job.Queue)
 
 	ref, err := c.enqueue(ctx, d)
@@ -163,6 +162,10 @@ func callerOf(ctx context.Context, store Store, tx any) (caller, error) {
 	if nodb.Of(store.Doorbell()) != nil {
 		return caller{}, errors.New("jobs: a store without a database cannot change jobs")
 	}
+	if err := enclosing.CheckEnqueue(ctx, tx); err != nil {
+		return caller{}, fmt.Errorf("jobs: %w", err)
+	}
+
 	db := store.JobStore()
 	s, err := db.In(ctx, tx)
 	if err != nil {

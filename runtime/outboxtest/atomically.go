@@ -20,7 +20,7 @@ func InTx[Tx any](t testing.TB, store Store[Tx], tx Tx) context.Context {
 // FailOnTransactionWarnings fails the test if one of the store's handlers, or a function passed to
 // its Atomically, does either of these things before the test ends:
 //
-//   - It begins a second transaction by Transact, or by Atomically on another store.
+//   - It calls Transact, or Atomically on another pool, even if it ignores the error.
 //   - It enqueues through Atomically an event or job that is missing from the handler's emits.
 //
 // Without this call, InTx, TestConsumer, TestSet and jobstest.Drain only log such warnings.
@@ -30,8 +30,8 @@ func FailOnTransactionWarnings(t testing.TB, store storage.Store) {
 }
 
 // FailOnSeparateEnqueues fails the test if one of the store's handlers, or a function passed to its
-// Atomically, enqueues an event or job in another transaction, such as one that an ORM has begun.
-// Savepoints and TransactSeparately pass. [FailOnTransactionWarnings] does not cover this warning.
+// Atomically, tries to enqueue in another transaction, such as one that an ORM has begun. The
+// enqueue fails in any case, but a handler may ignore its error.
 func FailOnSeparateEnqueues(t testing.TB, store storage.Store) {
 	wants := func(message string) bool { return message == enclosing.SeparateEnqueue }
 	t.Cleanup(enclosing.WatchSome(store.Doorbell(), wants, t.Error))

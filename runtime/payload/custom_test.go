@@ -69,24 +69,14 @@ func TestRegisterSaysWhatATypeLacks(t *testing.T) {
 	Register[int16, string]()
 }
 
-func TestUnreadableCustomValueWarnsOnceOrIsRefused(t *testing.T) {
-	var logged strings.Builder
-	defer log.SetOutput(log.Writer())
-	log.SetOutput(&logged)
-	fields.Clear() // of the warnings in earlier runs
-	for range 2 {
-		if _, err := Marshal(struct{ Stars ownLevel }{}); err != nil {
-			t.Fatal(err)
+func TestUnreadableCustomValueIsRefused(t *testing.T) {
+	for _, v := range []any{
+		struct{ Stars ownLevel }{},
+		struct{ Stars *Nullable[ownLevel] }{Value(ownLevel(0))},
+	} {
+		if _, err := Marshal(v); err == nil || !strings.Contains(err.Error(), "Stars: not a valid") {
+			t.Errorf("%T: got %v, want an error that names the field", v, err)
 		}
-	}
-	if strings.Count(logged.String(), "field=Stars") != 1 {
-		t.Errorf("got %q, want one warning that names the field", &logged)
-	}
-	_, err := Marshal(struct {
-		Stars *Nullable[ownLevel] `strict:"true"`
-	}{Value(ownLevel(0))})
-	if err == nil || !strings.Contains(err.Error(), "Stars: not a valid") {
-		t.Errorf("got %v, want an error that names the field", err)
 	}
 }
 

@@ -35,7 +35,7 @@ func fieldCodec(t reflect.Type, scalar elements) codec {
 }
 
 // taggedCodec returns the codec of a struct's field, with the options in the field's tags.
-func taggedCodec(owner reflect.Type, f reflect.StructField, name string) codec {
+func taggedCodec(f reflect.StructField) codec {
 	encoding, allowZero := f.Tag.Get("encode"), f.Tag.Get("zero") != ""
 	if _, options, _ := strings.Cut(f.Tag.Get("json"), ","); hasOption(options, "string") {
 		encoding = "string"
@@ -49,7 +49,7 @@ func taggedCodec(owner reflect.Type, f reflect.StructField, name string) codec {
 			c = withZero(c)
 		}
 		if parsedTypes[t] {
-			c = readingBack(c, f.Tag.Get("strict") != "", owner, name)
+			c = readingBack(c)
 		}
 		return encoded(c, encoding)
 	})

@@ -29,8 +29,7 @@ var fields sync.Map // reflect.Type → []*field
 // default what an absent member is read as, and const the value of a member that has no other, so
 // that the field in Go is blank; both are texts without quotes. The field with the tag rest is a
 // map of all other members, and one with the tag whole stands for its struct. The tag encode has
-// the value of that catalogue key, and zero allows the zero time and UUID. The tag strict refuses
-// the values of a custom type that the type cannot read.
+// the value of that catalogue key, and zero allows the zero time and UUID.
 func fieldsOf(t reflect.Type) []*field {
 	if known, ok := fields.Load(t); ok {
 		return known.([]*field)
@@ -50,7 +49,7 @@ func fieldsOf(t reflect.Type) []*field {
 			whole: f.Tag.Get("whole") != "", constant: isConstant,
 		}
 		member.quoted = string(appendQuoted(nil, member.name)) + ":"
-		member.codec = taggedCodec(t, f, member.name)
+		member.codec = taggedCodec(f)
 		if text, ok := f.Tag.Lookup("default"); ok {
 			member.fallback, _ = valueOf(f.Type, text)
 		}

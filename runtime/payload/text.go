@@ -2,10 +2,8 @@ package payload
 
 import (
 	"encoding"
-	"log/slog"
 	"reflect"
 	"strings"
-	"sync/atomic"
 )
 
 // RegisterText is like [Register] for a type with MarshalText and UnmarshalText methods.
@@ -85,25 +83,15 @@ func holdsParsedType(t reflect.Type) bool {
 	return false
 }
 
-// readingBack returns a codec that decodes each value that it writes, because a consumer would park
-// an event that it cannot decode. Unless strict is set, the codec still writes such a value, and
-// logs one warning for the field.
-func readingBack(c codec, strict bool, owner reflect.Type, field string) codec {
-	var warned atomic.Bool
+// readingBack returns a codec that refuses to write a value that it cannot decode, because a
+// consumer would park the event.
+func readingBack(c codec) codec {
 	encode := func(b []byte, v reflect.Value, depth int) ([]byte, error) {
 		out, err := c.encode(b, v, depth)
-		if err != nil || warned.Load() {
+		if err != nil {
 			return out, err
 		}
-		err = c.decode(node{text: string(out[len(b):])}, reflect.New(v.Type()).Elem())
-		if err == nil || strict {
-			return out, err
-		}
-		warned.Store(true)
-		slog.Warn("payload: a field has a value that its UnmarshalText method refuses, so "+
-			"readers will fail; set go.strict_types in the catalogue to refuse such values",
-			"type", owner.String(), "field", field)
-		return out, nil
+		return out, c.decode(node{text: string(out[len(b):])}, reflect.New(v.Type()).Elem())
 	}
 	return codec{encode, c.decode}
 }

@@ -11,7 +11,8 @@
 // servicetest runs a service until no work remains.
 //
 // On SQLite, the roles use several connections at once, so the data source name needs these
-// parameters, or queries fail with "database is locked":
+// parameters, or queries fail with "database is locked". The documentation of the generated
+// NewStore adds one for durability.
 //
 //	file:shop.db?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)
 //

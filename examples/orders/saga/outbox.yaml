@@ -2,7 +2,7 @@
 outboxgen: 1
 service: shop/checkout
 
-go: {package: events, dir: internal/events, join_by_pool: true}
+go: {package: events, dir: internal/events}
 database: {engine: postgresql}
 migrations: {dir: migrations, format: plain}
 

@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/stores"
@@ -51,8 +52,8 @@ func (w *World) Add(names ...string) (all []*Store) {
 // Create returns a store that is not listed and has no tables. The migrate command adds them.
 func (w *World) Create(name string) *Store {
 	w.Helper()
-	url := "file:" + filepath.Join(w.TempDir(), "db") + "?_txlock=immediate" +
-		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+	url := "file:" + filepath.Join(memdir.New(w), "db") + "?_txlock=immediate" +
+		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	s := w.connect(stores.Location{Name: name, URL: url})
 	w.Cleanup(s.close)
 	// Connections that switch a new file to the write-ahead log at the same time can fail.

@@ -216,6 +216,9 @@ func (c *fileConn) run(ctx context.Context, st statement) (*result, error) {
 	case st.text == "PRAGMA busy_timeout": // file.lock replaces SQLite's own waiting
 		r = result{columns: []string{"timeout"}, rows: [][]driver.Value{{int64(0)}}}
 	case strings.HasPrefix(st.text, "PRAGMA busy_timeout ="):
+	case st.text == "PRAGMA synchronous": // no plan cuts the power, so the file is never synced
+		const full = 2
+		r = result{columns: []string{"synchronous"}, rows: [][]driver.Value{{int64(full)}}}
 	case c.open:
 		if err = c.resume(ctx); err == nil {
 			r, err = c.writer.run(st)

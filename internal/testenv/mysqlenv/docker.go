@@ -17,7 +17,7 @@ var imageOf = map[Flavour]string{MariaDB: "mariadb:10.11", MySQL: "mysql:8.4"}
 func startContainer(ctx context.Context, cfg Config) (*Server, error) {
 	const exposed = "3306/tcp"
 	image := imageOf[cfg.Flavour]
-	s := &Server{Flavour: cfg.Flavour, admin: newAdmin("root")}
+	s := &Server{Flavour: cfg.Flavour, admin: newAdmin("root"), isDurable: cfg.Durable}
 	ctr, err := images.Run(ctx, image,
 		testcontainers.WithEnv(map[string]string{"MYSQL_ROOT_PASSWORD": s.admin.Passwd}),
 		testcontainers.WithExposedPorts(exposed), images.OnLoopback(ctx, exposed),

@@ -29,7 +29,7 @@ type Config struct {
 	Binlog  bool     // write a binary log, which StartReplica needs
 
 	// Durable syncs every commit to disk. Otherwise a commit survives the server's death but not
-	// the machine's.
+	// the machine's, and the DSNs of the server's databases accept that loss.
 	Durable bool
 }
 
@@ -41,7 +41,9 @@ func (c Config) flags() []string {
 	} else {
 		flags = append(flags, "--skip-log-bin")
 	}
-	if !c.Durable {
+	if c.Durable {
+		flags = append(flags, "--sync-binlog=1") // which is not MariaDB's default
+	} else {
 		flags = append(flags, "--innodb-flush-log-at-trx-commit=2", "--innodb-doublewrite=0",
 			"--sync-binlog=0", "--innodb-flush-method=nosync", "--loose-debug-no-sync",
 			"--innodb-file-per-table=0", "--loose-innodb-log-writer-threads=OFF")
@@ -59,6 +61,7 @@ type Server struct {
 	release    func() error
 	instance   *instance // nil unless private
 	disposable bool
+	isDurable  bool // false for a named server, whose settings are unknown
 }
 
 // Database is a database with a user of its own, who has no privileges outside it.
@@ -188,6 +191,13 @@ func (s *Server) CreateDatabase(ctx context.Context) (Database, error) {
 	cfg := s.admin.Clone()
 	name := "outboxgen_test_" + strings.ToLower(rand.Text()[:12])
 	cfg.DBName = name
+	if !s.isDurable {
+		if cfg.Params == nil {
+			cfg.Params = map[string]string{}
+		}
+		cfg.Params["@outboxgen_accept_loss"] = "1"
+	}
+
 	db := Database{Name: name, AdminDSN: cfg.FormatDSN()}
 	cfg.User, cfg.Passwd = name, "a1-"+rand.Text() // satisfies validate_password
 	db.DSN = cfg.FormatDSN()

@@ -113,7 +113,6 @@ func commonSettings(cfg Config) []string {
 		"-c", "max_connections=200",
 		"-c", "fsync=" + durable,
 		"-c", "full_page_writes=" + durable,
-		"-c", "synchronous_commit=" + durable,
 	}
 	for name, value := range cfg.Settings {
 		args = append(args, "-c", name+"="+value)

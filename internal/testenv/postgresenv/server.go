@@ -19,9 +19,9 @@ const databasePrefix = "outboxgen_test_"
 
 // Config configures the server that [Start] starts. The zero value is ready to use.
 type Config struct {
-	// Durable turns on fsync, full_page_writes and synchronous_commit. Defaults to false: a commit
-	// survives the death of any process but not of the machine, which is enough for tests. It does
-	// not apply to a server that OUTBOXGEN_TEST_POSTGRES_URL names.
+	// Durable turns on fsync and full_page_writes. Defaults to false: a commit survives the death
+	// of any process but not of the machine, which is enough for tests. It does not apply to a
+	// server that OUTBOXGEN_TEST_POSTGRES_URL names.
 	Durable bool
 	// Settings are further settings of the server, such as "shared_buffers": "512MB"; they override
 	// those of this package. They do not apply to a server that OUTBOXGEN_TEST_POSTGRES_URL names.

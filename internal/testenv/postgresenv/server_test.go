@@ -84,7 +84,7 @@ func TestServerIsFastUnlessAskedToBeDurable(t *testing.T) {
 			if durable {
 				want = "on"
 			}
-			for _, setting := range []string{"fsync", "synchronous_commit", "full_page_writes"} {
+			for _, setting := range []string{"fsync", "full_page_writes"} {
 				if got := query[string](t, pool, "SHOW "+setting); got != want {
 					t.Errorf("%s is %s, want %s", setting, got, want)
 				}

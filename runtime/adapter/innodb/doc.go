@@ -51,6 +51,10 @@
 //
 // # Crashes and switchovers
 //
+// A session cannot choose how its commits are flushed or replicated, so the store refuses a server
+// whose settings can lose them. It reads the settings at its first use, when a relay or a job
+// runner starts, and after a switchover.
+//
 // Without a synchronous binary log, InnoDB can show a commit before it is durable. The relay then
 // makes one small write after each read that found events, which flushes the log before they are
 // published.

@@ -29,6 +29,7 @@ type Server struct {
 	borrowed atomic.Int64                       // handlers' slots that further runners have taken
 
 	isMariaDB atomic.Pointer[bool] // nil until known
+	inspected atomic.Int64         // primary.changes when the settings were read
 
 	watcher *silence.Watcher
 	primary primary
@@ -114,10 +115,22 @@ func (s *Server) Inspect(ctx context.Context) error {
 	return s.WithConn(ctx, func(conn *sql.Conn) error { return s.inspect(ctx, conn) })
 }
 
+// inspectIfNew inspects a server at its first use. A promoted replica often has other settings.
+func (s *Server) inspectIfNew(ctx context.Context, conn *sql.Conn) error {
+	if s.settings.Load() != nil && s.inspected.Load() == s.primary.changes.Load() {
+		return nil
+	}
+	return s.inspect(ctx, conn)
+}
+
 func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
+	changes := s.primary.changes.Load()
 	found, err := readSettings(ctx, conn)
 	if err == nil {
 		err = found.check()
+	}
+	if err == nil {
+		err = found.checkDurability(ctx, conn)
 	}
 	if err != nil {
 		return err
@@ -134,12 +147,10 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 	}
 	if err == nil {
 		s.settings.Store(&found)
+		s.inspected.Store(changes)
 	}
 	return err
 }
-
-// Warnings describes risky settings. Inspect must have succeeded.
-func (s *Server) Warnings() []string { return s.settings.Load().risks() }
 
 // ShowsUnflushed reports whether readers can see a commit before it is durable, as they can
 // without a synchronous binary log. Inspect must have succeeded.

@@ -50,16 +50,53 @@ var refusals = []rule{
 	{"binlog_format", has("STATEMENT"), "READ COMMITTED needs ROW or MIXED"},
 }
 
-var warnings = []rule{
-	{"innodb_flush_log_at_trx_commit", func(v string) bool { return v == "0" || v == "2" },
-		"a crash can undo a commit whose event was published or acknowledged; set it to 1"},
-	{"sync_binlog", not("1"), "after a power failure, replicas may lack commits; set it to 1"},
+// acceptLoss is the user variable with which a connection accepts a server that can lose commits.
+// The driver sets it from a parameter of the DSN, so it reaches every process that uses the server.
+const acceptLoss = "@outboxgen_accept_loss"
+
+// durabilityVariables are those that losses reads. MySQL has two plug-ins for semi-synchronous
+// replication, whose variables have different names.
+var durabilityVariables = []string{
+	"innodb_flush_log_at_trx_commit", "sync_binlog",
+	"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_wait_point",
+	"rpl_semi_sync_source_enabled", "rpl_semi_sync_source_wait_point",
 }
 
-// gapLocks applies to MySQL, which turns the lock of an undone row into a lock on the table's end.
-var gapLocks = rule{"transaction_isolation", not(readCommitted),
-	"a rollback to a savepoint that undoes an enqueue blocks other enqueues until its " +
-		"transaction ends; use READ-COMMITTED for nested transactions"}
+// losses describes the settings with which the server shows or confirms a commit that is not yet
+// durable. A session cannot change any of them.
+func (s settings) losses() []string {
+	const undoes = " can undo a commit whose event was published or acknowledged; set it to "
+	isUnflushed := func(value string) bool { return value == "0" || value == "2" }
+	rules := []rule{{"innodb_flush_log_at_trx_commit", isUnflushed, "a crash" + undoes + "1"}}
+
+	// Recovery rolls back what the binary log lacks, unless MariaDB has also flushed the commit.
+	if s["innodb_flush_log_at_trx_commit"] != "3" {
+		rules = append(rules, rule{"sync_binlog", not("1"), "a crash" + undoes + "1"})
+	}
+	for _, plugin := range []string{"rpl_semi_sync_master_", "rpl_semi_sync_source_"} {
+		if s[plugin+"enabled"] == "ON" {
+			advice := "a failover" + undoes + "AFTER_SYNC"
+			rules = append(rules, rule{plugin + "wait_point", not("AFTER_SYNC"), advice})
+		}
+	}
+	return s.broken(rules)
+}
+
+// checkDurability returns an error if the server can lose commits, and conn does not accept that.
+func (s settings) checkDurability(ctx context.Context, conn *sql.Conn) error {
+	losses := s.losses()
+	if len(losses) == 0 {
+		return nil
+	}
+
+	var isAccepted bool
+	err := conn.QueryRowContext(ctx, "SELECT "+acceptLoss+" <=> 1").Scan(&isAccepted)
+	if err != nil || isAccepted {
+		return err
+	}
+	return fmt.Errorf("%w: %s; to accept the loss instead, add the parameter %s=1 to the DSN",
+		storage.ErrUnusable, strings.Join(losses, "; "), acceptLoss)
+}
 
 func (s settings) isolation() string {
 	return cmp.Or(s["transaction_isolation"], s["tx_isolation"])
@@ -72,13 +109,6 @@ func (s settings) lockWait() int {
 }
 
 func (s settings) isMariaDB() bool { return strings.Contains(s["version"], "MariaDB") }
-
-func (s settings) risks() []string {
-	if s.isMariaDB() {
-		return s.broken(warnings)
-	}
-	return append(s.broken(warnings), s.broken([]rule{gapLocks})...)
-}
 
 func unsupported(version string) bool {
 	var major, minor, patch int
@@ -97,11 +127,11 @@ func readSettings(ctx context.Context, conn *sql.Conn) (settings, error) {
 		"'innodb_lock_wait_timeout', 'character_set_client', 'character_set_connection', " +
 		"'read_only', 'innodb_read_only', 'transaction_read_only', 'tx_read_only', " +
 		"'innodb_snapshot_isolation'"
-	for _, rules := range [][]rule{refusals, warnings} {
-		for _, r := range rules {
-			query += ", '" + r.name + "'"
-		}
+	for _, r := range refusals {
+		query += ", '" + r.name + "'"
 	}
+	query += ", '" + strings.Join(durabilityVariables, "', '") + "'"
+
 	s, err := pairs(ctx, conn, query+")")
 	if s["log_bin"] != "ON" {
 		delete(s, "binlog_format")

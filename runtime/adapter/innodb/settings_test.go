@@ -2,6 +2,7 @@ package innodb
 
 import (
 	"errors"
+	"maps"
 	"strings"
 	"testing"
 
@@ -65,21 +66,28 @@ func TestEachValueOfASettingIsAcceptedOrRefused(t *testing.T) {
 	}
 }
 
-func TestEachValueOfASettingIsSafeOrARisk(t *testing.T) {
-	for _, test := range []struct{ version, name, safe, risky string }{
-		{"8.4.0", "innodb_flush_log_at_trx_commit", "1", "0 2"},
-		{"11.4.5-MariaDB", "innodb_flush_log_at_trx_commit", "1 3", "0 2"},
-		{"8.4.0", "sync_binlog", "1", "0 100"},
-		{"8.4.0", "transaction_isolation", "READ-COMMITTED", "REPEATABLE-READ SERIALIZABLE"},
-		{"11.4.5-MariaDB", "transaction_isolation", "REPEATABLE-READ SERIALIZABLE", ""},
+func TestEachValueOfASettingIsDurableOrLossy(t *testing.T) {
+	for _, test := range []struct {
+		name, durable, lossy string
+		others               settings
+	}{
+		{"innodb_flush_log_at_trx_commit", "1 3", "0 2", nil},
+		{"sync_binlog", "1", "0 100", nil},
+		{"sync_binlog", "0 1", "", settings{"innodb_flush_log_at_trx_commit": "3"}},
+		{"rpl_semi_sync_master_wait_point", "AFTER_SYNC AFTER_COMMIT", "",
+			settings{"rpl_semi_sync_master_enabled": "OFF"}},
+		{"rpl_semi_sync_master_wait_point", "AFTER_SYNC", "AFTER_COMMIT",
+			settings{"rpl_semi_sync_master_enabled": "ON"}},
+		{"rpl_semi_sync_source_wait_point", "AFTER_SYNC", "AFTER_COMMIT",
+			settings{"rpl_semi_sync_source_enabled": "ON"}},
 	} {
-		for values, want := range map[string]int{test.safe: 0, test.risky: 1} {
+		for values, want := range map[string]int{test.durable: 0, test.lossy: 1} {
 			for value := range strings.FieldsSeq(values) {
 				s := with(test.name, value)
-				s["version"] = test.version
-				if got := s.risks(); len(got) != want {
-					t.Errorf("%s, %s = %s: got %q, want %d risks", test.version, test.name, value,
-						got, want)
+				maps.Copy(s, test.others)
+				if got := s.losses(); len(got) != want {
+					t.Errorf("%s = %s with %v: got %q, want %d losses",
+						test.name, value, test.others, got, want)
 				}
 			}
 		}

@@ -12,8 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// SetBarrier makes the runtime wait for a synchronous standby before it acts on rows that it has
-// read from a store. Call it before the store is used.
+// SetBarrier makes the runtime wait for the disk and any synchronous standby before it acts on rows
+// that it has read from a store. Call it before the store is used.
 func (d *DB) SetBarrier(bell *storage.Doorbell) {
 	if d.pool != nil { // a store for unit tests has no database
 		(*wake.Bell)(bell).SetBarrier(replication.NewBarrier(barrierDriver{d}))
@@ -23,32 +23,37 @@ func (d *DB) SetBarrier(bell *storage.Doorbell) {
 // barrierDriver implements replication.Driver.
 type barrierDriver struct{ db *DB }
 
-func (d barrierDriver) Query(ctx context.Context, setup []string, query string) (string, error) {
+func (d barrierDriver) Query(ctx context.Context, query string) (string, error) {
+	result, err := d.run(ctx, Statement{SQL: query, Query: true})
+	return result.Value, err
+}
+
+func (d barrierDriver) Exec(ctx context.Context, statements string) (int64, error) {
+	result, err := d.run(ctx, Statement{SQL: statements})
+	return result.Rows, err
+}
+
+func (d barrierDriver) run(ctx context.Context, s Statement) (r pgxwait.Result, _ error) {
 	conn, err := d.db.Acquire(ctx)
 	if err != nil {
-		return "", err
+		return r, err
 	}
 	defer conn.Release()
 
 	if native, ok := d.db.identify(conn.Raw()).(interface{ PgConn() *pgconn.PgConn }); ok {
-		return pgxwait.Query(ctx, native.PgConn(), setup, query)
+		return pgxwait.Run(ctx, native.PgConn(), s.SQL)
 	}
 
 	// Other drivers do not show the server's warnings.
-	var results []Result
-	statements := []Statement{{SQL: query, Query: true}}
-	if len(setup) == 0 { // a lone statement needs no BEGIN and COMMIT
-		results, err = conn.sendEach(ctx, statements)
-	} else {
-		results, err = conn.Send(ctx, setup, statements)
-	}
+	results, err := conn.sendEach(ctx, []Statement{s})
 	if err != nil {
-		return "", err
+		return r, err
 	}
-
-	var value string
-	err = Scan(results[0].Rows[0], &value)
-	return value, err
+	if s.Query {
+		err = Scan(results[0].Rows[0], &r.Value)
+	}
+	r.Rows = results[0].Affected
+	return r, err
 }
 
 func (d barrierDriver) Reset() { d.db.Reset() }

@@ -29,6 +29,7 @@ type DB struct {
 	hooks   func() bool
 	running sync.Map // of *sql.Tx to *handlerTx
 	pinned  atomic.Int64
+	commits atomic.Pointer[commitLevel] // see makeDurable
 
 	mu       sync.Mutex
 	sessions map[any]*session // by the driver's connection

@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 	"github.com/outboxgen/outboxgen/runtime/internal/silence"
 	"github.com/outboxgen/outboxgen/runtime/internal/sqlconn"
 )
@@ -131,8 +131,10 @@ func (d *DB) TransactAtDefaultLevel(ctx context.Context, f func(*sql.Tx) error) 
 func (d *DB) TransactAt(
 	ctx context.Context, level sql.IsolationLevel, f func(*sql.Tx) error,
 ) error {
-	enclosing.CheckBegin(ctx)
 	return d.begin(ctx, txOptions{level: level}, func(t *transaction) error {
+		if err := d.makeDurable(ctx, t.tx); err != nil {
+			return fmt.Errorf("outbox: begin: %w", err)
+		}
 		if err := cmp.Or(f(t.tx), ctx.Err()); err != nil {
 			return err
 		}
@@ -147,6 +149,34 @@ func (d *DB) TransactAt(
 		}
 		return cmp.Or(err, handlertx.DoubtIfEnded(ctx))
 	})
+}
+
+// commitLevel is the value of synchronous_commit that a connection of the pool had at some time.
+type commitLevel struct {
+	isWeak bool
+	readAt time.Time
+}
+
+// makeDurable raises synchronous_commit for a caller's transaction, if the pool's sessions need
+// that. No statement can share a round trip with database/sql's BEGIN or COMMIT, so the setting is
+// read only now and then.
+func (d *DB) makeDurable(ctx context.Context, tx *sql.Tx) error {
+	const maxAge = time.Minute
+	known := d.commits.Load()
+	if known == nil || time.Since(known.readAt) > maxAge {
+		var level string
+		if err := tx.QueryRowContext(ctx, replication.ShowLevel).Scan(&level); err != nil {
+			return err
+		}
+		known = &commitLevel{replication.IsWeakLevel(level), time.Now()}
+		d.commits.Store(known)
+	}
+
+	if !known.isWeak {
+		return nil
+	}
+	_, err := tx.ExecContext(ctx, replication.Raise)
+	return err
 }
 
 // LevelOf returns the isolation level of tx, for adapter.AtomicallyAt.

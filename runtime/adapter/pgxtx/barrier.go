@@ -12,8 +12,8 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
-// SetBarrier makes the runtime wait for a synchronous standby before it acts on rows that it has
-// read from a store. Call it before the store is used.
+// SetBarrier makes the runtime wait for the disk and any synchronous standby before it acts on rows
+// that it has read from a store. Call it before the store is used.
 func SetBarrier(bell *storage.Doorbell, pool *pgxpool.Pool) {
 	if pool != nil { // a store for unit tests has no database
 		(*wake.Bell)(bell).SetBarrier(replication.NewBarrier(barrierDriver{pool}))
@@ -24,13 +24,23 @@ func SetBarrier(bell *storage.Doorbell, pool *pgxpool.Pool) {
 // barrierDriver implements replication.Driver.
 type barrierDriver struct{ pool *pgxpool.Pool }
 
-func (d barrierDriver) Query(ctx context.Context, setup []string, query string) (string, error) {
+func (d barrierDriver) Query(ctx context.Context, query string) (string, error) {
+	result, err := d.run(ctx, query)
+	return result.Value, err
+}
+
+func (d barrierDriver) Exec(ctx context.Context, statements string) (int64, error) {
+	result, err := d.run(ctx, statements)
+	return result.Rows, err
+}
+
+func (d barrierDriver) run(ctx context.Context, statements string) (pgxwait.Result, error) {
 	conn, err := take(ctx, d.pool)
 	if err != nil {
-		return "", err
+		return pgxwait.Result{}, err
 	}
 	defer conn.Release()
-	return pgxwait.Query(ctx, conn.Conn().PgConn(), setup, query)
+	return pgxwait.Run(ctx, conn.Conn().PgConn(), statements)
 }
 
 func (d barrierDriver) Reset() { d.pool.Reset() }

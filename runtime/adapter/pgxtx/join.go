@@ -49,7 +49,7 @@ func (t *tx) inspect(q *pgx.QueuedQuery) bool {
 	plain := pgsession.KeepsTransaction(q.SQL)
 	for _, arg := range q.Arguments {
 		switch arg.(type) {
-		case pgx.NamedArgs, pgx.StrictNamedArgs:
+		case pgx.NamedArgs, pgx.StrictNamedArgs, sameTransaction:
 		case pgx.QueryRewriter, pgx.QueryExecMode, pgx.QueryResultFormats,
 			pgx.QueryResultFormatsByOID:
 			plain = false

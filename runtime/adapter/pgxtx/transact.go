@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -28,7 +28,6 @@ func (p *Pool) Transact(ctx context.Context, f func(pgx.Tx) error) error {
 func (p *Pool) TransactAt(
 	ctx context.Context, level sql.IsolationLevel, f func(pgx.Tx) error,
 ) (err error) {
-	enclosing.CheckBegin(ctx)
 	conn, err := p.acquire(ctx)
 	if err != nil {
 		return fmt.Errorf("outbox: begin: %w", err)
@@ -41,11 +40,21 @@ func (p *Pool) TransactAt(
 	}
 	defer func() { err = t.checkFailure(err, false) }()
 	defer t.close()
+	if t.commitLevel == "" { // once per connection
+		row := t.conn.QueryRow(ctx, replication.ShowLevel, pgx.QueryExecModeExec)
+		if err := row.Scan(&t.commitLevel); err != nil {
+			return fmt.Errorf("outbox: begin: %w", err)
+		}
+	}
+
 	begin := "BEGIN"
 	if level != sql.LevelDefault {
 		begin += " ISOLATION LEVEL " + level.String()
 	}
 	t.queue(begin)
+	if replication.IsWeakLevel(t.commitLevel) {
+		t.queue(replication.Raise)
+	}
 	if !p.pipelines {
 		if err := t.flush(ctx); err != nil {
 			return fmt.Errorf("outbox: begin: %w", err)
@@ -65,6 +74,7 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 	} else if t.err == nil && t.status() == statusAborted {
 		return pgx.ErrTxCommitRollback
 	}
+	t.queue(replication.RaiseIfWeak) // the setting may have changed since it was read
 	t.add("COMMIT").Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {
 			return pgx.ErrTxCommitRollback

@@ -42,10 +42,11 @@ var Query = `SELECT pg_current_xact_id()::text, session_user::text, current_sett
 			AND NOT pg_is_other_temp_schema(connamespace)),
 	pg_my_temp_schema() <> 0`
 
-// GuardedQuery is Query for a transaction whose driver maintains the settings that end it.
+// GuardedQuery is Query for a transaction whose driver maintains the settings that end it, and
+// that make its commit durable.
 var GuardedQuery = strings.Replace(Query, "'transaction_isolation'",
 	"'idle_in_transaction_session_timeout', 'client_connection_check_interval', "+
-		"'transaction_isolation'", 1)
+		"'synchronous_commit', 'transaction_isolation'", 1)
 
 // State is the state of a session before the first handler of a transaction.
 type State struct {

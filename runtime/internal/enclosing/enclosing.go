@@ -1,5 +1,5 @@
 // Package enclosing carries a handler's transaction in its context, so that Store.Atomically can
-// join the transaction and Store.Transact can warn of a separate commit.
+// join the transaction and Store.Transact can refuse a separate commit.
 //
 // The owner of a transaction calls Open and Finish around the code that may join it, and Settle
 // once it knows whether the transaction has committed. Each joined call has a savepoint, for which

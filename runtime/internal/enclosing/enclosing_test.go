@@ -21,12 +21,12 @@ func TestWarningIsLoggedOnceAndReachesEveryTest(t *testing.T) {
 	slog.SetDefault(slog.New(slog.NewTextHandler(&log, nil)))
 	clear(warnings.logged)
 	ctx, store := open(t.Context())
-	reports := 0
+	handler, reports := HandlerOf(ctx), 0
 	for range 2 {
 		stop := Watch(store, func(...any) { reports++ })
-		CheckBegin(ctx)
+		handler.warn(ctx, "a warning")
 		stop()
-		CheckBegin(ctx)
+		handler.warn(ctx, "a warning")
 	}
 	if lines := strings.Count(log.String(), `inside="job mail.send"`); lines != 1 || reports != 2 {
 		t.Errorf("got %d lines and %d reports, want 1 and 2:\n%s", lines, reports, &log)
@@ -119,5 +119,36 @@ func TestOwnErrorReplacesACancellationButNotADeadlock(t *testing.T) {
 	tx.Fail(deadlock)
 	if last := tx.Close(own); ignored != context.Canceled || replaced != own || last != deadlock {
 		t.Errorf("got %v, %v and %v", ignored, replaced, last)
+	}
+}
+
+func TestOnlyTheGoroutineOfALentTransactionMayNotBeginAnother(t *testing.T) {
+	tx := &Tx{Intermittent: true}
+	ctx := tx.Context(t.Context(), Handler{Store: new(int)})
+	var inside, beside error
+	err := tx.Lend("the driver's transaction", func() error {
+		result := make(chan error)
+		go func() { result <- CheckBegin(ctx) }()
+		inside, beside = CheckBegin(ctx), <-result
+		return nil
+	})
+
+	if after := CheckBegin(ctx); inside == nil || errors.Join(err, beside, after) != nil {
+		t.Errorf("got %v inside, %v beside and %v after, want only the first to be an error",
+			inside, beside, errors.Join(err, after))
+	}
+}
+
+func TestContextOfAFinishedCallMayNotBeginInsideItsHandler(t *testing.T) {
+	ctx, store := open(t.Context())
+	call, err := Join(ctx, store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	call.Settle(true)
+	call.Leave()
+
+	if err := CheckBegin(call.Ctx); err == nil {
+		t.Error("got no error, although the handler's transaction is open")
 	}
 }

@@ -2,7 +2,6 @@ package enclosing
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -10,61 +9,6 @@ import (
 	"strings"
 	"sync"
 )
-
-// CheckBegin warns if ctx has an open transaction. Drivers call it before they begin another one.
-func CheckBegin(ctx context.Context) {
-	s := innermost(ctx)
-	if s == nil {
-		return
-	}
-	s.tx.mu.Lock()
-	open := s.tx.raw != nil
-	s.tx.mu.Unlock()
-	if open {
-		s.handler.warn(ctx, "outbox: a transaction inside another commits on its own, and a retry "+
-			"repeats it; replace Transact with Atomically on the same store, or with "+
-			"TransactSeparately if the separate commit is deliberate")
-	}
-}
-
-// SeparateEnqueue is the warning of CheckEnqueue.
-const SeparateEnqueue = "outbox: an enqueue uses another transaction than the enclosing one, so " +
-	"it commits on its own, and a retry repeats it; use the transaction of Atomically, or of " +
-	"TransactSeparately if the separate commit is deliberate"
-
-// CheckEnqueue warns if ctx has an open transaction, and tx is known to be another one.
-func CheckEnqueue(ctx context.Context, tx any) {
-	var inside *Handler
-	for s := range scopes(ctx) {
-		s.tx.mu.Lock()
-		raw, isLent := s.tx.raw, s.tx.lent != nil
-		s.tx.mu.Unlock()
-		if raw == nil {
-			continue
-		}
-		if a, b := identityOf(raw), identityOf(tx); a == b || a == nil || b == nil {
-			return
-		}
-		if inside == nil && (!isLent || insideLend()) {
-			inside = &s.handler
-		}
-	}
-	if inside != nil {
-		inside.warn(ctx, SeparateEnqueue)
-	}
-}
-
-// PgxConn returns the connection of a pgx.Tx, or nil if that is unknown. Package pgxtx sets it, so
-// that this package need not import pgx.
-var PgxConn = func(tx any) any { return nil }
-
-// identityOf returns a value that a transaction shares only with its savepoints, or nil.
-func identityOf(tx any) any {
-	if _, ok := tx.(*sql.Tx); ok {
-		return tx
-	}
-	return PgxConn(tx)
-}
 
 // CheckEmit warns if a joined call enqueues an event or job that its handler does not declare.
 // Refusing it would fail work that succeeds outside the handler.
@@ -79,7 +23,7 @@ func CheckEmit[T fmt.Stringer](ctx context.Context, kind T) {
 // warning identifies the repetitions of a warning.
 type warning struct{ message, caller string }
 
-// watcher receives the warnings about one store.
+// watcher receives the warnings and refusals about one store.
 type watcher struct {
 	store  any
 	wants  func(message string) bool
@@ -93,8 +37,9 @@ var warnings = struct {
 	watchers map[*watcher]bool
 }{logged: map[warning]bool{}, watchers: map[*watcher]bool{}}
 
-// Watch passes each warning about a store's transactions to report once, even if the warning has
-// been logged before. It is for test helpers. Report is not called after stop has returned.
+// Watch passes each warning and refusal about a store's transactions to report once, even if a
+// warning has been logged before. It is for test helpers. Report is not called after stop has
+// returned.
 func Watch(store any, report func(...any)) (stop func()) {
 	return WatchSome(store, func(string) bool { return true }, report)
 }
@@ -114,23 +59,36 @@ func WatchSome(store any, wants func(message string) bool, report func(...any)) 
 
 // warn logs a message once for each call site.
 func (h *Handler) warn(ctx context.Context, message string) {
-	found, inside := warning{message, caller()}, "Atomically"
-	if h.Kind != "" {
-		inside = h.Kind + " " + h.Name
-	}
+	found := warning{message, caller()}
+	h.tellWatchers(found)
+
 	warnings.Lock()
 	logged := warnings.logged[found]
 	warnings.logged[found] = true
-	for w := range warnings.watchers {
-		if w.store == h.Store && w.wants(message) && !w.seen[found] {
-			w.seen[found] = true
-			w.report(fmt.Sprintf("%s, inside %s: %s", found.caller, inside, message))
-		}
-	}
 	warnings.Unlock()
 	if !logged {
-		slog.WarnContext(ctx, message, "caller", found.caller, "inside", inside)
+		slog.WarnContext(ctx, message, "caller", found.caller, "inside", h.describe())
 	}
+}
+
+// tellWatchers reports a warning or refusal to the tests that watch the handler's store.
+func (h *Handler) tellWatchers(found warning) {
+	warnings.Lock()
+	defer warnings.Unlock()
+	for w := range warnings.watchers {
+		if w.store == h.Store && w.wants(found.message) && !w.seen[found] {
+			w.seen[found] = true
+			w.report(fmt.Sprintf("%s, inside %s: %s", found.caller, h.describe(), found.message))
+		}
+	}
+}
+
+// describe names the owner of a transaction in messages.
+func (h *Handler) describe() string {
+	if h.Kind == "" {
+		return "Atomically"
+	}
+	return h.Kind + " " + h.Name
 }
 
 // caller returns the file and line of the nearest call outside the runtime and generated code.

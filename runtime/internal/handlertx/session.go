@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 )
 
 // Sessions caches the settings that one PostgreSQL connection had before any handler used it, for
@@ -46,6 +48,7 @@ type session struct {
 	seqscan    string
 	watch      string // see watchClient; empty if the setting needs no statement
 	strict     bool   // the default isolation is above READ COMMITTED
+	isWeak     bool   // see replication.IsWeak
 	pooler     bool
 	idle       time.Duration
 }
@@ -75,7 +78,8 @@ const sessionQuery = `SELECT format('SET role = %L', current_setting('role')),
 			FROM unnest(ARRAY[NAMES]::text[]) AS n)),
 	current_setting('enable_seqscan'), current_setting('default_transaction_isolation'),
 	max(setting) FILTER (WHERE name = 'idle_in_transaction_session_timeout'),
-	pg_backend_pid()::text, ` + watchClient + `, ` + findSession + `
+	pg_backend_pid()::text, ` + watchClient + `, ` + findSession + `,
+	current_setting('synchronous_commit')
 FROM pg_catalog.pg_settings`
 
 // Open returns the statements for a transaction. On a new connection it calls read, which scans a
@@ -91,14 +95,15 @@ func (c *Sessions) Open(
 	s := c.known[key]
 	if s == nil {
 		s = new(session)
-		var level, idle, pid, where string
+		var level, idle, pid, where, commits string
 		err := read(strings.Replace(sessionQuery, "NAMES", key, 1),
-			&s.role, &s.path, &s.kept, &s.seqscan, &level, &idle, &pid, &s.watch, &where)
+			&s.role, &s.path, &s.kept, &s.seqscan, &level, &idle, &pid, &s.watch, &where, &commits)
 		if err != nil {
 			return Postgres{}, fmt.Errorf("read the session's settings: %w", err)
 		}
 		ms, _ := strconv.Atoi(idle) // always a number
 		s.idle, s.strict = time.Duration(ms)*time.Millisecond, !strings.HasPrefix(level, "read ")
+		s.isWeak = replication.IsWeakLevel(commits)
 		s.pooler = c.PID != 0 && fmt.Sprint(c.PID) != pid
 		if c.known == nil {
 			c.known = map[string]*session{}
@@ -114,7 +119,7 @@ func (c *Sessions) Open(
 		o.Idle = min(o.Idle, s.idle)
 	}
 	// A pooler may have hooks too, such as connect_query. Batches reset all settings regardless.
-	hooks = hooks || s.pooler && !o.batch()
+	hooks = hooks || s.pooler && !IsBatch(o)
 	return Postgres{options: o, session: s, opaque: hooks && o.Settings == nil}, nil
 }
 

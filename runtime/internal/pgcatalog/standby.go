@@ -44,20 +44,12 @@ func ReadStandby(ctx context.Context, store any) (Standby, error) {
 // revokedBarrierQuery has a row if a replication.Barrier needs its write, and cannot make it.
 const revokedBarrierQuery = `SELECT proname FROM pg_catalog.pg_proc
 	WHERE proname = 'pg_logical_emit_message' AND proargtypes[2] = 'text'::regtype
-		AND NOT has_function_privilege(oid, 'EXECUTE') AND ` + replication.IsSynchronous
+		AND NOT has_function_privilege(oid, 'EXECUTE') AND (` + replication.HasStandby + `
+			OR EXISTS (SELECT FROM pg_catalog.pg_settings
+				WHERE name = 'synchronous_commit' AND reset_val = 'off'))`
 
-// barrierOffQuery has a row if the server has a synchronous standby that the session ignores.
-const barrierOffQuery = `SELECT 1 WHERE current_setting('synchronous_standby_names') <> ''
-	AND NOT ` + replication.IsSynchronous
-
-// IsBarrierOff reports whether synchronous_commit keeps the session from waiting for the server's
-// synchronous standby.
-func IsBarrierOff(ctx context.Context, store any) (bool, error) {
-	return hasRow(ctx, store, barrierOffQuery)
-}
-
-// IsBarrierRevoked reports whether commits are synchronous, but the session's role may not call the
-// function with which the runtime waits for the standby.
+// IsBarrierRevoked reports whether the server can show a commit before it is durable, but the
+// session's role may not call the function with which the runtime waits for such a commit.
 func IsBarrierRevoked(ctx context.Context, store any) (bool, error) {
 	return hasRow(ctx, store, revokedBarrierQuery)
 }

@@ -3,24 +3,39 @@ package replication
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 )
 
 // server is a Driver whose answers the test chooses.
 type server struct {
-	answer         string
-	queries, waits int
-	resets         int
-	failure        error // of a wait
+	answer        string
+	trips, writes int // writes counts the round trips that have the barrier's write
+	resets        int
+	failure       error  // of a write
+	refuses       string // part of the statements that the server does not support
 }
 
-func (s *server) Query(_ context.Context, setup []string, _ string) (string, error) {
-	s.queries++
-	if len(setup) == 0 {
-		return s.answer, nil
+func (s *server) Query(context.Context, string) (string, error) {
+	s.trips++
+	return s.answer, nil
+}
+
+type refusal string
+
+func (r refusal) Error() string    { return string(r) }
+func (r refusal) SQLState() string { return string(r) }
+
+func (s *server) Exec(_ context.Context, statements string) (rows int64, _ error) {
+	s.trips++
+	if s.refuses != "" && strings.Contains(statements, s.refuses) {
+		return 0, refusal(missingPrerequisite)
 	}
-	s.waits++
-	return s.answer, s.failure
+	s.writes++
+	if strings.HasSuffix(statements, "'"+s.answer+"'") {
+		rows = 1
+	}
+	return rows, s.failure
 }
 
 func (s *server) Reset() { s.resets++ }
@@ -37,39 +52,45 @@ func countReads(t *testing.T, b *Barrier, during func()) (reads int, err error) 
 	return reads, err
 }
 
-func TestOnlySynchronousCommitsCostAWrite(t *testing.T) {
-	s := &server{answer: "f 1"}
+func TestWaitTakesOneRoundTripUnlessTheAnswerHasChanged(t *testing.T) {
+	s := new(server)
 	b := NewBarrier(s)
 	for _, step := range []struct {
-		answer         string
-		queries, waits int
-	}{{"f 1", 1, 0}, {"t 1", 2, 1}, {"t 1", 1, 1}, {"f 1", 1, 1}, {"f 1", 1, 0}} {
-		*s = server{answer: step.answer}
+		answer, refuses string
+		trips, writes   int
+	}{
+		{"f t 1", "", 2, 1}, {"f t 1", "", 1, 1},
+		{"t t 1", "", 3, 2}, {"t t 1", "", 1, 1}, // a standby is named
+		{"t f 1", "", 2, 1}, {"t f 1", "", 1, 0}, // the function is revoked
+		{"f t 2", "flush_lsn", 4, 1}, {"f t 2", "flush_lsn", 1, 1},
+		{"f t 2", "emit_message", 2, 0}, {"f t 2", "emit_message", 1, 0},
+	} {
+		*s = server{answer: step.answer, refuses: step.refuses}
 		if err := b.Wait(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if s.queries != step.queries || s.waits != step.waits {
+		if s.trips != step.trips || s.writes != step.writes {
 			t.Errorf("got %+v, want %+v", *s, step)
 		}
 	}
 }
 
 func TestReadWithoutRowsCostsNothing(t *testing.T) {
-	s := &server{answer: "t 1"}
+	s := &server{answer: "t t 1"}
 	err := NewBarrier(s).Read(t.Context(), func() (bool, error) { return false, nil })
-	if err != nil || s.queries != 0 {
-		t.Errorf("got %d queries and the error %v, want neither", s.queries, err)
+	if err != nil || s.trips != 0 {
+		t.Errorf("got %d round trips and the error %v, want neither", s.trips, err)
 	}
 }
 
 // The new primary has no standby, so it answers at once although it may lack the rows.
 func TestReadIsRepeatedAfterAFailover(t *testing.T) {
-	s := &server{answer: "t 1"}
+	s := &server{answer: "t t 1"}
 	b := NewBarrier(s)
 	for _, step := range []struct {
 		name, answer string
 		reads        int
-	}{{"first use", "t 1", 2}, {"same server", "t 1", 1}, {"failover", "f 2", 2}} {
+	}{{"first use", "t t 1", 2}, {"same server", "t t 1", 1}, {"failover", "f t 2", 2}} {
 		reads, err := countReads(t, b, func() { s.answer = step.answer })
 		if err != nil || reads != step.reads {
 			t.Errorf("%s: got %d reads and the error %v, want %d",
@@ -82,13 +103,13 @@ func TestReadIsRepeatedAfterAFailover(t *testing.T) {
 }
 
 func TestReadFailsWithoutProof(t *testing.T) {
-	s := &server{answer: "f 1"}
+	s := &server{answer: "f t 1"}
 	_, err := countReads(t, NewBarrier(s), func() { s.answer += "1" })
 	if err != errServerChanges {
 		t.Errorf("with changing servers: got %v, want %v", err, errServerChanges)
 	}
 
-	s = &server{answer: "t 1", failure: errors.New("cancelled")}
+	s = &server{answer: "t t 1", failure: errors.New("cancelled")}
 	if _, err := countReads(t, NewBarrier(s), func() {}); !errors.Is(err, ErrNotConfirmed) {
 		t.Errorf("after a failed wait: got %v, want %v", err, ErrNotConfirmed)
 	}

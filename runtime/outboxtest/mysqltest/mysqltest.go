@@ -1,5 +1,7 @@
 // Package mysqltest gives your tests a real MySQL or MariaDB: one server per test binary, started
 // on first use, and a new database per call. The database's user has no privileges outside it.
+// For speed, the server does not flush each commit, so every DSN has the parameter
+// @outboxgen_accept_loss=1.
 //
 // It uses the server named by OUTBOXGEN_TEST_MYSQL_DSN or OUTBOXGEN_TEST_MARIADB_DSN, whose account
 // must be able to create databases and users. Otherwise it starts a container or, failing that, a

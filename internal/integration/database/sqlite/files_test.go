@@ -24,7 +24,7 @@ import (
 func TestAFullDiskLosesNothing(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
-		w := newWorld(t, driver).again(unsynced + "&_pragma=max_page_count(50)")
+		w := newWorld(t, driver).again(settings + "&_pragma=max_page_count(50)")
 		recording := &outboxtest.RecordingPublisher{}
 		g := &gate{next: recording}
 		g.pass.Lock()

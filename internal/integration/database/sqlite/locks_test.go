@@ -132,7 +132,7 @@ func TestARelayWarnsOfJournalsInWhichReadersBlockWriters(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "test.db")
 			w := &world{T: t}
 			w.must(os.WriteFile(path, migrated(t, driver, "plain"), 0o600))
-			w.pool = openFile(t, driver, path, strings.Replace(unsynced, "(wal)", "("+mode+")", 1))
+			w.pool = openFile(t, driver, path, strings.Replace(settings, "(wal)", "("+mode+")", 1))
 			w.must(w.pool.Ping()) // only a lone connection can change the mode
 
 			config, log := logging()

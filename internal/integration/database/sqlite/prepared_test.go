@@ -105,7 +105,7 @@ func TestFrequentStatementsAreCompiledOncePerConnection(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, name string) {
 		w := newWorld(t, name)
-		c := &compiler{driver: w.pool.Driver(), uri: "file:" + w.path + unsynced}
+		c := &compiler{driver: w.pool.Driver(), uri: "file:" + w.path + settings}
 		w.pool = sql.OpenDB(c)
 		defer w.pool.Close()
 		w.pool.SetMaxOpenConns(1)
@@ -130,7 +130,7 @@ func TestPreparedStatementsSurviveMigrationsAndFailures(t *testing.T) {
 		w := newWorld(t, name)
 		w.pool.SetMaxOpenConns(1)
 		w.mustWork(2)
-		other := w.again(unsynced)
+		other := w.again(settings)
 		for _, migrator := range []*world{w, other} {
 			migrator.exec("ALTER TABLE outbox ADD COLUMN extra TEXT")
 			w.mustWork(1)

@@ -8,13 +8,13 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"testing"
 
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/internal/integration/database/storetest"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -41,15 +41,12 @@ func eachDriver(t *testing.T, test func(t *testing.T, driver string)) {
 // or personal.
 func open(t *testing.T, driver, catalogue string) *sql.DB {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "test.db")
+	path := filepath.Join(memdir.New(t), "test.db")
 	if err := os.WriteFile(path, migrated(t, driver, catalogue), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	return openFile(t, driver, path, unsynced)
+	return openFile(t, driver, path, settings)
 }
-
-// unsynced are the settings without waiting for the disk, which matters only if the power fails.
-var unsynced = strings.Replace(settings, "synchronous(full)", "synchronous(off)", 1)
 
 // templates has the contents of a migrated file for each driver and catalogue.
 var templates sync.Map
@@ -61,8 +58,8 @@ func migrated(t *testing.T, driver, catalogue string) []byte {
 	if contents, ok := templates.Load(key); ok {
 		return contents.([]byte)
 	}
-	path := filepath.Join(t.TempDir(), "template.db")
-	w := &world{T: t, pool: openFile(t, driver, path, unsynced)}
+	path := filepath.Join(memdir.New(t), "template.db")
+	w := &world{T: t, pool: openFile(t, driver, path, settings)}
 	w.migrate(catalogue)
 	w.must(w.pool.Close()) // moves the write-ahead log into the file
 	contents, err := os.ReadFile(path)

@@ -17,6 +17,7 @@ import (
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 )
 
@@ -67,9 +68,9 @@ func TestCorrectionsOnMySQL(t *testing.T) {
 func TestCorrectionsOnSQLite(t *testing.T) {
 	testCorrectionsOn(t, engine[*sql.Tx]{
 		open: func(t *testing.T) (inbox.Store[*sql.Tx], *sql.DB) {
-			db, err := sql.Open("sqlite", "file:"+filepath.Join(t.TempDir(), "test.db")+
+			db, err := sql.Open("sqlite", "file:"+filepath.Join(memdir.New(t), "test.db")+
 				"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)"+
-				"&_pragma=synchronous(off)")
+				"&_pragma=synchronous(full)")
 			must(t, err)
 			t.Cleanup(func() { _ = db.Close() })
 			execute(t, db, fixtures.Schema("sqlite/personal"))

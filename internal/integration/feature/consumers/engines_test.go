@@ -19,6 +19,7 @@ import (
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	_ "modernc.org/sqlite"
 )
@@ -72,9 +73,9 @@ func openPostgreSQL(t *testing.T, change func(*pgxpool.Config)) (*pgxpool.Pool, 
 func TestSQLite(t *testing.T) {
 	testEngine(t, engine[*sql.Tx]{
 		open: func(t *testing.T) (inbox.Store[*sql.Tx], *sql.DB) {
-			db, err := sql.Open("sqlite", "file:"+filepath.Join(t.TempDir(), "test.db")+
+			db, err := sql.Open("sqlite", "file:"+filepath.Join(memdir.New(t), "test.db")+
 				"?_txlock=immediate&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)"+
-				"&_pragma=synchronous(off)")
+				"&_pragma=synchronous(full)")
 			must(t, err)
 			t.Cleanup(func() { _ = db.Close() })
 			migrations := os.DirFS("../../../fixtures/sqlite/plain/migrations")

@@ -13,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	_ "modernc.org/sqlite"
@@ -41,8 +42,8 @@ func openDB(t *testing.T, driver, url string) *sql.DB {
 }
 
 func createSQLite(t *testing.T) (string, *sql.DB) {
-	url := "file:" + filepath.Join(t.TempDir(), "test.db") + "?_txlock=immediate" +
-		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+	url := "file:" + filepath.Join(memdir.New(t), "test.db") + "?_txlock=immediate" +
+		"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	db := openDB(t, "sqlite", url)
 	execute(t, db, fixtures.Schema("sqlite/payments"))
 	execute(t, db, chargeTable)

@@ -28,6 +28,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
@@ -113,8 +114,8 @@ func newWorld(t *testing.T, family string) *world {
 	case "mysql":
 		w.url = mysqlenv.Migrated(t, schema).DSN
 	case "sqlite":
-		w.url = "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
-			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+		w.url = "file:" + filepath.Join(memdir.New(t), "db") + "?_txlock=immediate" +
+			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	default:
 		w.url = postgresenv.New(t).URL
 	}

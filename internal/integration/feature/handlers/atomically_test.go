@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -231,20 +230,15 @@ func separateCommits(w *world) {
 	other := w.helpers
 	w.connect(8)
 	expect := w.warnings()
-	for _, c := range []struct {
-		run      func(context.Context, handler) error
-		warnings []string
-	}{
-		{w.separately, nil},
-		{w.transact, []string{"replace Transact"}},
-		{other.atomically, []string{"on the same store"}},
-	} {
-		w.want("outcome", w.task()(failing(func(t tx) error {
-			return errors.Join(c.run(t, w.record), c.run(t, w.record)) // warns once
-		})), failed)
-		expect(c.warnings...)
-		w.want("the writes stay", w.count("effect") > 0, true)
-		w.exec("DELETE FROM effect", "DELETE FROM outbox")
+	w.want("a deliberate one", w.task()(failing(func(t tx) error {
+		return w.separately(t, w.record)
+	})), failed)
+	w.recorded(1)
+
+	for _, run := range []func(context.Context, handler) error{w.transact, other.atomically} {
+		w.want("outcome", w.task()(func(t tx) error { return run(t, w.record) }), failed)
+		expect("TransactSeparately")
+		w.recorded(0)
 	}
 	w.want("through another store", w.task()(failing(func(t tx) error {
 		return other.separately(t, w.joining(w.record))
@@ -254,14 +248,23 @@ func separateCommits(w *world) {
 	expect()
 }
 
-func transactWarnsBeforeWaiting(w *world) {
-	expect := w.warnings()
+func transactFails(w *world) {
 	w.want("outcome", w.task()(func(t tx) error {
-		ctx, cancel := context.WithCancel(t)
-		cancel()
-		return w.transact(ctx, w.record)
-	}), failed)
-	expect("replace Transact")
+		w.wantRefusal(w.transact(t, w.record))
+		return w.atomically(t, func(t tx) error {
+			w.wantRefusal(w.transact(t, w.record))
+			return nil
+		})
+	}), done)
+	w.recorded(0)
+}
+
+// wantRefusal checks that err is the refusal of a separate commit, which names both remedies.
+func (w *world) wantRefusal(err error) {
+	w.Helper()
+	text := fmt.Sprint(err)
+	w.want(text+" names the remedies",
+		strings.Contains(text, "Atomically") && strings.Contains(text, "TransactSeparately"), true)
 }
 
 func undeclaredEmits(w *world) {

@@ -25,6 +25,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	_ "modernc.org/sqlite"
 )
 
@@ -68,8 +69,8 @@ func (e engine) create(t *testing.T) database {
 		d.db = open(t, e.driver, d.url)
 		return d
 	case "sqlite":
-		d.url = "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
-			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+		d.url = "file:" + filepath.Join(memdir.New(t), "db") + "?_txlock=immediate" +
+			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 		d.db = open(t, e.driver, d.url)
 	default:
 		d.url = postgresenv.New(t).URL

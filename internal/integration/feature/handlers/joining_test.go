@@ -12,10 +12,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5"
+	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -143,7 +145,6 @@ func choosesItsLevel(w *world) {
 	}
 }
 
-// joinsByPool relies on go.join_by_pool in the fixture's catalogue.
 func joinsByPool(w *world) {
 	pool := open(w.T, w.driver, w.url)
 	first, second := sqlite.NewStore(pool), sqlite.NewStore(pool)
@@ -166,7 +167,9 @@ func separateEnqueues(w *world) {
 		return cmp.Or(err, w.emit(t))
 	}
 	w.want("outcome", w.task()(func(t tx) error {
-		err := errors.Join(w.separately(t, enqueue), enqueue(t), w.atomically(t, enqueue))
+		withHandlersContext := func(own tx) error { return enqueue(tx{t, own.raw}) }
+		err := errors.Join(w.separately(t, enqueue), w.separately(t, withHandlersContext),
+			enqueue(t), w.atomically(t, enqueue))
 		if native, ok := t.raw.(pgx.Tx); ok && err == nil {
 			return pgx.BeginFunc(t, native,
 				func(nested pgx.Tx) error { return enqueue(tx{t, struct{ pgx.Tx }{nested}}) })
@@ -174,9 +177,140 @@ func separateEnqueues(w *world) {
 		return err
 	}), done)
 	w.want("reports of sound enqueues", len(reported.all), 0)
+	w.exec("DELETE FROM outbox", "DELETE FROM job WHERE queue = 'unused'")
+
 	w.want("outcome", w.task()(func(t tx) error {
-		return w.transact(w.Context(), func(own tx) error { return enqueue(tx{t, own.raw}) })
+		return w.transact(w.Context(), func(own tx) error {
+			w.wantRefusal(enqueue(tx{t, own.raw})) // which is the job's error
+			w.wantRefusal(w.emit(tx{t, own.raw}))
+			if native, ok := own.raw.(pgx.Tx); ok {
+				w.wantRefusal(w.emit(tx{t, struct{ opaqueTx }{native}}))
+			}
+			return nil
+		})
 	}), done)
-	w.want("reports of the job and the event", len(reported.all), 2)
+	w.want("the refusals are reported", len(reported.all) >= 2, true)
+	w.want("jobs", w.count("job WHERE queue = 'unused'"), 0)
+	w.recorded(0)
 	expect()
+}
+
+// opaqueTx makes a wrapper whose transaction is in an unexported field.
+type opaqueTx interface{ pgx.Tx }
+
+func separateBatch(w *world) {
+	store, isPgx := w.jobs.(*postgres.Store)
+	if !isPgx {
+		return
+	}
+	send := func(ctx context.Context, on tx) error {
+		batch, e := new(pgx.Batch), postgres.ChargeCreatedV1{ChargeID: uuid.New()}
+		_, err := store.QueueChargeCreatedV1(ctx, batch, e)
+		return cmp.Or(err, on.raw.(pgx.Tx).SendBatch(w.Context(), batch).Close())
+	}
+
+	w.want("outcome", w.task()(func(t tx) error {
+		onAnother := func(own tx) error { return send(t, own) }
+		w.wantRefusal(w.transact(w.Context(), onAnother))
+		return cmp.Or(send(t, t), w.separately(t, onAnother))
+	}), done)
+	w.want("events", w.count("outbox"), 2)
+}
+
+// connectionsIsolation looks for another connection's commit, at MySQL's default level.
+func connectionsIsolation(w *world) {
+	var before, after int
+	w.want("outcome", w.task()(func(t tx) error {
+		const count = "SELECT count(*) FROM effect"
+		return cmp.Or(t.scan(count, &before), w.separately(t, tx.write), t.scan(count, &after))
+	}), done)
+	w.want("later commits seen", after-before, 0)
+	w.effects(1)
+}
+
+// readsLatest is a handler that relies on MySQL's default level. Its first plain read must
+// see a commit that follows the start of the transaction, as that of a lock's last holder does.
+func (w *world) readsLatest(t tx) error {
+	var seen int
+	n := w.count("effect")
+	err := cmp.Or(w.separately(t, tx.write), t.scan("SELECT count(*) FROM effect", &seen))
+	w.want("the read sees the earlier commit", err != nil || seen > n, true)
+	return err
+}
+
+func snapshotStartsInHandler(w *world) {
+	try := w.task()
+	w.want("outcome", try(w.readsLatest), done)
+	if w.kind == "endpoint" {
+		w.exec("UPDATE idempotency_key SET expires_at = 0")
+		w.want("with an expired key", try(w.readsLatest), done)
+		w.effects(2)
+	}
+}
+
+// batchSharesNoSnapshot has each handler commit a row separately, and then look for that row.
+func batchSharesNoSnapshot(w *world) {
+	var last atomic.Int32
+	last.Store(100)
+	defer w.exec("DELETE FROM account WHERE id > 100")
+	consumer := w.batching(func(t tx) error {
+		var seen int
+		id := last.Add(1)
+		insert := sends(fmt.Sprintf("INSERT INTO account VALUES (%d, 0)", id))
+		err := cmp.Or(w.separately(t, insert),
+			t.scan(fmt.Sprint("SELECT count(*) FROM account WHERE id = ", id), &seen))
+		w.want("the read sees the earlier commit", err != nil || seen == 1, true)
+		return err
+	})
+
+	var all sync.WaitGroup
+	for range 12 {
+		all.Go(func() {
+			m := &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1}
+			w.want("outcome", w.outcomeOf(consumer.Handle(w.Context(), m)), done)
+		})
+	}
+	all.Wait()
+}
+
+// relayFlushesBesideHandler takes the lock that a relay needs to flush the log before it publishes.
+func relayFlushesBesideHandler(w *world) {
+	w.want("outcome", w.task()(func(t tx) error {
+		return w.separately(t, func(t tx) error {
+			return t.scan("SELECT flushes FROM outbox_meta FOR UPDATE NOWAIT", new(int))
+		})
+	}), done)
+}
+
+// commitsDurably lets a deferred trigger record the setting with which each transaction commits.
+func commitsDurably(w *world) {
+	w.exec(`CREATE TABLE level (name text);
+		CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+			INSERT INTO level VALUES (current_setting('synchronous_commit')); RETURN NULL; END $$;
+		CREATE CONSTRAINT TRIGGER note AFTER INSERT ON effect INITIALLY DEFERRED
+			FOR EACH ROW EXECUTE FUNCTION note()`)
+	defer w.exec("DROP TABLE level; DROP FUNCTION note CASCADE")
+
+	// The store sometimes runs deferred triggers early, with the handler's settings.
+	if w.kind == "consumer" && !w.pooler && !w.hooks {
+		w.want("a handler that lowers the setting", w.task()(func(t tx) error {
+			return cmp.Or(t.exec("SET LOCAL synchronous_commit = off"), t.write())
+		}), done)
+		w.want("its level", w.count("level WHERE name = 'on'"), 1)
+	}
+	if w.pooler { // it refuses the setting as a parameter
+		return
+	}
+
+	url := w.url
+	for given, want := range map[string]string{
+		"off": "on", "local": "on", "remote_apply": "remote_apply",
+	} {
+		w.exec("DELETE FROM level")
+		w.url = url + "&synchronous_commit=" + given
+		w.connect(8)
+		w.want("outcome", w.task()(tx.write), done)
+		w.want("Atomically", w.atomically(w.Context(), tx.write), nil)
+		w.want(given+": commits at "+want, w.count("level WHERE name = '"+want+"'"), 2)
+	}
 }

@@ -70,13 +70,19 @@ func TestHandlerTransaction(t *testing.T) {
 		{"AtomicallyKeepsTheCauseOfACancellation", cancelledCall, "consumer job endpoint", ""},
 		{"AtomicallyAtChoosesItsLevel", choosesItsLevel, "consumer", ""},
 		{"AtomicallyJoinsByPool", joinsByPool, "endpoint", "sqlite"},
-		{"EnqueueInAnotherTransactionWarns", separateEnqueues, "consumer completion", servers},
+		{"EnqueueInAnotherTransactionFails", separateEnqueues, everyKind, servers},
+		{"BatchInAnotherTransactionFails", separateBatch, "consumer", "postgresql"},
 		{"AtomicallyFailsItsHandlerIfTheTransactionEnds", endedInside, "job", ""},
 		{"AtomicallyRestartsItsHandlerAfterAConflict", conflictInside, "", servers},
 		{"AtomicallyReportsUndeclaredEmits", undeclaredEmits, "consumer job endpoint", "sqlite"},
 		{"AtomicallyJoinsBehindMiddleware", behindMiddleware, "endpoint", "sqlite"},
-		{"SeparateCommitWarnsUnlessDeliberate", separateCommits, "consumer", servers},
-		{"TransactWarnsInEveryHandler", transactWarnsBeforeWaiting, everyKind, "sqlite"},
+		{"SeparateCommitFailsUnlessDeliberate", separateCommits, "consumer", servers},
+		{"TransactFailsInEveryHandler", transactFails, everyKind, ""},
+		{"ConnectionsIsolationIsKept", connectionsIsolation, "", "mysql"},
+		{"SnapshotStartsInTheHandler", snapshotStartsInHandler, "", "mysql"},
+		{"BatchSharesNoSnapshot", batchSharesNoSnapshot, "consumer", "mysql"},
+		{"RelayFlushesBesideAHandler", relayFlushesBesideHandler, "", "mysql"},
+		{"CommitIsDurable", commitsDurably, everyKind, "postgresql"},
 	})
 }
 

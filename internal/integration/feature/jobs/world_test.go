@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -64,8 +65,8 @@ func newWorld(t *testing.T, engine string) *world {
 	if engine == "mysql" {
 		return newMySQLWorld(t)
 	}
-	url := "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
-		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)"
+	url := "file:" + filepath.Join(memdir.New(t), "db") + "?_txlock=immediate" +
+		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	if engine != "sqlite" {
 		url = postgresenv.Migrated(t, fixtures.Schema("postgresql/payments")).URL
 	}

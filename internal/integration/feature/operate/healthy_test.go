@@ -56,9 +56,7 @@ func TestHealthyServiceGetsNoWarning(t *testing.T) {
 		"PostgreSQL": shops["PostgreSQL"], "SQLite": shops["SQLite"],
 		"PostgreSQL with a synchronous standby": shopWithStandby,
 		"MySQL": func(t *testing.T) shop { // the shared server does not flush its commits
-			server := mysqlenv.Private(t, mysqlenv.Config{
-				Durable: true, Flags: []string{"--transaction-isolation=READ-COMMITTED"},
-			})
+			server := mysqlenv.Private(t, mysqlenv.Config{Durable: true})
 			return shopOnMySQL(migratedOn(t, server).Open(t))
 		},
 	}

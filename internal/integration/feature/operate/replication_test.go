@@ -15,7 +15,7 @@ import (
 
 func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 	t.Parallel()
-	server := mysqlenv.Private(t, mysqlenv.Config{Binlog: true})
+	server := mysqlenv.Private(t, mysqlenv.Config{Binlog: true, Durable: true})
 	s := shopOnMySQL(migratedOn(t, server).Open(t))
 	setting, waitsWithoutReplica := "SET GLOBAL rpl_semi_sync_master_", "wait_no_slave"
 	if server.Flavour == mysqlenv.MySQL {
@@ -35,11 +35,13 @@ func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 			t.Errorf("got this from %s, want %q to be in it: %t\n%s", line, text, want, output)
 		}
 	}
-	const waitPoint = "wait point is AFTER_COMMIT"
+	const waitPoint = "wait_point is AFTER_COMMIT"
 	const waiting = "commits wait for a synchronous standby"
+	const fallenBack = "has fallen back to asynchronous"
 
 	set("wait_point = AFTER_COMMIT")
 	wantOutput("verify", waitPoint, false)
+	wantOutput("verify", fallenBack, false)
 
 	// The server has no replica, so a commit gives up waiting, and later ones no longer wait.
 	set("timeout = 1")
@@ -49,7 +51,8 @@ func TestSemiSynchronousReplicationIsChecked(t *testing.T) {
 	wantOutput("verify", waitPoint, true)
 	wantOutput("status", waiting, false)
 	set("wait_point = AFTER_SYNC")
-	wantOutput("verify", "wait point", false)
+	wantOutput("verify", "wait_point", false)
+	wantOutput("verify", fallenBack, true)
 
 	set("enabled = OFF")
 	set("timeout = 3600000")

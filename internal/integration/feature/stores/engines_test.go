@@ -264,7 +264,7 @@ func (w *world) create(name string) (stores.Location, func()) {
 		return l, func() { w.must(db.Run(w.Context(), script)) }
 	case w.driver == "sqlite":
 		l.URL = "file:" + filepath.Join(w.dir, name) + "?_txlock=immediate" +
-			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+			"&_pragma=busy_timeout(60000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 	case w.schemas:
 		l.URL, l.Schema = w.database(), "Of-"+name
 		script = `CREATE SCHEMA "` + l.Schema + `"; SET search_path = "` + l.Schema + `";` + script

@@ -22,6 +22,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/waiting"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -50,7 +51,7 @@ type world struct {
 func newWorld(t *testing.T, e engine) *world {
 	t.Parallel()
 	return &world{
-		T: t, engine: e, dir: t.TempDir(), handled: map[string]int{},
+		T: t, engine: e, dir: memdir.New(t), handled: map[string]int{},
 		database: sync.OnceValue(func() string { return postgresenv.New(t).URL }),
 		broker:   sync.OnceValue(func() string { return natsenv.New(t).URL() }),
 		before:   func(context.Context, string, string) error { return nil },

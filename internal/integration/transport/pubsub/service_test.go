@@ -19,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	"github.com/outboxgen/outboxgen/internal/integration/transport/transporttest"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -68,8 +69,8 @@ func startPayments(t *testing.T, tenants ...string) *payments {
 	p := &payments{world: openEmpty(t), stores: map[string]*events.Store{}}
 	var list []stores.Location
 	for _, name := range tenants {
-		url := "file:" + filepath.Join(t.TempDir(), "db") + "?_txlock=immediate" +
-			"&_pragma=busy_timeout(180000)&_pragma=journal_mode(wal)&_pragma=synchronous(off)"
+		url := "file:" + filepath.Join(memdir.New(t), "db") + "?_txlock=immediate" +
+			"&_pragma=busy_timeout(180000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)"
 		db, err := sql.Open("sqlite", url)
 		p.must(err)
 		t.Cleanup(func() { _ = db.Close() })

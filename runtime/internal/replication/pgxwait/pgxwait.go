@@ -8,8 +8,6 @@ package pgxwait
 import (
 	"context"
 	"errors"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,29 +16,34 @@ import (
 
 var errCancelled = errors.New("the server has cancelled the wait")
 
-// Query implements replication.Driver.Query.
-func Query(ctx context.Context, conn *pgconn.PgConn, setup []string, query string) (string, error) {
-	statements := []string{query}
-	if len(setup) > 0 { // a savepoint needs an explicit transaction
-		statements = slices.Concat([]string{"BEGIN"}, setup, []string{query, "COMMIT"})
-	}
-	conn.Frontend().Send(&pgproto3.Query{String: strings.Join(statements, ";\n")})
+// Result has the last value that statements returned, and the number of the last one's rows.
+type Result struct {
+	Value string
+	Rows  int64
+}
+
+// Run sends statements in one round trip.
+func Run(ctx context.Context, conn *pgconn.PgConn, statements string) (r Result, _ error) {
+	conn.Frontend().Send(&pgproto3.Query{String: statements})
 	if err := conn.Frontend().Flush(); err != nil {
 		abandon(ctx, conn)
-		return "", err
+		return Result{}, err
 	}
 
-	var value string
 	var failure error
 	for {
 		message, err := conn.ReceiveMessage(ctx)
 		if err != nil {
 			abandon(ctx, conn)
-			return "", err
+			return Result{}, err
 		}
 		switch m := message.(type) {
 		case *pgproto3.DataRow:
-			value = string(m.Values[0])
+			if len(m.Values) > 0 {
+				r.Value = string(m.Values[0])
+			}
+		case *pgproto3.CommandComplete:
+			r.Rows = pgconn.NewCommandTag(string(m.CommandTag)).RowsAffected()
 		case *pgproto3.ErrorResponse:
 			failure = pgconn.ErrorResponseToPgError(m)
 		case *pgproto3.NoticeResponse:
@@ -52,7 +55,7 @@ func Query(ctx context.Context, conn *pgconn.PgConn, setup []string, query strin
 			if m.TxStatus != 'I' { // a failure has left the transaction open
 				_ = conn.Close(ctx)
 			}
-			return value, failure
+			return r, failure
 		}
 	}
 }

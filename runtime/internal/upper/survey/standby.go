@@ -45,6 +45,12 @@ func CommitsWait(ctx context.Context, store storage.Operator) bool {
 // barrierWaits makes a commit on PostgreSQL. The server's own list of waiting sessions would need
 // a grant, and is empty while no process commits.
 func barrierWaits(ctx context.Context, barrier *replication.Barrier) bool {
+	ask, cancel := context.WithTimeout(ctx, standbyTimeout)
+	defer cancel()
+	if barrier.Refresh(ask) != nil || !barrier.WasSynchronous() {
+		return false
+	}
+
 	write, cancel := context.WithTimeout(ctx, standbyTimeout)
 	defer cancel()
 	if !errors.Is(barrier.Wait(write), replication.ErrNotConfirmed) || write.Err() == nil {

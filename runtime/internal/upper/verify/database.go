@@ -192,30 +192,32 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 	c.Warn("rights", slices.DeleteFunc(missing, isReported)...)
 }
 
-// Replication warns if the service can act on a commit that its synchronous standby lacks.
+// Replication warns if the service can act on a commit that the server's replica lacks.
 func (c Checker) Replication(ctx context.Context) {
-	const risk = "a failover can undo a commit whose event was published or acknowledged"
-
-	isRevoked, err := pgcatalog.IsBarrierRevoked(ctx, c.Store)
-	isOff, offErr := pgcatalog.IsBarrierOff(ctx, c.Store)
-	err = cmp.Or(err, offErr)
-	var semiSync map[string]string
 	if store := features.Of(c.Store).SemiSync; store != nil {
-		semiSync, err = store.ReadSemiSync(ctx)
+		c.checkSemiSync(ctx, store)
+		return
 	}
 
-	switch {
+	switch isRevoked, err := pgcatalog.IsBarrierRevoked(ctx, c.Store); {
 	case err != nil:
 		c.Warn("replication", err.Error())
-	case isOff:
-		c.Warn("replication", "the server has a synchronous standby, but synchronous_commit keeps "+
-			"this role from waiting for it, so "+risk+"; set synchronous_commit to on")
 	case isRevoked:
-		c.Warn("replication", "the role may not call pg_logical_emit_message, so "+risk+
-			"; grant EXECUTE on that function")
-	case semiSync["enabled"] == "ON" && semiSync["wait_point"] != "AFTER_SYNC":
-		c.Warn("replication", "the semi-synchronous wait point is "+semiSync["wait_point"]+
-			", so "+risk+"; set rpl_semi_sync_master_wait_point, or "+
-			"rpl_semi_sync_source_wait_point, to AFTER_SYNC")
+		c.Warn("replication", "the role may not call pg_logical_emit_message, so a crash or a "+
+			"failover can undo a commit whose event was published or acknowledged; grant EXECUTE "+
+			"on that function")
+	}
+}
+
+// checkSemiSync warns if MySQL has stopped waiting for its replicas. That is not a problem for a
+// release, because the server starts to wait again when a replica has caught up.
+func (c Checker) checkSemiSync(ctx context.Context, store features.SemiSync) {
+	switch values, err := store.ReadSemiSync(ctx); {
+	case err != nil:
+		c.Warn("replication", err.Error())
+	case values["enabled"] == "ON" && values["status"] != "ON":
+		c.Warn("replication", "semi-synchronous replication has fallen back to asynchronous, so "+
+			"a failover can undo a commit whose event was published or acknowledged; restore a "+
+			"replica, and raise rpl_semi_sync_master_timeout or rpl_semi_sync_source_timeout")
 	}
 }

@@ -54,6 +54,15 @@ var reliances = map[string]reliance{
 			return err
 		}
 	},
+	"the end of a job": func(t *testing.T, writer, reader client) func(context.Context) error {
+		id := uuid.New()
+		must(t, writer.enqueueJob(t.Context(), id))
+		must(t, writer.cancelJob(t.Context(), id))
+		return func(ctx context.Context) error {
+			_, err := jobs.Wait(ctx, reader.store, id)
+			return err
+		}
+	},
 	"a duplicate":                       duplicateOfVersion(1),
 	"a duplicate of an unknown version": duplicateOfVersion(2),
 }
@@ -75,21 +84,25 @@ func duplicateOfVersion(version int32) reliance {
 	}
 }
 
-// The writer's commits are visible without having been replicated, as interrupted ones are. The
-// standby is named while the reader is running, as Patroni does.
+// The writer's commits are visible without having been replicated, as interrupted ones are, because
+// they precede the standby. That is named while the reader is running, as Patroni does.
 func TestNothingReliesOnARowThatTheStandbyLacks(t *testing.T) {
 	t.Parallel()
-	// The drivers divide among them the values of synchronous_commit that wait for a standby.
-	levels := map[string]string{"pgx": "remote_apply", "stdlib": "remote_write", "pq": "on"}
+	// The drivers divide among them the values of synchronous_commit, which must not matter.
+	levels := map[string]string{"pgx": "local", "stdlib": "remote_write", "pq": "off"}
 	for name, d := range drivers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, d.fixture)
-			writer := d.connect(t, w.db.URL+unreplicated)
+			writer := d.connect(t, w.db.URL)
 			reader := d.connect(t, w.db.URL+"&synchronous_commit="+levels[name])
 			for name, prepare := range reliances {
 				t.Log(name)
 				must(t, prepare(t, writer, reader)(t.Context()))
+				d := d
+				if name == "the end of a job" { // after a cancelled wait, it waits again
+					d.seesWarnings = false
+				}
 				w.checkReliance(d, prepare(t, writer, reader), name == "a published event")
 			}
 		})
@@ -154,7 +167,7 @@ func TestCancelledCommitIsNotReportedAsASuccess(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, d.fixture)
 			c, twin := d.connect(t, w.db.URL), uuid.New()
-			must(t, d.connect(t, w.db.URL+unreplicated).enqueueJob(t.Context(), twin))
+			must(t, d.connect(t, w.db.URL).enqueueJob(t.Context(), twin))
 			w.loseStandby()
 
 			for name, commit := range map[string]func(context.Context) error{
@@ -185,7 +198,7 @@ func TestJobDoesNotStartAfterACancelledClaim(t *testing.T) {
 	t.Parallel()
 	d := drivers["pgx"]
 	w := newWorld(t, d.fixture)
-	must(t, d.connect(t, w.db.URL+unreplicated).enqueueJob(t.Context(), uuid.New()))
+	must(t, d.connect(t, w.db.URL).enqueueJob(t.Context(), uuid.New()))
 	w.loseStandby()
 
 	var starts atomic.Int32
@@ -250,7 +263,7 @@ func TestRoleWithoutPLpgSQLWaitsForTheStandby(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, d.fixture)
 			w.exec("REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC")
-			writer, reader := d.connect(t, w.db.URL+unreplicated), d.connect(t, w.serviceRole())
+			writer, reader := d.connect(t, w.db.URL), d.connect(t, w.serviceRole())
 			job := uuid.New()
 			must(t, writer.enqueueJob(t.Context(), job))
 

@@ -64,27 +64,3 @@ func TestRevokedWaitStopsNoWorkAndIsReported(t *testing.T) {
 		return strings.Contains(w.command(url, "verify"), warning)
 	})
 }
-
-func TestVerifyWarnsOfARoleThatDoesNotWaitForTheStandby(t *testing.T) {
-	t.Parallel()
-	w := newWorld(t, drivers["pgx"].fixture)
-	warns := func(setting string) bool {
-		out := w.command(w.db.URL+"&synchronous_commit="+setting, "verify")
-		return strings.Contains(out, "set synchronous_commit to on")
-	}
-	if warns("off") {
-		t.Error("verify warns although the server has no synchronous standby")
-	}
-
-	standby, err := w.server.StartStandby(t.Context(), true)
-	must(t, err)
-	t.Cleanup(func() { _ = standby.Stop() })
-	eventually.True(t, "verify warns of local", func() bool { return warns("local") })
-	for setting, want := range map[string]bool{
-		"off": true, "on": false, "remote_write": false, "remote_apply": false,
-	} {
-		if got := warns(setting); got != want {
-			t.Errorf("%s: got a warning: %v, want %v", setting, got, want)
-		}
-	}
-}

@@ -104,7 +104,7 @@ func Open(ctx context.Context, fixture, address string) (*Service, error) {
 		return openMySQL(ctx, fixture, address)
 	}
 	db, err := sql.Open("sqlite", "file:"+filepath.ToSlash(address)+"?_txlock=immediate"+
-		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(normal)")
+		"&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)")
 	if err != nil {
 		return nil, err
 	}

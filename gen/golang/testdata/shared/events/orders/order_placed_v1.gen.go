@@ -16,7 +16,7 @@ import (
 //
 // An order was accepted. Events with the same Tenant are published in order.
 type OrderPlacedV1 struct {
-	Tenant BaseTenantID `json:"tenant" strict:"true"` // ordering key
+	Tenant BaseTenantID `json:"tenant"` // ordering key
 	Total  BaseMoney    `json:"total"`
 	Payer  BasePayer    `json:"payer,omitempty"`
 }

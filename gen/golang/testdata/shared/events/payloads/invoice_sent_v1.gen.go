@@ -18,11 +18,11 @@ import (
 // Has shared types and custom types, in a package without the store. Events with the same User are published
 // in order.
 type InvoiceSentV1 struct {
-	User     UserID           `json:"user" strict:"true"` // ordering key
-	Tenant   CommonTenantID   `json:"tenant" strict:"true"`
-	Partners []CommonTenantID `json:"partners" strict:"true"`
+	User     UserID           `json:"user"` // ordering key
+	Tenant   CommonTenantID   `json:"tenant"`
+	Partners []CommonTenantID `json:"partners"`
 	Number   Number           `default:"1" json:"number"`
-	SKUs     []SKU            `json:"skus" strict:"true"`
+	SKUs     []SKU            `json:"skus"`
 	Due      CommonMoney      `json:"due"`
 	Payer    CommonPayer      `json:"payer,omitempty"`
 	OAuthID  *uint64          `json:"oauth_id,omitempty,string"`
