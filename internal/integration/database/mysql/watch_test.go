@@ -38,7 +38,7 @@ func (w *world) statementsOf(f func()) int {
 
 func TestWatchedPoolSendsNoGuardForPlainStatements(t *testing.T) {
 	t.Parallel()
-	w := newMishaps(t).with(watch)
+	w := newMishaps(t).with(watch, isolation()+"='READ-COMMITTED'") // needs no second connection
 	w.pool.SetMaxOpenConns(1)
 	write := func(tx *sql.Tx) error {
 		_, err := tx.Exec("-- name: Write :exec\nINSERT INTO effect VALUES (1, 1)")

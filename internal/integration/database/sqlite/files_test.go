@@ -90,7 +90,7 @@ func TestAFileThatIsReplacedEndsItsUse(t *testing.T) {
 // backup returns the path of a copy of the database as it is now.
 func (w *world) backup() string {
 	w.Helper()
-	path := filepath.Join(w.TempDir(), "backup.db")
+	path := filepath.Join(filepath.Dir(w.path), "backup.db")
 	w.exec(`VACUUM INTO $1`, path)
 	return path
 }

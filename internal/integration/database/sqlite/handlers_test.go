@@ -63,8 +63,8 @@ func TestAHandlerBesideItsTransaction(t *testing.T) {
 	})
 }
 
-// TestAHandlerThatCallsTransact waits for itself, and is told so when its context ends.
-func TestAHandlerThatCallsTransact(t *testing.T) {
+// The call waits for its own handler, and is told so when its context ends.
+func TestAHandlerThatCallsTransactSeparately(t *testing.T) {
 	t.Parallel()
 	eachDriver(t, func(t *testing.T, driver string) {
 		w := newWorld(t, driver)
@@ -72,7 +72,8 @@ func TestAHandlerThatCallsTransact(t *testing.T) {
 			handler(func(ctx context.Context, _ events.WitnessTx) error {
 				ctx, cancel := context.WithCancel(ctx)
 				cancel()
-				return w.store.Transact(ctx, func(*sql.Tx) error { return nil })
+				return w.store.TransactSeparately(ctx,
+					func(context.Context, *sql.Tx) error { return nil })
 			}))
 		_, err := witness.Handle(t.Context(), w.message())
 		if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "deadlocks") {

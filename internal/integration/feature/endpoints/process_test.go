@@ -114,15 +114,12 @@ func settle(t *testing.T, url, key string) (got response) {
 	return got
 }
 
-func TestNilUUIDIsAKeyByDefault(t *testing.T) {
+func TestNilUUIDIsRefused(t *testing.T) {
 	eachEngine(t, func(t *testing.T, name, url string, db *sql.DB) {
 		server := httptest.NewServer(connect(t, name, url, nil))
 		defer server.Close()
-		first := post(server.URL+"/charges", uuid.Nil.String(), tenEuros)
-		equal(t, "status", first.status, 201)
-		equal(t, "retry", post(server.URL+"/charges", uuid.Nil.String(), tenEuros),
-			response{201, true, first.body})
-		expectRows(t, db, 1, 1, 1)
+		equal(t, "status", post(server.URL+"/charges", uuid.Nil.String(), tenEuros).status, 400)
+		expectRows(t, db, 0, 0, 0)
 	})
 }
 
