@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -20,6 +21,18 @@ func Map[From, To any](from []From, convert func(From) To) []To {
 		to[i] = convert(from[i])
 	}
 	return to
+}
+
+// MaxPayload returns the size of the largest payload that a list includes, given whether it is to
+// include any, and a limit that is 0 for none.
+func MaxPayload(isWanted bool, limit int) int64 {
+	switch {
+	case !isWanted:
+		return 0
+	case limit <= 0:
+		return math.MaxInt64
+	}
+	return int64(limit)
 }
 
 // EncodeHeaders returns headers as a JSON object, or nil if there are none.

@@ -71,13 +71,3 @@ func parseSnapshot(text string) (*xid.Snapshot, error) {
 	slices.Sort(ids[2:])
 	return &xid.Snapshot{Xmax: ids[1], InProgress: ids[2:]}, nil
 }
-
-// Reread replaces the items of a read with those of a later statement. The status loses its
-// snapshot, which may not include the transactions of the new items.
-func Reread(read storage.ReadResult, items []storage.Item) storage.ReadResult {
-	if read.Items = items; read.Status != nil {
-		sample, _ := read.Status.Watermark.(xid.Sample)
-		read.Status.Watermark = xid.Sample{Mark: sample.Mark}
-	}
-	return read
-}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
@@ -178,7 +179,8 @@ func (r *request) list(l *list) error {
 }
 
 // addPublicKeys reads the rows of a page again with their payloads, which show whose keys are
-// public. The search for a page may read many more rows, so it leaves the payloads out.
+// public. The search for a page may read many more rows, so it leaves the payloads out. A payload
+// that exceeds its share of one read is left out here too, and only its own page shows its key.
 func (r *request) addPublicKeys(
 	ctx context.Context, l *list, s operation.Selection, rows []record,
 ) error {
@@ -191,7 +193,9 @@ func (r *request) addPublicKeys(
 	}
 	start.Seq--
 
-	whole, err := r.read(ctx, l, s, window{after: start, limit: len(rows), payloads: true})
+	whole, err := r.read(ctx, l, s, window{
+		after: start, limit: len(rows), payloads: true, maxPayload: sizing.ReadBytes / pageSize,
+	})
 	for _, w := range whole {
 		isSame := func(v record) bool { return v.ID == w.ID && v.Seq == w.Seq }
 		if i := slices.IndexFunc(rows, isSame); i >= 0 {

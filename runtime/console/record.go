@@ -51,6 +51,8 @@ type window struct {
 	after    storage.PageEnd
 	limit    int
 	payloads bool
+	// maxPayload, if it is positive, leaves out the payloads that have more bytes.
+	maxPayload int
 }
 
 // read returns rows of a list.
@@ -91,10 +93,10 @@ func (r *request) readEvents(
 ) (rows []record, err error) {
 	page, err := operation.Find(ctx, r.store, storage.FindEventsParams{
 		State: storage.State(l.Name), Filter: s.Filter, After: w.after, Limit: w.limit,
-		Payloads: w.payloads,
+		Payloads: w.payloads, MaxPayload: w.maxPayload,
 	})
 	for _, e := range page.Events {
-		v := r.message(&e.Message, w.payloads)
+		v := r.message(&e.Message, w.payloads && e.Omitted == 0)
 		v.State = operation.EventState(&e)
 		v.Seq, v.At, v.Error, v.Blocking = e.Seq, e.At, e.Error, e.Blocking
 		v.Attempts, v.Replays = int(e.Attempts), int(e.Replays)
@@ -120,10 +122,11 @@ func (r *request) readMessages(
 		s.MessageState = inbox.StateWaiting
 	}
 	page, err := operation.ListMessages(ctx, r.store, inboxstore.ListDeadMessagesParams{
-		Filter: s.Messages(), After: w.after.Seq, Limit: w.limit, Payloads: w.payloads,
+		Filter: s.Messages(), After: w.after.Seq, Limit: w.limit,
+		Payloads: w.payloads, MaxPayload: w.maxPayload,
 	})
 	for _, m := range page.Messages {
-		v := r.message(&m.Message, w.payloads)
+		v := r.message(&m.Message, w.payloads && m.Omitted == 0)
 		v.State = r.reader.MessageState(&m)
 		v.Seq, v.At, v.Error, v.Blocking = m.Number, m.DiedAt, m.Error, m.Blocking
 		v.Attempts, v.Replays, v.Group = int(m.Attempts), int(m.Replays), m.Consumer
@@ -179,7 +182,7 @@ func (r *request) readJobs(
 	ctx context.Context, l *list, s operation.Selection, w window, now time.Time,
 ) (rows []record, err error) {
 	f := s.Jobs()
-	f.After, f.Payloads = w.after.Seq, w.payloads
+	f.After, f.Payloads, f.MaxPayload = w.after.Seq, w.payloads, w.maxPayload
 	for j, err := range s.ListJobs(ctx, r.jobs, f) {
 		if err != nil {
 			return nil, err

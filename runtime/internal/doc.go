@@ -24,6 +24,7 @@
 //   - pgcatalog examines a store's tables in PostgreSQL's own catalogue.
 //   - partitions keeps the partitions of outbox_sent with that table's owner.
 //   - nodb lets a store work without a database, in tests.
+//   - sizing limits reads in bytes, and makes requests smaller while they fail.
 //   - wake tells relays and job runners which shards and queues were written.
 //
 // # Messages on their way to a consumer

@@ -59,6 +59,10 @@ package jobs
 // an old snapshot keeps finished jobs in the index, where they slow reads. It reads from the start
 // every one to five seconds, and when idle, to find late commits.
 //
+// A claim returns arguments of up to 256 KiB, or less if it is for over 16 jobs. An attempt loads
+// larger ones before its handler's time starts, and releases its job if that fails. A claim that
+// times out halves the jobs and bytes of the next.
+//
 // Queues with a key, limit or rate claim under a lock on their job_control row, which is slower. A
 // claim first releases the successors of the jobs that its runner has ended, then marks candidates
 // blocked if their key is held, and then starts at most limit minus the running jobs. Upkeep

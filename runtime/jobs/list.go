@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -26,6 +27,8 @@ type Filter struct {
 	Cancelled        *bool     // only jobs whose Status.Cancelled has this value
 	After            int64     // a Seq
 	Payloads         bool      // also read Args, Result and Failure
+	// MaxPayload, if it is positive, leaves those three out if they have more bytes together.
+	MaxPayload int
 }
 
 func (f Filter) matches(j jobstore.Job) bool {
@@ -45,14 +48,77 @@ func allows[T comparable](filter, value T) bool { return cmp.Or(filter, value) =
 // List yields the matching jobs in the order they were enqueued. An error ends the sequence.
 func List(ctx context.Context, store Store, f Filter) iter.Seq2[Status, error] {
 	return func(yield func(Status, error) bool) {
-		err := f.eachPage(ctx, store.JobStore(), func(page []jobstore.Job) bool {
-			return !slices.ContainsFunc(page,
-				func(j jobstore.Job) bool { return f.matches(j) && !yield(statusOf(j), nil) })
+		db := store.JobStore()
+		visit := func(j jobstore.Job) bool { return !f.matches(j) || yield(statusOf(j), nil) }
+		var unread error
+		err := f.eachPage(ctx, db, func(page []jobstore.Job) (more bool) {
+			more, unread = f.visitWithPayloads(ctx, db, page, visit)
+			return more
 		})
-		if err != nil {
+		if err = cmp.Or(err, unread); err != nil {
 			yield(Status{}, err)
 		}
 	}
+}
+
+// visitWithPayloads calls visit with the matching jobs of a page, until it returns false. If the
+// filter asks for payloads, it reads the jobs again with those, a few at a time.
+func (f Filter) visitWithPayloads(
+	ctx context.Context, db jobstore.DB, page []jobstore.Job, visit func(jobstore.Job) bool,
+) (more bool, _ error) {
+	left := slices.DeleteFunc(slices.Clone(page),
+		func(j jobstore.Job) bool { return !f.matches(j) })
+	for sizes := new(sizing.Sizing); len(left) > 0; {
+		n := sizing.Fit(left, sizes.Share(sizing.ReadBytes), f.wantedBytes)
+		part, err := f.withPayloads(ctx, db, left[:n])
+		sizes.Ended(err)
+		if err != nil && (n == 1 || ctx.Err() != nil) {
+			return false, err
+		}
+		if err != nil {
+			continue
+		}
+
+		if slices.ContainsFunc(part, func(j jobstore.Job) bool { return !visit(j) }) {
+			return false, nil
+		}
+		left = left[n:]
+	}
+	return true, nil
+}
+
+// wantedBytes returns the size of a job's payloads if the filter asks for them, and otherwise 0.
+func (f Filter) wantedBytes(j jobstore.Job) int {
+	if !f.Payloads || f.MaxPayload > 0 && j.Size > f.MaxPayload {
+		return 0
+	}
+	return j.Size
+}
+
+// withPayloads returns the jobs in order, with the wanted payloads. It leaves out those that have
+// been deleted before their payloads were read.
+func (f Filter) withPayloads(
+	ctx context.Context, db jobstore.DB, listed []jobstore.Job,
+) ([]jobstore.Job, error) {
+	var all, wanted []jobstore.Job
+	for _, j := range listed {
+		if f.wantedBytes(j) > 0 {
+			wanted = append(wanted, j)
+		} else {
+			all = append(all, j)
+		}
+	}
+	if len(wanted) == 0 {
+		return all, nil
+	}
+
+	found, err := db.Get(ctx, idsOf(wanted), true)
+	return sortedBySeq(append(all, found...)), err
+}
+
+func sortedBySeq(all []jobstore.Job) []jobstore.Job {
+	slices.SortFunc(all, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
+	return all
 }
 
 // findLimit is the most jobs that one search of an index returns.
@@ -101,7 +167,7 @@ func (f Filter) eachPage(
 func (f Filter) firstPage() jobstore.Page {
 	p := jobstore.Page{
 		Queue: f.Queue, Type: f.Type, Version: f.Version, State: f.State, After: f.After,
-		Limit: batchSize, Payloads: f.Payloads, Unfinished: f.Unfinished, Retrying: f.Retrying,
+		Limit: batchSize, Unfinished: f.Unfinished, Retrying: f.Retrying,
 	}
 	if f.Payloads {
 		p.Limit = 50
@@ -154,9 +220,8 @@ func (f Filter) find(ctx context.Context, db jobstore.DB, p jobstore.Page) ([]jo
 func (f Filter) visitIDs(
 	ctx context.Context, db jobstore.DB, ids []outbox.ID, visit func([]jobstore.Job) bool,
 ) (more bool, _ error) {
-	page, err := db.Get(ctx, ids, f.Payloads)
-	slices.SortFunc(page, func(a, b jobstore.Job) int { return cmp.Compare(a.Seq, b.Seq) })
-	return err == nil && visit(page), err
+	page, err := db.Get(ctx, ids, false)
+	return err == nil && visit(sortedBySeq(page)), err
 }
 
 func idsOf(all []jobstore.Job) (ids []outbox.ID) {

@@ -26,8 +26,8 @@ type Config struct {
 	// MaxInFlight is the maximum number of events that have been read but not yet settled. Defaults
 	// to 4,096, or 1,024 for each of a service's several stores; the minimum is 64.
 	MaxInFlight int
-	// MaxInFlightBytes limits the total payload size of in-flight events. The relay can always read
-	// one event per shard, whatever its size. Defaults to 16 MiB.
+	// MaxInFlightBytes limits the total size of the payloads in the relay's memory. Each topic can
+	// exceed it by one event, whatever that event's size. Defaults to 16 MiB.
 	MaxInFlightBytes int
 	// PollInterval is the longest interval between polls. The relay reads sooner when an enqueue
 	// wakes it, and after it finds an event that nobody announced. Defaults to 1 s.

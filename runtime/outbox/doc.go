@@ -51,8 +51,9 @@ package outbox
 //     caller gets the error, and the event exists only if the caller's other writes do.
 //  2. reader.readNew reads committed rows, and waits until a synchronous standby has them.
 //     Ledger.Accept queues each in the lane of its key.
-//  3. worker.run takes the first events of lanes from Ledger.Next. worker.chargeAndPublish calls
-//     the publisher, outside any transaction, and Ledger.endAttempt chooses each event's verdict.
+//  3. worker.run takes the first events of lanes from Ledger.Next. worker.chargeAndPublish loads
+//     the payloads that the read has left out, and calls the publisher, outside any transaction.
+//     Ledger.endAttempt chooses each event's verdict.
 //     If an event may have crashed a relay, its attempt is committed first, or it is not published.
 //  4. settler.settlePart passes the verdicts to the generated Store.Settle, which begins and
 //     commits one transaction. It removes published events, and stores retries and dead letters.
@@ -103,6 +104,21 @@ package outbox
 //     publishes can exceed Concurrency. A fixed share per topic would slow a relay that has only
 //     one.
 //
+// # Large payloads
+//
+// A read divides the free part of MaxInFlightBytes between the rows that it asks for, and returns
+// only the size of a larger payload. It never returns the payload of an event that is not due. The
+// rechecks of held keys ask for no payloads, and nor does a sweep that will pass skipped events.
+//
+// A worker loads the missing payloads of its attempt, so those of skipped events are never
+// transferred. The ledger counts them from the start of the attempt until the settle, and starts no
+// attempt while the memory is full, unless the topic has no loaded payload. If a payload does not
+// arrive, or has been erased since the read, the event goes back to the outbox and is read again.
+//
+// Each publish that times out halves the bytes of its topic that may wait for an answer, down to
+// 256 KiB or two attempts. A client cannot withdraw what it has queued for a slow link, so the
+// events that were in flight at the first timeout can still be sent twice.
+//
 // # Events that crash the relay
 //
 // When a relay vanishes, its successor charges an attempt before publishing the events that may
@@ -144,8 +160,6 @@ package outbox
 //     known events with NOT IN (SELECT unnest(…)), which a generic plan hashes.
 //   - Settles use seq = ANY (…) and are planned on each run. A join could scan the table once per
 //     event.
-//   - A payload above its share of a read's byte limit comes back empty, and a slower statement
-//     repeats the read. This keeps a window function off the usual path.
 //
 // # Tables on PostgreSQL
 //

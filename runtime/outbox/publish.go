@@ -68,8 +68,12 @@ func (w worker) publishUnlessHeld(ctx context.Context, a *ledger.Attempt) []ledg
 // chargeAndPublish publishes the events of an attempt, as a batch if it can. If an event may have
 // crashed a relay, its attempt is first counted in the database.
 func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledger.Outcome {
+	var unloaded []*storage.Item
 	for _, e := range a.Events {
 		applyPolicy(e.Item)
+		if e.Omitted > 0 {
+			unloaded = append(unloaded, e.Item)
+		}
 	}
 
 	if a.Charge && w.mayPublish(ctx) {
@@ -82,6 +86,10 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 		a.Charged()
 	}
 
+	// The events go back to the outbox if their payloads do not arrive, and are read again.
+	if len(unloaded) > 0 && w.loadPayloads(ctx, unloaded...) != nil {
+		return a.NotTried()
+	}
 	if !w.mayPublish(ctx) {
 		return a.NotTried()
 	}

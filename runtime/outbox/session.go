@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -36,6 +37,7 @@ type sessionState struct {
 	health    *health
 	counters  *counters
 	ledger    *ledger.Ledger
+	payloads  *sizing.Loader[storage.Position]
 	announced *announcements
 	delayed   *delayedHint
 	lease     leaseClock
@@ -69,6 +71,7 @@ func (r *Relay) newSession() (*session, error) {
 	}
 	state.operator, _ = r.store.(storage.Operator)
 	state.copier, _ = r.store.(copyStore)
+	state.payloads = sizing.NewLoader(state.readPayloads)
 	return &session{sessionState: state, members: membership{state}}, nil
 }
 

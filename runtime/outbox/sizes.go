@@ -74,8 +74,8 @@ func (r *Relay) reportSizes(ctx context.Context) {
 	for _, t := range withMaxBytes(r.config.Types) {
 		if t.MaxBytes > r.config.MaxInFlightBytes {
 			problems = append(problems, fmt.Sprintf("events of %s may have %d bytes, but "+
-				"MaxInFlightBytes is %d, so the relay will exceed it and read one event per "+
-				"shard at a time; raise it, or lower max_bytes in the catalogue",
+				"MaxInFlightBytes is %d, so the relay will exceed it and publish one of them "+
+				"at a time; raise it, or lower max_bytes in the catalogue",
 				t, t.MaxBytes, r.config.MaxInFlightBytes))
 		}
 	}

@@ -70,6 +70,9 @@ func (p publication) sendLaterVersions(ctx context.Context, refusal error) error
 		if !p.isSameEvent(&i) {
 			continue
 		}
+		if p.loadPayloads(ctx, &i) != nil {
+			break
+		}
 		other := p
 		other.item = &i
 		err := scrub.Error(ctx, other.send(ctx), sourceOf(&i))

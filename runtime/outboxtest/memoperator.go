@@ -117,8 +117,8 @@ func (s *MemStore) FindEvents(
 		if e.State != p.State || !later || !matches(p.Filter, &e) || len(result.Events) == p.Limit {
 			continue
 		}
-		if !p.Payloads {
-			e.Payload = nil
+		if !p.Payloads || p.MaxPayload > 0 && len(e.Payload) > p.MaxPayload {
+			e.Payload, e.Omitted = nil, len(e.Payload)
 		}
 		result.Events = append(result.Events, e)
 	}

@@ -247,17 +247,16 @@ func (s *MemStore) Read(_ context.Context, p storage.ReadParams) (storage.ReadRe
 	except := set(p.Known)
 	var out []storage.Item
 	for _, read := range p.Shards {
-		n, bytes := 0, 0
+		n := 0
 		at, _ := slices.BinarySearch(s.order[read.Shard], read.After+1)
 		for _, seq := range s.order[read.Shard][at:] {
 			if except[seq] {
 				continue
 			}
-			if n == read.Limit || bytes >= p.MaxBytes {
+			if n == read.Limit {
 				break
 			}
-			i := s.rows[seq].item()
-			out, n, bytes = append(out, i), n+1, bytes+len(i.Payload)
+			out, n = append(out, s.rows[seq].itemWithin(p.MaxBytes/read.Limit)), n+1
 		}
 	}
 	return storage.ReadResult{Items: out}, nil
@@ -289,7 +288,7 @@ func (s *MemStore) ReadDue(
 		}
 		slices.SortStableFunc(due, func(a, b *memRow) int { return a.due.Compare(b.due) })
 		for _, r := range due[:min(len(due), read.Limit)] {
-			out = append(out, r.item())
+			out = append(out, r.itemWithin(p.MaxBytes/read.Limit))
 		}
 	}
 	return storage.ReadDueResult{Items: out}, nil
@@ -307,11 +306,37 @@ func (s *MemStore) ReadKeys(
 		for _, seq := range s.order[k.Shard] {
 			r := s.rows[seq]
 			if n < k.Limit && seq >= k.From && seq <= k.To && r.Key == k.Key {
-				out, n = append(out, r.item()), n+1
+				out, n = append(out, r.itemWithin(p.MaxBytes/k.Limit)), n+1
 			}
 		}
 	}
 	return storage.ReadKeysResult{Items: out}, nil
+}
+
+// itemWithin returns the row as a read does: without its payload if that exceeds maxPayload, or if
+// the event is not due.
+func (r *memRow) itemWithin(maxPayload int) storage.Item {
+	i := r.item()
+	if len(i.Payload) > maxPayload || i.NotDue {
+		i.Payload, i.Omitted = nil, len(i.Payload)
+	}
+	return i
+}
+
+// ReadPayloads implements storage.Store.
+func (s *MemStore) ReadPayloads(
+	_ context.Context, p storage.ReadPayloadsParams,
+) (storage.ReadPayloadsResult, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	payloads := map[storage.Position][]byte{}
+	for _, at := range p.At {
+		if r := s.rows[at.Seq]; r != nil {
+			i := r.item()
+			payloads[i.Position] = i.Payload
+		}
+	}
+	return storage.ReadPayloadsResult{Payloads: payloads}, nil
 }
 
 // Watermark implements storage.Store.

@@ -35,6 +35,10 @@ func TestWaitingInbox[Tx any](t *testing.T, open func(t *testing.T) InboxHarness
 		"an interrupted replay is resumed first":         (*consuming[Tx]).testInterruptedReplay,
 		"attempt numbers continue after storing":         (*consuming[Tx]).testAttemptNumbers,
 		"waiting errors hold no personal data":           (*consuming[Tx]).testCleanedWaitingErrors,
+		"large waiting messages cross a slow link":       (*consuming[Tx]).testLargeWaitingMessages,
+		"large replays cross a slow link":                (*consuming[Tx]).testLargeReplays,
+		"a large message is handled without others":      (*consuming[Tx]).testLargeLoneMessages,
+		"polls read no payloads":                         (*consuming[Tx]).testPollsReadNoPayloads,
 		"a forgotten event is parked":                    (*consuming[Tx]).testForgottenEvent,
 	})
 }

@@ -34,6 +34,7 @@ type jobArgs struct {
 	Kind string `json:"kind"`
 	Key  string `json:"key"`
 	N    int64  `json:"n"`
+	Note string `json:"note,omitempty"`
 }
 
 var jobKinds = map[string]jobs.Type{

@@ -175,18 +175,19 @@ func (w *world) replay(ids ...storage.ID) int {
 // all reads all events, as a relay does that has just joined.
 func (w *world) all() []storage.Item {
 	w.Helper()
-	return w.read(nil, 1<<30)
+	return w.read(nil)
 }
 
-func (w *world) read(known []int64, maxBytes int) []storage.Item {
+// read returns the events that are not known, all with their payloads.
+func (w *world) read(known []int64) []storage.Item {
 	w.Helper()
-	p := storage.ReadParams{Known: known, MaxBytes: maxBytes}
+	p := storage.ReadParams{Known: known, MaxBytes: 1 << 30}
 	for i := range Shards {
 		p.Shards = append(p.Shards, storage.ShardRead{Shard: int32(i), Limit: 100_000})
 	}
 	result, err := w.outbox.Read(w.Context(), p)
 	w.must(err)
-	return result.Items
+	return w.withPayloads(result.Items)
 }
 
 func (w *world) due() []storage.Item {
@@ -197,7 +198,21 @@ func (w *world) due() []storage.Item {
 	}
 	result, err := w.outbox.ReadDue(w.Context(), p)
 	w.must(err)
-	return result.Items
+	return w.withPayloads(result.Items)
+}
+
+// withPayloads adds the payloads that a read has left out.
+func (w *world) withPayloads(items []storage.Item) []storage.Item {
+	w.Helper()
+	for n, i := range items {
+		if i.Omitted > 0 {
+			p := storage.ReadPayloadsParams{At: []storage.Position{i.Position}}
+			loaded, err := w.outbox.ReadPayloads(w.Context(), p)
+			w.must(err)
+			items[n].Payload, items[n].Omitted = loaded.Payloads[i.Position], 0
+		}
+	}
+	return items
 }
 
 func (w *world) equal(what string, got, want any) {
@@ -229,7 +244,8 @@ var storeTests = map[string]storeTest{
 	"an event exists if and only if its transaction committed":   testAtomic,
 	"a message carries what was enqueued":                        testAttributes,
 	"a refused event leaves the transaction usable":              testRefusedEvent,
-	"reads are ordered, and bounded in events and bytes":         testReadBounds,
+	"reads are ordered, and bounded in events":                   testReadBounds,
+	"reads leave out large payloads, and those that are not due": testOmittedPayloads,
 	"reads of keys return the key's events only":                 testReadKeys,
 	"shards have one owner":                                      testMembership,
 	"an expired relay loses its shards and knows it":             testExpiry,

@@ -87,10 +87,7 @@ func testReadBounds(w *world) {
 			w.Fatalf("seq %d follows %d", all[i].Seq, all[i-1].Seq)
 		}
 	}
-	size := len(all[0].Payload)
-	w.equal("one byte", len(w.read(nil, 1)), 1)
-	w.equal("bytes of two and a half", len(w.read(nil, 2*size+size/2)), 3)
-	w.equal("without the known", len(w.read([]int64{all[0].Seq, all[19].Seq}, 1<<30)), 18)
+	w.equal("without the known", len(w.read([]int64{all[0].Seq, all[19].Seq})), 18)
 	some, err := w.Store.Read(w.Context(), storage.ReadParams{
 		Shards: []storage.ShardRead{{Shard: all[0].Shard, After: all[4].Seq, Limit: 3}},
 		Known:  []int64{all[6].Seq}, MaxBytes: 1 << 30,

@@ -30,8 +30,10 @@ type Store interface {
 	// ClearSent removes the payload and headers of a published event, and keeps its row.
 	ClearSent(ctx context.Context, r Row) (found bool, err error)
 
-	// Messages returns a page of dead and waiting messages, by number.
-	Messages(ctx context.Context, after int64, limit int) ([]inboxstore.DeadMessage, error)
+	// Messages returns a page of dead and waiting messages, by number. It leaves out the payloads
+	// that exceed maxPayload.
+	Messages(
+		ctx context.Context, after int64, limit, maxPayload int) ([]inboxstore.DeadMessage, error)
 	// DiscardMessage deletes a message and records its event as handled.
 	DiscardMessage(ctx context.Context, d inboxstore.DeadMessage) (found bool, err error)
 
@@ -57,7 +59,7 @@ var _ interface{ base() } = Base{}
 func (Base) ClearSent(context.Context, Row) (bool, error) { return false, nil }
 
 // Messages finds nothing.
-func (Base) Messages(context.Context, int64, int) ([]inboxstore.DeadMessage, error) {
+func (Base) Messages(context.Context, int64, int, int) ([]inboxstore.DeadMessage, error) {
 	return nil, nil
 }
 

@@ -31,6 +31,7 @@ type ReadHeldParams struct {
 	Hold       Hold
 	Topic, Key string // the parts of Hold.Key; an empty Topic matches all
 	Limit      int
+	MaxPayload int // larger payloads are left out
 }
 
 // ReadHeldResult is the result of Store.ReadHeld.

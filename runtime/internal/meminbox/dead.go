@@ -85,11 +85,23 @@ func (s *Store[Tx]) ReadWaiting(
 ) (r inboxstore.ReadWaitingResult, _ error) {
 	s.eachDead(func(d *inboxstore.DeadMessage) {
 		isSelected := d.Consumer == p.Consumer && d.Number > p.After && len(r.Messages) < p.Limit
-		if isSelected && (d.Replaying || d.Blocking) {
+		if isSelected && d.Replaying {
 			r.Messages = append(r.Messages, *d)
 		}
 	})
 	return r, nil
+}
+
+func (s *Store[Tx]) ReadMessagePayloads(
+	_ context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.ReadMessagePayloadsResult, error) {
+	payloads := map[int64][]byte{}
+	s.eachDead(func(d *inboxstore.DeadMessage) {
+		if slices.Contains(p.Numbers, d.Number) {
+			payloads[d.Number] = d.Payload
+		}
+	})
+	return inboxstore.ReadMessagePayloadsResult{Payloads: payloads}, nil
 }
 
 func (s *Store[Tx]) ReadStates(

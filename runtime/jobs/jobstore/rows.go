@@ -50,13 +50,14 @@ type Position struct {
 
 // Claim selects due jobs.
 type Claim struct {
-	Queue    string
-	Priority int
-	Types    []string // with versions
-	After    Position
-	Limit    int
-	Fence    int64 // each job's fence is this plus its seq
-	Lease    time.Duration
+	Queue      string
+	Priority   int
+	Types      []string // with versions
+	After      Position
+	Limit      int
+	Fence      int64 // each job's fence is this plus its seq
+	Lease      time.Duration
+	MaxPayload int // larger payloads are left out
 }
 
 // Candidate is a due job.
@@ -74,6 +75,7 @@ type Claimed struct {
 	Attempts               int
 	Cancel, Retained       bool
 	Payload                []byte
+	Omitted                int // the size of the payload if the claim has left it out
 	Headers, Cursor, Error string
 	DueAt, LeaseEnd        time.Time
 }
@@ -115,6 +117,7 @@ type Job struct {
 	Cursor, Error            string
 	Headers                  string
 	Payload, Result, Failure []byte
+	Size                     int // of those three, even if they are not read
 	CreatedAt, AvailableAt   time.Time
 }
 

@@ -91,6 +91,8 @@ type EventStatus struct {
 	// OutboxSeq is the seq that a published event had in the outbox, which gives its place in its
 	// key. Only MySQL and SQLite set it, because there Seq counts the events as they are settled.
 	OutboxSeq int64
+	// Omitted is the size of the payload if the search has left it out, and otherwise 0.
+	Omitted int
 }
 
 // DeadLetter converts the status to a DeadLetter.
@@ -117,6 +119,8 @@ type FindEventsParams struct {
 	After    PageEnd // where the last page ended; the zero value begins at the first event
 	Limit    int     // at least 1
 	Payloads bool    // whether to include payloads
+	// MaxPayload, if it is positive, leaves out the payloads that have more bytes.
+	MaxPayload int
 }
 
 // PageEnd is the position of the last event of a page.

@@ -101,6 +101,8 @@ type Position struct {
 type Item struct {
 	Message
 	Position
+	// Omitted is the size of the payload if the read has left it out, and otherwise 0.
+	Omitted int
 	// Attempts is the number of attempts counted so far.
 	Attempts int32
 	// Interrupted reports that the last attempt was counted in advance and has no result, so the

@@ -25,8 +25,9 @@ type KeyRead struct {
 type ReadParams struct {
 	Shards []ShardRead
 	Known  []int64 // seqs to leave out
-	// MaxBytes limits each shard's total payload size. Reading stops after the event that reaches
-	// it, so at least one event is returned.
+	// MaxBytes limits the payloads of each shard. The store leaves out those that exceed their
+	// share, which is MaxBytes divided by the shard's Limit, and those of events that are not due.
+	// A store that reads shards together may pool their shares. See Item.Omitted.
 	MaxBytes int
 	// Status, if set, asks for ReadResult.Status. A store may ignore it.
 	Status *StatusParams
@@ -70,9 +71,10 @@ type ReadEnd struct {
 // ReadDueParams ask for events that are due, with a seq of at most After, and for at most Limit of
 // each shard. Events whose seq is in Known are left out.
 type ReadDueParams struct {
-	Shards []ShardRead
-	Known  []int64
-	Since  time.Time // the store may ignore the events that were due earlier
+	Shards   []ShardRead
+	Known    []int64
+	Since    time.Time // the store may ignore the events that were due earlier
+	MaxBytes int       // as in ReadParams
 }
 
 // ReadDueResult is the result of Store.ReadDue.
@@ -94,10 +96,19 @@ type FindOldestDueParams struct{}
 type FindOldestDueResult struct{ Retry, Delayed time.Time }
 
 // ReadKeysParams are the parameters of Store.ReadKeys.
-type ReadKeysParams struct{ Keys []KeyRead }
+type ReadKeysParams struct {
+	Keys     []KeyRead
+	MaxBytes int // as in ReadParams, but for each key
+}
 
 // ReadKeysResult has the events grouped by key, in the order of ReadKeysParams.Keys.
 type ReadKeysResult struct{ Items []Item }
+
+// ReadPayloadsParams are the parameters of Store.ReadPayloads.
+type ReadPayloadsParams struct{ At []Position }
+
+// ReadPayloadsResult has the payloads of those events that are still in the outbox.
+type ReadPayloadsResult struct{ Payloads map[Position][]byte }
 
 // WatermarkParams are the parameters of Store.Watermark.
 type WatermarkParams struct {

@@ -38,6 +38,8 @@ type Store interface {
 	ReadDue(context.Context, ReadDueParams) (ReadDueResult, error)
 	// ReadKeys returns the events of each key, by ascending Seq.
 	ReadKeys(context.Context, ReadKeysParams) (ReadKeysResult, error)
+	// ReadPayloads returns the payloads that Read, ReadDue and ReadKeys have left out.
+	ReadPayloads(context.Context, ReadPayloadsParams) (ReadPayloadsResult, error)
 	// Watermark returns the Seq up to which every event is either visible or will never be. The
 	// relay calls it after a Read, before it uses the result.
 	Watermark(context.Context, WatermarkParams) (WatermarkResult, error)

@@ -92,8 +92,7 @@ func TestLargePayloadsAreReadInBoundedPieces(t *testing.T) {
 		if n := recording.Load(); n < pending/10*large {
 			t.Errorf("%d bytes were published, want %d at least", n, pending/10*large)
 		}
-		// Each of the 16 shards may exceed its share by one event.
-		if most := store.most.Load(); most > 4*large+17*(large+100) {
+		if most := store.most.Load(); most > 4*large {
 			t.Errorf("a read returned %d bytes", most)
 		}
 	})

@@ -73,6 +73,18 @@ func TestKeyIsShownOnlyIfItsFieldIsPublic(t *testing.T) {
 	})
 }
 
+func TestListsLeaveLargePayloadsUnread(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		ids := w.parkOrders(
+			sample.Order{Type: sample.Placed, Key: "41", Total: 41},
+			sample.Order{Type: sample.Placed, Key: "42", Total: 42, SKU: strings.Repeat("x", 1e6)},
+		)
+		const link = `href="key\?key=(.*?)"`
+		w.want("keys in the list", w.get("parked").all(link), []string{"41"})
+		w.want("key on the page", w.get("event?id="+ids[1]).all(link), []string{"42"})
+	})
+}
+
 func TestFailureGroupLeadsOnlyToItsOwnRows(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		var ids []string

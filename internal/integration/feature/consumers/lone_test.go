@@ -14,7 +14,7 @@ import (
 // jointStore is a generated store, with the statements for many keys.
 type jointStore[Tx any] interface {
 	inbox.Store[Tx]
-	ReadLoneMessages(context.Context, Tx, []int64) ([]inbox.DeadMessage, error)
+	ReadLoneMessages(context.Context, Tx, []int64, int) ([]inbox.DeadMessage, error)
 	LockHolds(context.Context, Tx, string, []outbox.ID) ([]inboxstore.Hold, error)
 	LeaseHolds(context.Context, Tx, string, []outbox.ID, time.Duration) error
 	DeleteHolds(context.Context, Tx, string, []outbox.ID) error

@@ -106,9 +106,7 @@ func TestABacklogIsReadInBoundedPieces(t *testing.T) {
 		return published.Load() > pending/10
 	})
 	stop()
-	// Each of the 16 shards may return one event that exceeds its bound.
-	if limit := int64(c.MaxInFlightBytes + 16*(payload+50)); store.mostBytes > limit ||
-		store.mostBytes < limit/4 {
+	if limit := int64(c.MaxInFlightBytes); store.mostBytes > limit || store.mostBytes < limit/4 {
 		t.Errorf("at most %d bytes were in memory, want %d at most, and not much less",
 			store.mostBytes, limit)
 	}

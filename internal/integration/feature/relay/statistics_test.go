@@ -183,7 +183,8 @@ func (w *world) arguments() map[string]any {
 		"Mark": true, "FirstRow": "(100,0)", "EndRow": "(101,0)", "Newest": time.Now(),
 		"Skip": int32(0), "Policy": pgtype.Text{}, "DueAt": time.Now(), "DelayUs": int64(1000),
 		"Feature": "store:a", "Peek": int64(3e6), "Validated": true,
-		"ListLoneMessages": []int64{1, 2, 3}, "LockReplays": []int64{1, 2, 3},
+		"ReadPayloads": seqs, "ReadMessagePayloads": []int64{1, 2, 3}, "MaxPayload": int64(1000),
+		"LockReplays":   []int64{1, 2, 3},
 		"LockHolds.Ids": dead, "LeaseHolds.Ids": dead, "DeleteHolds.Ids": dead,
 		"ListAttempts.Ids": dead, "Names": "a b", "SaveStoreList.Since": int64(1),
 		"RetriesSince": time.Time{}, "DelayedSince": time.Time{},
@@ -225,7 +226,7 @@ func (w *world) explainAll() {
 // step or two down each index.
 func mostPages(name string) int {
 	switch name {
-	case "ReadShards", "ReadShardsWithStatus", "ReadLarge", "ReadDue", "ReadKeys":
+	case "ReadShards", "ReadShardsWithStatus", "ReadDue", "ReadKeys":
 		return 16 * (20 + 5) * 2
 	case "FindMove":
 		return 2 * (10_000 + 50)

@@ -57,7 +57,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 		"ListActions", "ListDeadMessages", "ListEnqueued", "ListEnqueuedDelayed",
 		"ListUnreachable", "ListWaitingMessages", "MarkReplay", "MoveDueEvents",
 		"MoveEventsToDead", "MoveEventsToSent", "PurgeActions", "ReadAttempts", "ReadDue",
-		"ReadKeys", "ReadLarge", "ReadShards", "RecordAction", "ReplayBlocking", "ReplayDead",
+		"ReadKeys", "ReadShards", "RecordAction", "ReplayBlocking", "ReplayDead",
 		"ReplayDeadMessages", "ReportUnreachable", "RepublishEvents", "EndDelay", "EndHoldingDelay",
 	}
 	want = append(want, // for waiting messages
@@ -67,7 +67,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 		"ParkHeldMessages", "ReadHold", "ReadHorizon", "SetAttempts", "UpdateHold")
 	want = append(want, "BackdateWaitingMessage", "LockStoredMessage", "ReadMessageStates")
 	want = append(want, "BeginReplays", "DeleteHolds", "LeaseHolds", "ListAttempts",
-		"ListLoneMessages", "LockHolds", "LockReplays", "ReadMessageState")
+		"ListLoneMessages", "LockHolds", "LockReplays", "ReadMessageState", "ReadMessagePayloads")
 	want = append(want, "DeleteProcess", "ExpireRelays", "ListProcesses", "SaveProcess")
 	want = append(want, "ReadStoreList", "SaveStoreList")
 	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")

@@ -35,7 +35,7 @@ func DiscardHeld[Tx any](
 			_, err = store.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})
 		case h.Head == d.Number:
 			h.Failures = 0
-			_, err = w.advance(ctx, tx, &h, 1, 0)
+			err = w.postpone(ctx, tx, &h, 0)
 		}
 	}
 	return err

@@ -172,8 +172,7 @@ func (w *Store[Tx]) addWaiting(
 		}
 		w.holds.streak.Add(1)
 		h.Failures = delivery.From(ctx).History().Attempts
-		_, err = w.advance(ctx, tx, &h, 1, delay)
-		return err
+		return w.postpone(ctx, tx, &h, delay)
 	})
 	if slices.ContainsFunc(all, func(d DeadMessage) bool { return relayed.IsTimed(&d.Message) }) {
 		w.dead.note(all...) // one may be a correction
@@ -185,13 +184,16 @@ func (w *Store[Tx]) addWaiting(
 }
 
 // advance returns the first messages of a locked hold and makes it due after delay. It deletes the
-// hold if there are none, unless a command has reserved the key.
+// hold if there are none, unless a command has reserved the key. The messages have only those
+// payloads that fit their share of maxBytes.
 func (w *Store[Tx]) advance(
-	ctx context.Context, tx Tx, h *Hold, limit int, delay time.Duration,
+	ctx context.Context, tx Tx, h *Hold, limit, maxBytes int, delay time.Duration,
 ) ([]DeadMessage, error) {
 	topic, key, _ := strings.Cut(h.Key, "\n")
 	p := inboxstore.ReadHeldParams{Hold: *h, Topic: topic, Key: key, Limit: limit}
+	p.MaxPayload = w.maxPayload(maxBytes, limit)
 	r, err := w.db.ReadHeld(ctx, tx, p)
+	w.lists.Ended(err)
 	isReserved := false
 	if err == nil && len(r.Messages) == 0 && h.Head != 0 && key != "" {
 		// While the sequence is behind after a move, new messages get numbers below the head.
@@ -215,6 +217,12 @@ func (w *Store[Tx]) advance(
 	}
 	_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: *h, Delay: delay})
 	return r.Messages, err
+}
+
+// postpone is advance for a caller that needs no messages.
+func (w *Store[Tx]) postpone(ctx context.Context, tx Tx, h *Hold, delay time.Duration) error {
+	_, err := w.advance(ctx, tx, h, 1, 0, delay)
+	return err
 }
 
 // ResumeHolds makes keys due whose first message has left, whichever release or tool removed it.

@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -20,8 +21,10 @@ import (
 
 // loneStore has the statements for many keys. A wrapper of the store may hide them.
 type loneStore[Tx any] interface {
-	// ReadLoneMessages returns the lone messages among those with the given numbers.
-	ReadLoneMessages(ctx context.Context, tx Tx, numbers []int64) ([]DeadMessage, error)
+	// ReadLoneMessages returns the lone messages among those with the given numbers. It leaves out
+	// the payloads that exceed maxPayload.
+	ReadLoneMessages(
+		ctx context.Context, tx Tx, numbers []int64, maxPayload int) ([]DeadMessage, error)
 	// LockHolds locks and returns those of the holds that exist and are not locked already.
 	LockHolds(ctx context.Context, tx Tx, consumer string, ids []outbox.ID) ([]Hold, error)
 	// LeaseHolds makes locked holds due after d, and raises their Failures to at least one.
@@ -72,9 +75,19 @@ func newLone[Tx any](w *Store[Tx]) *lone[Tx] {
 	return l
 }
 
+// read returns the lone messages among numbers, with the payloads that fit their share of maxBytes.
+func (l *lone[Tx]) read(
+	ctx context.Context, tx Tx, numbers []int64, maxBytes int,
+) ([]DeadMessage, error) {
+	maxPayload := l.owner.maxPayload(maxBytes, max(len(numbers), maxLookahead))
+	rows, err := l.store.ReadLoneMessages(ctx, tx, numbers, maxPayload)
+	l.owner.lists.Ended(err)
+	return rows, err
+}
+
 // withHolds locks holds, and calls change with those that match and have a lone message.
 func (l *lone[Tx]) withHolds(
-	ctx context.Context, keys []heldKey, matches func(heldKey, Hold) bool,
+	ctx context.Context, keys []heldKey, maxBytes int, matches func(heldKey, Hold) bool,
 	change func(tx Tx, ids []outbox.ID, numbers []int64) error,
 ) (map[heldKey]loneHold, error) {
 	byID, found := map[outbox.ID]heldKey{}, map[heldKey]loneHold{}
@@ -93,7 +106,7 @@ func (l *lone[Tx]) withHolds(
 			return err
 		}
 		// This statement follows the locks, so it sees every message that was added to the keys.
-		rows, err := l.store.ReadLoneMessages(ctx, tx, slices.Collect(maps.Keys(byHead)))
+		rows, err := l.read(ctx, tx, slices.Collect(maps.Keys(byHead)), maxBytes)
 		var ids []outbox.ID
 		var numbers []int64
 		for _, d := range rows {
@@ -117,7 +130,8 @@ func (l *lone[Tx]) take(ctx context.Context, id outbox.ID) (loneHold, bool) {
 	}
 	return l.taking.call(ctx, heldKey{id: id},
 		func(ctx context.Context, keys []heldKey) (map[heldKey]loneHold, error) {
-			return l.withHolds(ctx, keys, func(_ heldKey, h Hold) bool { return h.Due },
+			return l.withHolds(ctx, keys, sizing.ReadBytes,
+				func(_ heldKey, h Hold) bool { return h.Due },
 				func(tx Tx, ids []outbox.ID, _ []int64) error {
 					return l.store.LeaseHolds(ctx, tx, l.owner.consumer, ids, holdLease)
 				})
@@ -132,7 +146,7 @@ func (l *lone[Tx]) finish(ctx context.Context, id outbox.ID, number int64) bool 
 	}
 	_, ok := l.finishing.call(ctx, heldKey{id, number},
 		func(ctx context.Context, keys []heldKey) (map[heldKey]loneHold, error) {
-			return l.withHolds(ctx, keys,
+			return l.withHolds(ctx, keys, 0,
 				func(k heldKey, h Hold) bool { return h.Head == k.number },
 				func(tx Tx, ids []outbox.ID, numbers []int64) error {
 					_, err := l.owner.db.ChangeHeld(ctx, tx,
@@ -155,7 +169,7 @@ func (l *lone[Tx]) readReplay(ctx context.Context, number int64) (DeadMessage, b
 		func(ctx context.Context, numbers []int64) (map[int64]DeadMessage, error) {
 			found := map[int64]DeadMessage{}
 			return found, dbcall.InBriefTx(ctx, l.owner.db, func(tx Tx) error {
-				rows, err := l.store.ReadLoneMessages(ctx, tx, numbers)
+				rows, err := l.read(ctx, tx, numbers, sizing.ReadBytes)
 				for _, d := range rows {
 					if d.Consumer == l.owner.consumer && d.Replaying && d.Replays > 0 {
 						found[d.Number] = d

@@ -16,8 +16,8 @@ import (
 
 const (
 	// A key's first page is short, because its first message may fail again. Later pages grow while
-	// their messages succeed, up to maxPage messages or one set, and about maxPageBytes.
-	minPage, maxPage, maxPageBytes = 16, 256, 4 << 20
+	// their messages succeed, up to maxPage messages or one set.
+	minPage, maxPage = 16, 256
 	// pageTime is how long a page may start handlers before its results are saved.
 	pageTime = 250 * time.Millisecond
 	// turnLength is how long a key runs before it yields to other keys.
@@ -157,16 +157,7 @@ func firstFailure(tried []*entry) (first *entry) {
 	return first
 }
 
-// nextPageSize returns how many messages to read after count messages with so many bytes.
-func (w *Store[Tx]) nextPageSize(count, bytes int) int {
-	fitting := maxPageBytes / (1 + bytes/max(1, count))
-	return max(minPage, min(16*count, fitting, max(maxPage, w.config.Set)))
-}
-
-func (w *Store[Tx]) pageSizeAfter(tried []*entry) int {
-	bytes := 0
-	for _, e := range tried {
-		bytes += len(e.Row.Payload)
-	}
-	return w.nextPageSize(len(tried), bytes)
+// nextPageSize returns how many messages to list after a page of count messages.
+func (w *Store[Tx]) nextPageSize(count int) int {
+	return max(minPage, min(16*count, max(maxPage, w.config.Set)))
 }

@@ -19,8 +19,8 @@ import (
 const (
 	// upkeepTimeout limits the handlers that Upkeep runs itself. It is a subscriber's default.
 	upkeepTimeout = 5 * time.Minute
-	// A search reads the payloads of all pending replays. It is therefore skipped once for each
-	// queuedPerSkip messages that were behind others of their key, up to maxSkips times.
+	// A search lists all pending replays. It is therefore skipped once for each queuedPerSkip
+	// messages that were behind others of their key, up to maxSkips times.
 	queuedPerSkip, maxSkips = 1000, 12
 )
 
@@ -49,8 +49,8 @@ func (w *Store[Tx]) RunReplays(ctx context.Context) (first error) {
 	return cmp.Or(first, err)
 }
 
-// findReplays calls start with the first requested replay of each key. It also deletes the blocked
-// messages whose events have been applied.
+// findReplays calls start with the first requested replay of each key, without its payload. It
+// also deletes the blocked messages whose events have been applied.
 func (w *Store[Tx]) findReplays(
 	ctx context.Context, s *replaySearch, start func(DeadMessage),
 ) (first error) {
@@ -65,12 +65,11 @@ func (w *Store[Tx]) findReplays(
 			s.skips = min(queued/queuedPerSkip, maxSkips)
 			return cmp.Or(first, err)
 		}
-		bytes := 0
 		for _, d := range r.Messages {
-			p.After, bytes = d.Number, bytes+len(d.Payload)
+			p.After = d.Number
 			switch {
 			case !d.Replaying:
-				first = cmp.Or(first, w.resolveIfHandled(ctx, d))
+				first = cmp.Or(first, w.Resolve(ctx, d.Number))
 			case d.Key != "" && seen[d.Key]:
 				queued++
 			default:
@@ -78,17 +77,8 @@ func (w *Store[Tx]) findReplays(
 				start(d)
 			}
 		}
-		p.Limit = w.nextPageSize(len(r.Messages), bytes)
+		p.Limit = w.nextPageSize(len(r.Messages))
 	}
-}
-
-func (w *Store[Tx]) resolveIfHandled(ctx context.Context, d DeadMessage) error {
-	r, err := dbcall.Do(ctx, w.db.Handled,
-		inboxstore.HandledParams{Consumer: w.consumer, Event: d.RecordID()})
-	if err != nil || !r.Handled {
-		return err
-	}
-	return w.Resolve(ctx, d.Number)
 }
 
 // ofKey selects the dead messages of a key that follow a number.

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -21,10 +22,11 @@ import (
 type keyReplay[Tx any] struct {
 	*Store[Tx]
 	keyRun
-	first   DeadMessage
-	checked int64 // the number up to which no message holds back a replay
-	limit   int   // of the next page
-	hasRead bool  // first.Number then no longer belongs to a message of the key
+	first    DeadMessage
+	checked  int64 // the number up to which no message holds back a replay
+	limit    int   // of the next page
+	hasTried bool  // a page has reached its handlers
+	hasRead  bool  // first.Number then no longer belongs to a message of the key
 	// isCareful is set after a crash. Each message is then marked, so that the cause is found.
 	isCareful bool
 	unknown   []*DeadMessage // the page's versions in whose place another is replayed
@@ -77,6 +79,12 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if k.isCareful && len(rows) > 1 {
 		rows, isLast = rows[:1], false
 	}
+	loaded, err := k.loadPage(ctx, rows, k.pageBytes(), k.permit)
+	if len(loaded) == 0 {
+		return false, err // the next search finds the key again
+	}
+	isLast = isLast && len(loaded) == len(rows)
+	rows, head = loaded, *loaded[0]
 	page, err := k.entries(ctx, rows)
 	if len(page) == 0 {
 		if !errors.Is(err, incoming.ErrUnavailable) {
@@ -93,15 +101,24 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if len(tried) == 0 {
 		return false, k.undoStart(ctx, head)
 	}
+	k.hasTried = true
 	more, err = k.settle(ctx, tried)
 	// A command may only have repeated the request, and the next search can be a minute away.
 	if slices.ContainsFunc(tried, func(e *entry) bool { return errors.Is(e.Err, ErrRowChanged) }) {
 		k.checked = 0 // it may also have requested earlier messages
 		return true, err
 	}
-	k.first.Number, k.limit = tried[len(tried)-1].Row.Number+1, k.pageSizeAfter(tried)
+	k.first.Number, k.limit = tried[len(tried)-1].Row.Number+1, k.nextPageSize(len(tried))
 	k.checked = k.first.Number - 1
 	return more && !(isLast && len(tried) == len(rows)), err
+}
+
+// pageBytes returns the limit of the payloads of the next page.
+func (k *keyReplay[Tx]) pageBytes() int {
+	if k.hasTried {
+		return sizing.ReadBytes
+	}
+	return firstPageBytes
 }
 
 // nextMark returns the mark for the next start of d's replay.
@@ -123,6 +140,7 @@ func (k *keyReplay[Tx]) begin(ctx context.Context, d DeadMessage, mark string) (
 
 // read returns a page of the key's dead messages that starts with a requested replay, and whether
 // the key has no others. It passes over messages that were not requested without their payloads.
+// The first page has none either, because each search finds a replay that is held back again.
 func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool, _ error) {
 	if !k.hasRead {
 		k.hasRead = true
@@ -140,22 +158,25 @@ func (k *keyReplay[Tx]) read(ctx context.Context) (_ []DeadMessage, isLast bool,
 	} else {
 		p.After = k.checked // there is usually no earlier message, which saves isHeldBack a query
 	}
-	for p.Limit, p.Payloads = k.limit, true; ; {
+	p.Limit, p.MaxPayload = k.limit, k.maxPayload(sizing.ReadBytes, k.limit)
+	for isPassing := false; ; {
+		p.Payloads = k.hasTried && !isPassing
 		r, err := dbcall.Do(ctx, k.db.ListDeadMessages, p)
+		k.lists.Ended(err)
 		at := slices.IndexFunc(r.Messages, func(d DeadMessage) bool { return d.Replaying })
 		isLast = len(r.Messages) < p.Limit
 		switch {
 		case len(r.Messages) > 0 && r.Messages[0].Number < k.first.Number:
 			p.After = k.first.Number - 1
-		case at == 0 && p.After == k.checked && p.Payloads:
+		case at == 0 && p.After == k.checked && !isPassing:
 			k.checked = r.Messages[0].Number - 1
 			return r.Messages, isLast, err
 		case err != nil, at < 0 && isLast:
 			return nil, true, err
 		case at < 0:
-			p.After, p.Limit, p.Payloads = r.Messages[len(r.Messages)-1].Number, sweepChunk, false
-		case !p.Payloads:
-			p.After, p.Limit, p.Payloads = r.Messages[at].Number-1, k.limit, true
+			p.After, p.Limit, isPassing = r.Messages[len(r.Messages)-1].Number, sweepChunk, true
+		case isPassing:
+			p.After, p.Limit, isPassing = r.Messages[at].Number-1, k.limit, false
 		default:
 			return r.Messages[at:], isLast, nil
 		}

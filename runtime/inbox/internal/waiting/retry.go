@@ -1,12 +1,14 @@
 package waiting
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -38,8 +40,15 @@ func (w *Store[Tx]) retryHold(
 		t.suspects = max(1, w.config.Set)
 	}
 	var stuck *entry
-	for began := time.Now(); err == nil && len(rows) > 0; {
-		tried := w.tryPage(ctx, t, w.readWaiting(ctx, h, rows))
+	began := time.Now()
+	for maxBytes := firstPageBytes; err == nil && len(rows) > 0; maxBytes = sizing.ReadBytes {
+		page, unread := w.readWaiting(ctx, h, rows, maxBytes, p)
+		if len(page) == 0 { // the hold becomes due again, for any process
+			_, err = w.settleHold(ctx, h, nil, nil, 0)
+			stuck, err = nil, cmp.Or(unread, err)
+			break
+		}
+		tried := w.tryPage(ctx, t, page)
 		if len(rows) == 1 && len(tried) == 1 && tried[0].Err == nil {
 			p.releaseAfterSuccess()
 			if w.lone.finish(context.WithoutCancel(ctx), h.ID, rows[0].Number) {
@@ -52,7 +61,7 @@ func (w *Store[Tx]) retryHold(
 		}
 		limit := 0
 		if stuck == nil && ctx.Err() == nil && (time.Since(began) < turnLength || t.suspects > 1) {
-			limit = w.pageSizeAfter(tried)
+			limit = w.nextPageSize(len(tried))
 		}
 		rows, err = w.settleHold(ctx, h, tried, stuck, limit)
 	}
@@ -83,19 +92,31 @@ func (w *Store[Tx]) takeHold(
 			return errNoChange
 		}
 		locked.Failures = max(1, locked.Failures)
-		rows, err = w.advance(ctx, tx, &locked, minPage, holdLease)
+		rows, err = w.advance(ctx, tx, &locked, minPage, firstPageBytes, holdLease)
 		return err
 	})
 	return rows, err
 }
 
-// readWaiting returns the events in rows, as this release decodes them. It stops before a message
-// that cannot be decoded, unless that message is the first, which then is the whole page.
-func (w *Store[Tx]) readWaiting(ctx context.Context, h Hold, rows []DeadMessage) []*entry {
+// readWaiting returns the events in the rows that loadPage selects, as this release decodes them.
+// It stops before a message that cannot be decoded, unless that message is the first, which then
+// is the whole page.
+func (w *Store[Tx]) readWaiting(
+	ctx context.Context, h Hold, listed []DeadMessage, maxBytes int, p *permit,
+) ([]*entry, error) {
+	rows := make([]*DeadMessage, len(listed))
+	for n := range listed {
+		rows[n] = &listed[n]
+	}
+	rows, err := w.loadPage(ctx, rows, maxBytes, p)
+	if err != nil {
+		return nil, err
+	}
+
 	page, r := make([]*entry, 0, len(rows)), w.newReader()
 	for n := range rows {
-		m, err := r.Refresh(ctx, eventOf(asDelivered(rows[n])))
-		e := w.newEntry(&rows[n], m)
+		m, err := r.Refresh(ctx, eventOf(asDelivered(*rows[n])))
+		e := w.newEntry(rows[n], m)
 		if rows[0].Number == h.Head && rows[n].ID == rows[0].ID {
 			e.number += h.Failures
 		}
@@ -104,13 +125,13 @@ func (w *Store[Tx]) readWaiting(ctx context.Context, h Hold, rows []DeadMessage)
 		case err == nil, !w.inbox.HandlesVersion(m): // another release may know the version
 			page = append(page, e)
 		case n > 0:
-			return page
+			return page, nil
 		default:
 			e.Undecoded = err
-			return append(page, e)
+			return append(page, e), nil
 		}
 	}
-	return page
+	return page, nil
 }
 
 // settleHold saves the results of a page. If limit is positive, it keeps the hold and returns up to
@@ -145,15 +166,15 @@ func (w *Store[Tx]) settleHold(
 		case err != nil:
 		case limit > 0:
 			h.Failures = 1
-			rows, err = w.advance(ctx, tx, &h, limit, holdLease)
+			rows, err = w.advance(ctx, tx, &h, limit, sizing.ReadBytes, holdLease)
 		case stuck == nil:
-			_, err = w.advance(ctx, tx, &h, 1, 0)
+			err = w.postpone(ctx, tx, &h, 0)
 		default:
 			h.Failures = stuck.number
 			if w.inbox.LackedRoom(stuck.Err) { // it must not lengthen the backoff of a failure
 				h.Failures = max(1, stuck.number-1)
 			}
-			_, err = w.advance(ctx, tx, &h, 1, stuck.delay)
+			err = w.postpone(ctx, tx, &h, stuck.delay)
 			if err == nil && h.Head != head { // an operator has removed the message
 				h.Failures = 0
 				_, err = w.db.SaveHold(ctx, tx, inboxstore.SaveHoldParams{Hold: h})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -35,6 +36,9 @@ type Store[Tx any] struct {
 	scheduler *schedule.Scheduler
 	inbox     Inbox
 
+	lists    sizing.Sizing // of the payloads that come with a list of messages
+	payloads *sizing.Loader[int64]
+
 	holds   holds
 	lone    *lone[Tx] // nil if a wrapper of the store hides its statements
 	dead    deadSearch
@@ -48,6 +52,7 @@ func New[Tx any](
 	scheduler *schedule.Scheduler, inbox Inbox,
 ) *Store[Tx] {
 	w := &Store[Tx]{consumer: consumer, db: db, config: config, scheduler: scheduler, inbox: inbox}
+	w.payloads = sizing.NewLoader(w.readPayloads)
 	w.lone = newLone(w)
 	return w
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -176,15 +177,34 @@ func EachPage(
 		return err
 	}
 	for {
-		page, err := findAny(ctx, o, p, filters)
-		if err != nil || len(page.Events) == 0 {
+		events, hasMore, err := findWithinBytes(ctx, o, p, filters)
+		if err != nil || len(events) == 0 {
 			return err
 		}
-		if more, err := f(page.Events); err != nil || !more || len(page.Events) < p.Limit {
+		if more, err := f(events); err != nil || !more || !hasMore {
 			return err
 		}
-		p.After = page.End(p.After)
+		p.After = storage.FindEventsResult{Events: events}.End(p.After)
 	}
+}
+
+// findWithinBytes is findAny, but returns a shorter page if its payloads are large. It reports
+// whether more events may follow.
+func findWithinBytes(
+	ctx context.Context, o storage.Operator, p storage.FindEventsParams, filters []storage.Filter,
+) ([]storage.EventStatus, bool, error) {
+	if !p.Payloads {
+		page, err := findAny(ctx, o, p, filters)
+		return page.Events, len(page.Events) == p.Limit, err
+	}
+
+	read := func(limit, maxPayload int) ([]storage.EventStatus, error) {
+		p.Limit, p.MaxPayload = limit, maxPayload
+		page, err := findAny(ctx, o, p, filters)
+		return page.Events, err
+	}
+	return sizing.Page(ctx, p.Limit, read,
+		func(e storage.EventStatus) (int, int) { return len(e.Payload), e.Omitted })
 }
 
 // EachEvent visits the events that are in a state and match a filter, without their payloads.

@@ -21,7 +21,7 @@ type PendingReplay struct {
 	isReserved bool
 }
 
-// These bound the messages that are read, with their payloads, and the keys that are reported.
+// These bound the messages that are read, and the keys that are reported.
 const replayPage, maxReplayPages, maxReplayKeys = 10, 5, 3
 
 // pendingReplays returns the first pending replays of a few keys.

@@ -20,6 +20,7 @@ type Attempt struct {
 	probe bool // it tests whether a topic can be reached again
 	trial bool // it is a probe of an untried or long-waiting event, beside the regular probes
 	began time.Time
+	bytes int // of its payloads
 	// Of the topic, when the attempt began.
 	answers, unanswered  uint64
 	number, acknowledged uint64 // see history
@@ -128,7 +129,7 @@ func (l *Ledger) beginAttempt(now time.Time) *Attempt {
 		l.wakeLater(silence) // others of it are tried then
 	}
 	t.started(a, now)
-	a.take(lane)
+	l.take(a, lane)
 	if t.left && t.most > 0 && (a.probe && t.hangs || t.silent(now)) {
 		l.sweepSoon = true // the next trials need the events that were dropped from memory
 	}
@@ -136,21 +137,22 @@ func (l *Ledger) beginAttempt(now time.Time) *Attempt {
 		e.isolated, l.isolatedOut = true, true
 		a.Charge = !e.charged
 	}
-	for batch && len(a.Events) < l.BatchSize {
+	for batch && len(a.Events) < l.BatchSize && l.mayGrow(a) {
 		lane := t.ready.pop(t, false)
 		if lane == nil {
 			break
 		}
-		a.take(lane)
+		l.take(a, lane)
 	}
 	return a
 }
 
 // take makes the head of a lane part of the attempt.
-func (a *Attempt) take(lane *lane) {
+func (l *Ledger) take(a *Attempt, lane *lane) {
 	e := lane.queue[0]
 	lane.publishing, e.taken = true, true
 	a.Events = append(a.Events, e)
+	l.reservePayload(a, e)
 }
 
 // endAttempt gives each event a verdict. It applies the broker's answers first, because they show
@@ -159,6 +161,7 @@ func (a *Attempt) take(lane *lane) {
 func (l *Ledger) endAttempt(a *Attempt, outcomes []Outcome, now time.Time) {
 	t := a.topic
 	t.out--
+	t.sending -= a.bytes
 	if a.probe && !a.trial {
 		t.probing = false
 	}
@@ -185,6 +188,7 @@ func (l *Ledger) endAttempt(a *Attempt, outcomes []Outcome, now time.Time) {
 			}
 		}
 	}
+	l.resizeWindow(t, silent > 0)
 	if mute == 0 {
 		return
 	}

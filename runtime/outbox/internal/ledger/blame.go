@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 )
 
 // history compares the results of a topic's events, to tell an outage from a refused event. Unlike
@@ -13,6 +14,8 @@ type history struct {
 	started      uint64 // the number of attempts so far
 	acknowledged uint64 // the last attempt in which an event was acknowledged
 	failing      int    // events that failed for the first time since then
+
+	window sizing.Sizing // see Ledger.window
 }
 
 // failure records the unexplained failures of one event.

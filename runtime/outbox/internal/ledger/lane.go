@@ -14,7 +14,13 @@ type Event struct {
 	Err     error
 	Delay   time.Duration // until it is tried again; 0: computed from its attempts
 
+	// item is what Item points to. It is a copy, because a pointer into the result of a read would
+	// keep all of that read's payloads in memory.
+	item storage.Item
+
 	lane     *lane
+	bytes    int  // of its payload, as far as Ledger.bytes counts it
+	isLoaded bool // its payload did not come with its read
 	taken    bool // a worker has it, or had it
 	isolated bool // no other poison candidate may be with a worker until it is settled
 	charged  bool // Attempts already includes the coming attempt

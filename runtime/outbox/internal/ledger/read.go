@@ -22,7 +22,7 @@ type Plan struct {
 	Reads []storage.ShardRead
 	Due   []storage.ShardRead // up to the highest seq seen
 	Known []int64
-	Bytes int // limit of the payloads of each shard
+	Bytes int // limit of the payloads that come with the read of each shard
 	At    time.Time
 
 	shards    []*shard
@@ -40,9 +40,9 @@ func (l *Ledger) Plan(now time.Time) (p Plan, ok bool) {
 	if len(p.shards) == 0 {
 		return Plan{}, false
 	}
-	if l.inFlight > half || l.bytes > l.MaxBytes/2 {
+	if l.inFlight > half || l.readAhead() > l.MaxBytes/2 {
 		events, bytes := l.stuck(now)
-		if l.inFlight-events > half || l.bytes-bytes > l.MaxBytes/2 {
+		if l.inFlight-events > half || l.readAhead()-bytes > l.MaxBytes/2 {
 			return Plan{}, false
 		}
 	}
@@ -52,7 +52,7 @@ func (l *Ledger) Plan(now time.Time) (p Plan, ok bool) {
 			busy++
 		}
 	}
-	p.Bytes = max(1, (l.MaxBytes-l.bytes)/len(p.shards))
+	p.Bytes = l.freeBytes() / len(p.shards)
 	for _, s := range p.shards {
 		limit := idleLimit
 		switch {
@@ -63,19 +63,21 @@ func (l *Ledger) Plan(now time.Time) (p Plan, ok bool) {
 		}
 		p.Reads = append(p.Reads,
 			storage.ShardRead{Shard: s.Shard, After: s.readFrom, Limit: limit})
-		p.Due = append(p.Due,
-			storage.ShardRead{Shard: s.Shard, After: s.top,
-				Limit: l.room(s, len(p.shards), idleLimit)})
+		p.Due = append(p.Due, storage.ShardRead{
+			Shard: s.Shard, After: s.top, Limit: l.room(len(p.shards), idleLimit),
+		})
 		p.Known = s.known(p.Known)
+	}
+	if slices.ContainsFunc(p.shards, func(s *shard) bool { return s.sweepTo > 0 }) {
+		p.Bytes = 0
 	}
 	return p, true
 }
 
-// room returns how many events may be read again of a shard, if n shards or keys are read, so that
-// the limits of events and bytes in memory are not exceeded by much.
-func (l *Ledger) room(s *shard, n, limit int) int {
-	room := min(l.MaxEvents-l.inFlight, (l.MaxBytes-l.bytes)/max(1, s.largest))
-	return max(1, min(limit, room/n))
+// room returns how many events may be read again of each of n shards or keys, so that the limit of
+// events in flight is not exceeded by much.
+func (l *Ledger) room(n, limit int) int {
+	return max(1, min(limit, (l.MaxEvents-l.inFlight)/n))
 }
 
 // Busy reports whether the last read of a shard was cut off, so that there is more to read.
@@ -256,11 +258,12 @@ func (l *Ledger) putInFlight(lane *lane, i *storage.Item, charged bool) bool {
 		l.resumeLater(lane)
 		return false
 	}
-	e := &Event{Item: i, lane: lane, charged: charged}
+	e := &Event{item: *i, lane: lane, charged: charged}
+	e.Item = &e.item
 	lane.shard.flight[i.Seq] = e
 	lane.inFlight++
 	l.inFlight++
-	l.bytes += len(i.Payload)
+	l.holdPayload(e)
 	if foregone {
 		l.forgo(e, v, err)
 		return true

@@ -50,10 +50,9 @@ func TestAShardThatIsBeingChargedTakesNoShareOfARead(t *testing.T) {
 	})
 }
 
-func TestAReadThatReachesItsBytesHasMoreToRead(t *testing.T) {
+func TestAReadThatReachesItsLimitHasMoreToRead(t *testing.T) {
 	play(t, "", func(s *scene) {
-		s.MaxBytes = 1000
-		s.read(withPayloads(s.fresh(2), 500)...)
+		s.read(s.fresh(s.plan().Reads[0].Limit)...)
 		s.want("busy", s.Busy(), true)
 		s.GiveBack(1)
 		s.want("busy with a shard that is leaving", s.Busy(), false)

@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -20,6 +22,7 @@ const (
 // Resumption is a read of keys that are no longer held.
 type Resumption struct {
 	Keys  []storage.KeyRead
+	Bytes int     // limit of the payloads that come with the read of each key
 	lanes []*lane // of the keys
 }
 
@@ -31,8 +34,12 @@ func (l *Ledger) Resumable() (r Resumption) {
 		return r
 	}
 	l.resume = l.resumeFrom(l.resume, &r)
-	l.byKey += len(r.Keys)
+	resumed := len(r.Keys)
+	l.byKey += resumed
 	l.rechecks = l.resumeFrom(l.rechecks, &r)
+	if resumed > 0 { // rechecks need no payloads
+		r.Bytes = l.freeBytes() / len(r.Keys)
+	}
 	return r
 }
 
@@ -53,7 +60,7 @@ func (l *Ledger) resumeFrom(queue []*lane, r *Resumption) []*lane {
 			// Events that are not settled yet could be read a second time.
 			rest = append(rest, lane)
 		default:
-			limit := l.room(s, resumeKeys, resumeLimit)
+			limit := l.room(resumeKeys, resumeLimit)
 			if lane.recheck {
 				limit = 1
 			}
@@ -144,4 +151,7 @@ func (l *Ledger) RecheckHeads(now time.Time) {
 			}
 		}
 	}
+
+	// A store may scan from the first head of a read to its last, so neighbours share a read.
+	slices.SortFunc(l.rechecks, func(a, b *lane) int { return cmp.Compare(a.next, b.next) })
 }

@@ -56,6 +56,7 @@ func (l *Ledger) want(now time.Time) {
 // rewind has the shards read again from their start. Keys that wait to be resumed no longer have
 // to, since their skipped events are read in order with all others.
 func (l *Ledger) rewind(now time.Time) {
+	isSweep := !l.rewindWanted
 	l.rewindWanted, l.acked, l.rewound, l.skippedReads, l.byKey = false, false, now, 0, 0
 	l.resume, l.rechecks, l.sweepSoon = nil, nil, false
 	for name, t := range l.topics {
@@ -65,9 +66,12 @@ func (l *Ledger) rewind(now time.Time) {
 		}
 	}
 	for _, s := range l.shards {
-		s.readFrom = 0
+		s.readFrom, s.sweepTo = 0, 0
 		clear(s.skipped)
 		for _, lane := range s.lanes {
+			if isSweep && lane.skips() { // the sweep will most likely skip the lane's events again
+				s.sweepTo = s.top
+			}
 			l.rewindLane(lane)
 		}
 	}

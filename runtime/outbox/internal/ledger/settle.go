@@ -29,6 +29,8 @@ func (l *Ledger) Settled(events []*Event, wakeReader bool) {
 		}
 		if e.isolated {
 			l.isolatedOut = false
+		}
+		if e.isolated || e.isLoaded { // a topic may have been waiting for this event to end
 			l.callMore(time.Now())
 		}
 	}

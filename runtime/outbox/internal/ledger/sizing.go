@@ -1,51 +1,23 @@
 package ledger
 
-// Sizing makes requests smaller after failures, since a large request may never succeed: it may
-// exceed a statement_timeout, or the network may be slow. Each failure halves the size. After a
-// number of successes it doubles again; that number grows each time a larger size has failed.
-type Sizing struct {
-	halvings  int
-	successes int  // in a row, at this size
-	grown     bool // the size was reached by doubling
-	failed    int  // how many times a doubled size has failed
-	requests  int  // number of requests, which selects the shards whose turn it is
-}
+import "github.com/outboxgen/outboxgen/runtime/internal/sizing"
 
-const (
-	maxHalvings      = 20 // down to a single event
-	growthSuccesses  = 16
-	maxGrowthsFailed = 6 // about a thousand successes
-)
+// Sizing makes a relay's reads smaller after failures.
+type Sizing struct {
+	sizing.Sizing
+	requests int // number of requests, which selects the shards whose turn it is
+}
 
 // Ended notes the result of a request.
 func (z *Sizing) Ended(err error) {
 	z.requests++
-	if err != nil {
-		if z.grown {
-			z.failed = min(z.failed+1, maxGrowthsFailed)
-		}
-		z.halvings, z.successes, z.grown = min(z.halvings+1, maxHalvings), 0, false
-		return
-	}
-	z.successes++
-	if z.successes < growthSuccesses<<z.failed {
-		return
-	}
-	z.successes = 0
-	if z.grown = z.halvings > 0; z.grown {
-		z.halvings--
-	} else {
-		z.failed = 0
-	}
+	z.Sizing.Ended(err)
 }
-
-// Share returns n, reduced to the present size, but at least 1.
-func (z *Sizing) Share(n int) int { return max(1, n>>z.halvings) }
 
 // Plan reduces a plan: first the events and bytes of each shard, then also the number of shards,
 // which take turns.
 func (z *Sizing) Plan(p Plan) Plan {
-	if z.halvings == 0 {
+	if z.Halvings() == 0 {
 		return p
 	}
 	p.Bytes = z.Share(p.Bytes)
@@ -59,7 +31,7 @@ func (z *Sizing) Plan(p Plan) Plan {
 	for largest>>halvings > 1 {
 		halvings++
 	}
-	if over := z.halvings - halvings; over > 0 {
+	if over := z.Halvings() - halvings; over > 0 {
 		from, to := z.turn(len(p.shards), len(p.shards)>>over)
 		p.shards, p.Reads, p.Due = p.shards[from:to], p.Reads[from:to], p.Due[from:to]
 	}
@@ -68,11 +40,12 @@ func (z *Sizing) Plan(p Plan) Plan {
 
 // Resumption reduces a read of keys, which take turns.
 func (z *Sizing) Resumption(r Resumption) Resumption {
-	if z.halvings == 0 || len(r.Keys) == 0 {
+	if z.Halvings() == 0 || len(r.Keys) == 0 {
 		return r
 	}
 	from, to := z.turn(len(r.Keys), z.Share(len(r.Keys)))
 	r.lanes, r.Keys = r.lanes[from:to], r.Keys[from:to]
+	r.Bytes = z.Share(r.Bytes)
 	for i := range r.Keys {
 		r.Keys[i].Limit = z.Share(r.Keys[i].Limit)
 	}

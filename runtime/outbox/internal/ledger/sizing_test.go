@@ -7,44 +7,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 var errTooLarge = errors.New("too large")
-
-// TestSizesComeBackAfterSuccess has requests fail, and then succeed for long.
-func TestSizesComeBackAfterSuccess(t *testing.T) {
-	var z Sizing
-	for range 2 * maxHalvings {
-		z.Ended(errTooLarge)
-	}
-	if n := z.Share(1 << 12); n != 1 {
-		t.Fatalf("after %d failures: got %d events, want 1", 2*maxHalvings, n)
-	}
-	for n := 1; z.Share(1<<12) < 1<<12; n++ {
-		z.Ended(nil)
-		if n > maxHalvings*growthSuccesses {
-			t.Fatalf("after %d successes: got %d events", n, z.Share(1<<12))
-		}
-	}
-}
-
-// TestSizesGrowMoreAndMoreSeldomWhenTheyFail has requests of more than 10 events fail for ever.
-func TestSizesGrowMoreAndMoreSeldomWhenTheyFail(t *testing.T) {
-	var z Sizing
-	failures := 0
-	for range 100_000 {
-		var err error
-		if z.Share(1000) > 10 {
-			err = errTooLarge
-			failures++
-		}
-		z.Ended(err)
-	}
-	if failures > 200 {
-		t.Errorf("%d of 100,000 requests failed for their size", failures)
-	}
-}
 
 // TestEveryShardHasItsTurn makes requests fail as long as they ask for too much, and for ever while
 // they ask one shard: whichever that is, all others are asked again and again.
@@ -56,7 +23,7 @@ func TestEveryShardHasItsTurn(t *testing.T) {
 		broken := rapid.IntRange(-1, shards-1).Draw(t, "broken")
 		var z Sizing
 		asked := make([]int, shards)
-		for n := range 40 * (shards + maxHalvings) {
+		for n := range 40 * (shards + sizing.MaxHalvings) {
 			p := Plan{Bytes: 1 << 20}
 			for i := range shards {
 				p.shards = append(p.shards, &shard{Ownership: storage.Ownership{Shard: int32(i)}})
@@ -79,7 +46,7 @@ func TestEveryShardHasItsTurn(t *testing.T) {
 				}
 			}
 			for _, r := range p.Reads {
-				if err == nil && n > 20*maxHalvings {
+				if err == nil && n > 20*sizing.MaxHalvings {
 					asked[r.Shard]++
 				}
 			}
@@ -99,7 +66,7 @@ func TestEveryKeyHasItsTurn(t *testing.T) {
 		keys := rapid.IntRange(1, resumeKeys).Draw(t, "keys")
 		var z Sizing
 		asked := map[int32]int{}
-		for range maxHalvings + 2*keys {
+		for range sizing.MaxHalvings + 2*keys {
 			r := Resumption{Keys: make([]storage.KeyRead, keys), lanes: make([]*lane, keys)}
 			for i := range r.Keys {
 				r.Keys[i] = storage.KeyRead{Shard: int32(i), Limit: resumeLimit}

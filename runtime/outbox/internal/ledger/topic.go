@@ -28,6 +28,8 @@ type topic struct {
 	proven    bool // it has answered, and its breaker has not opened since
 	left      bool // events of it were left alone, and are to be read again once it answers
 
+	sending int // bytes of the payloads of the attempts under way
+
 	lastStart  time.Time
 	lastAnswer time.Time     // or if that was earlier, when it came to owe one
 	latency    time.Duration // of its slowest recent answers
@@ -202,7 +204,7 @@ func (l *Ledger) nextTopic(now time.Time) (*topic, *lane) {
 	for len(l.turns) > 0 {
 		t := l.turns[0]
 		l.turns = slices.Delete(l.turns, 0, 1) // keeps its capacity, unlike l.turns[1:]
-		if !t.mayStart(now, l.share) {
+		if !t.mayStart(now, l.share) || !l.hasRoom(t) {
 			l.stalled = append(l.stalled, t)
 			if t.isOpen() {
 				l.trim(t)
@@ -255,7 +257,7 @@ func (l *Ledger) unstall(now time.Time) {
 		switch {
 		case t.waiting() == 0:
 			t.inTurn = false
-		case t.mayStart(now, l.share) && (len(t.ready) > 0 || !l.isolatedOut):
+		case t.mayStart(now, l.share) && l.hasRoom(t) && (len(t.ready) > 0 || !l.isolatedOut):
 			l.turns = append(l.turns, t)
 		default:
 			still = append(still, t)
@@ -336,9 +338,12 @@ func (l *Ledger) stuck(now time.Time) (events, bytes int) {
 	}
 	for _, s := range l.shards {
 		for _, e := range s.flight {
-			if mute[e.Topic] {
-				events++
-				bytes += len(e.Payload)
+			if !mute[e.Topic] {
+				continue
+			}
+			events++
+			if !e.isLoaded {
+				bytes += e.bytes
 			}
 		}
 	}

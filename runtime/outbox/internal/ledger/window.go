@@ -7,6 +7,7 @@ type shard struct {
 	storage.Ownership
 	readFrom int64 // the next read begins after this seq
 	top      int64 // the highest seq seen
+	sweepTo  int64 // until the reads have passed this seq, they are a sweep and need no payloads
 	flight   map[int64]*Event
 	skipped  map[int64]struct{} // events after readFrom that were read and skipped
 	// Events that are due but wait for their key's head, with their keys.
@@ -17,7 +18,6 @@ type shard struct {
 	unanswered map[int64]int
 	failures   map[int64]failure
 	lanes      map[string]*lane
-	largest    int  // bytes of the largest payload seen
 	recent     int  // bytes of the largest payload of the last read
 	busy       bool // the last read was cut off: there is more
 	leaving    bool
@@ -53,19 +53,17 @@ func (s *shard) known(seqs []int64) []int64 {
 
 // cover moves readFrom as far as the read has covered the shard, but not above the watermark.
 func (s *shard) cover(p Plan, read storage.ShardRead, items []storage.Item, end storage.ReadEnd) {
-	bytes, last := 0, s.top
+	last := s.top
 	if len(items) > 0 {
 		s.recent = 0
 	}
 	for i := range items {
-		bytes += len(items[i].Payload)
-		s.recent = max(s.recent, len(items[i].Payload))
-		s.largest = max(s.largest, s.recent)
+		s.recent = max(s.recent, len(items[i].Payload)+items[i].Omitted)
 		s.top = max(s.top, items[i].Seq)
 		last = items[i].Seq
 	}
 	if end == (storage.ReadEnd{}) { // the shard was read by itself
-		end = storage.ReadEnd{Seq: last, More: len(items) >= read.Limit || bytes >= p.Bytes}
+		end = storage.ReadEnd{Seq: last, More: len(items) >= read.Limit}
 	}
 	s.busy = end.More
 	covered := end.Seq
@@ -75,6 +73,9 @@ func (s *shard) cover(p Plan, read storage.ShardRead, items []storage.Item, end 
 	s.readFrom = max(s.readFrom, min(p.watermark, covered))
 	if covered >= s.lastCandidate || !s.busy {
 		s.candidates = 0 // all of them have been read
+	}
+	if covered >= s.sweepTo || !s.busy {
+		s.sweepTo = 0
 	}
 	for seq := range s.skipped {
 		if seq <= s.readFrom {
