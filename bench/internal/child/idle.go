@@ -15,6 +15,7 @@ import (
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -25,9 +26,22 @@ const idleConns = 12
 // notIdle names the handlers that an idle service leaves to another program.
 var notIdle = []string{"Billing", "Mail", "API"}
 
-// Idle is a service with a relay, a consumer and a queue, none of which has work. Set one field, to
-// a database that has the tables of the fixture "payments".
-type Idle struct{ PostgreSQL, MySQL, SQLite string }
+// Idle is a service with a relay, a consumer and a queue, none of which has work.
+type Idle struct {
+	// Set one of these, to a database that has the tables of the fixture "payments".
+	PostgreSQL, MySQL, SQLite string
+	// Refuses makes the consumer on PostgreSQL refuse every event for good, and silences the log.
+	Refuses bool
+}
+
+// refuser is the consumer of an Idle that refuses.
+type refuser struct{}
+
+func (refuser) HandleChargeCreatedV1(
+	context.Context, postgres.CapturerTx, postgres.ChargeCreatedV1,
+) error {
+	return outbox.Permanent(errors.New("no such account"))
+}
 
 // Start runs the service in a separate process, and waits until the service has been set up. Stop
 // ends the process, and returns an error if the service has failed.
@@ -69,6 +83,9 @@ func (i Idle) run(ctx context.Context) error {
 	}
 	c.Transport = outboxlocal.NewTransport(outboxlocal.TransportConfig{})
 	c.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if i.Refuses {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
 	s, err := service.New(c)
 	if err != nil {
 		return err
@@ -120,6 +137,9 @@ func (i Idle) open(ctx context.Context) (service.Config, error) {
 	}
 	store := postgres.NewStore(pool)
 	handlers := postgres.Handlers{Capturer: unused, Chores: unused, Elsewhere: notIdle}
+	if i.Refuses {
+		handlers.Capturer = refuser{}
+	}
 	// The parent lists the server's processes once, so none may start later.
 	err = (&lab.Database{Pool: pool}).Warm(ctx)
 	return service.Config{Store: store, Handlers: handlers.Bind(store)}, err

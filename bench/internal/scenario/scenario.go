@@ -58,6 +58,7 @@ var All = []Scenario{
 	{"memory-rabbitmq", memoryOnRabbitMQ},
 	{"memory-redis", memoryOnRedis},
 	{"memory-pubsub", memoryOnPubSub},
+	{"held", heldKeys},
 	{"erase-release", erasureAgainstRelease},
 	{"history", historyAmongRetained},
 	{"old-snapshot", pollsUnderOldSnapshot},
