@@ -68,6 +68,7 @@ var checks = []func(*checker){
 	(*checker).checkJobMethods,
 	(*checker).claimPackageNames,
 	(*checker).checkFileNames,
+	(*checker).checkUniqueJobs,
 }
 
 type checker struct {

@@ -170,6 +170,10 @@ var uniqueTable = table[jobDraft]{what: "unique", keys: []key[jobDraft]{
 					WithHelp("write pending, unfinished, or a period such as 1h"))
 			}
 		}},
+	{"confirmed", kindBool, false, "true: jobs that agree in by always do the same work",
+		func(_ *decoder, p source.Pair, j *jobDraft) {
+			j.Unique.Confirmed = p.Value.Text == "true"
+		}},
 }}
 
 var scheduleTable = table[Schedule]{what: "a schedule", keys: []key[Schedule]{

@@ -68,6 +68,8 @@ type Unique struct {
 	By     [][]*Field // paths to the arguments that are compared
 	While  string     // pending or unfinished; "" if Period is set
 	Period time.Duration
+	// Confirmed means that the author vouches for a setting that seems to drop different work.
+	Confirmed bool
 }
 
 // Schedule defines when a job is enqueued automatically.

@@ -108,6 +108,7 @@ const (
 	ImportCopy         = "IMPORT_COPY"
 	JobQueue           = "JOB_QUEUE"
 	JobSchedule        = "JOB_SCHEDULE"
+	JobUnique          = "JOB_UNIQUE"
 	EndpointRoute      = "ENDPOINT_ROUTE"
 	EndpointIgnore     = "ENDPOINT_IGNORE"
 	EndpointResponse   = "ENDPOINT_RESPONSE"
@@ -157,7 +158,6 @@ const (
 	LintQueueUnused      = "LINT_QUEUE_UNUSED"
 	LintJobTransaction   = "LINT_JOB_TRANSACTION"
 	LintJobResult        = "LINT_JOB_RESULT"
-	LintJobUnique        = "LINT_JOB_UNIQUE"
 	LintJobSchedule      = "LINT_JOB_SCHEDULE"
 	LintEndpointScope    = "LINT_ENDPOINT_SCOPE"
 	LintIgnoreUnused     = "LINT_IGNORE_UNUSED"
@@ -330,6 +330,8 @@ var rules = []Rule{
 	{JobQueue, CategoryModel, Error, "a job's queue must be declared"},
 	{JobSchedule, CategoryModel, Error,
 		"a schedule must be valid, and belong to one job version without required arguments"},
+	{JobUnique, CategoryModel, Error,
+		"a unique setting that seems to drop different work must be corrected or confirmed"},
 	{EndpointRoute, CategoryModel, Error,
 		"a route must be valid and unambiguous, and its wildcards must be request fields"},
 	{EndpointIgnore, CategoryModel, Error, "ignore must name request fields"},
@@ -396,7 +398,6 @@ var rules = []Rule{
 	{LintJobTransaction, CategoryLint, Warning,
 		"a job timeout that SQLite cannot honour in a transaction"},
 	{LintJobResult, CategoryLint, Info, "a job result that is deleted before it can be read"},
-	{LintJobUnique, CategoryLint, Warning, "a unique setting that drops different work"},
 	{LintJobSchedule, CategoryLint, Warning, "a cron step that is not the interval between ticks"},
 	{LintEndpointScope, CategoryLint, Warning,
 		"an endpoint whose callers may receive the same response"},

@@ -68,6 +68,7 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 		add(u.Period == 0, "Unique", jen.Lit(u.While))
 		add(u.Period > 0, "Unique", jen.Lit("period"))
 		addSpan("UniquePeriod", u.Period)
+		add(j.SetsState(), "SetsState", jen.True())
 	}
 	if s := j.Schedule; s != nil {
 		add(true, "Cron", jen.Lit(s.Cron))

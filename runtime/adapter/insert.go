@@ -29,6 +29,17 @@ func Insert[Tx any](
 	return nil
 }
 
+// IsOrdered reports whether an event takes its place in its key when its transaction commits. A
+// delayed event that does not hold its key takes its place when it is due.
+func IsOrdered(r *outbox.Row) bool {
+	waitsAside := r.Due.Delayed() && !r.Due.Holds
+	if r.Key == "" || waitsAside {
+		return false
+	}
+	policy, _ := storage.ParsePolicy(r.Policy) // Encode has written it
+	return !policy.Unordered
+}
+
 // Bulk returns how many of the first rows, at least one, PostgreSQL inserts with one statement.
 func Bulk(rows []outbox.Row) int {
 	const mostRows, mostBytes = 5000, 4 << 20

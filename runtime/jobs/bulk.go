@@ -44,6 +44,10 @@ func EnqueueMany[A Args](
 		}
 	}
 	defer c.wrote(queues...)
+
+	if err := c.lockKeys(ctx, drafts...); err != nil {
+		return nil, err
+	}
 	refs := make([]Ref, len(args))
 	for i, n := 0, 0; i < len(refs); i += n {
 		if n = bulkSize(drafts[i:]); n > 1 {

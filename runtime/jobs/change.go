@@ -100,6 +100,9 @@ func ReplaceTx(
 		}
 	}
 	defer store.Doorbell().Ring()
+	if err := c.lockKeys(ctx, d); err != nil {
+		return Ref{}, err
+	}
 	if err := c.withdraw(ctx, target, d); err != nil {
 		return Ref{}, err
 	}

@@ -133,6 +133,9 @@ func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option
 	enclosing.CheckEmit(ctx, d.spec.Type)
 	defer c.wrote(d.job.Queue)
 
+	if err := c.lockKeys(ctx, d); err != nil {
+		return Ref{}, err
+	}
 	ref, err := c.enqueue(ctx, d)
 	if err != nil {
 		return ref, err
@@ -275,6 +278,7 @@ func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 	}
 	d.job.Unique, d.job.UniqueWhile = d.spec.value(due), d.spec.Type.Unique
 	d.headers.Unique, d.headers.Parent = d.job.Unique, d.parent
+	d.headers.SetsState = d.spec.Type.SetsState
 	d.job.Headers = d.headers.encode()
 	return nil
 }

@@ -29,6 +29,10 @@ type headers struct {
 	Into    outbox.ID     `json:"into,omitzero"`    // the job that does its work
 	Replace bool          `json:"replace,omitzero"` // it cancels the holder of its value
 	Retain  time.Duration `json:"retain,omitzero"`  // a shadow's retention, should it run
+	// While is the unique_while that a shadow gets should it run. It is empty for pending.
+	While string `json:"while,omitzero"`
+	// SetsState passes Type.SetsState to the runner that merges a standby.
+	SetsState bool `json:"sets_state,omitzero"`
 	// DropArgs has the arguments removed when the job is done; see keptForWindowOnly.
 	DropArgs bool `json:"drop_args,omitzero"`
 	// KeepTwinTime passes that option to the runner that merges a standby.

@@ -265,5 +265,9 @@ func (s *schedule) enqueueTick(
 	if err != nil {
 		return Ref{}, err
 	}
-	return caller{Statements: tx}.enqueue(ctx, d)
+	c := caller{Statements: tx}
+	if err := c.lockKeys(ctx, d); err != nil {
+		return Ref{}, err
+	}
+	return c.enqueue(ctx, d)
 }

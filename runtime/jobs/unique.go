@@ -251,8 +251,10 @@ func (o *offer) duplicate(ctx context.Context) (_ Ref, err error) {
 	} else if !inTime {
 		return o.standBy(ctx)
 	}
-	if o.job.UniqueWhile == whilePending && o.twin.UniqueWhile == whilePending &&
-		!o.guard.Alone && o.twin.Attempts == 0 && o.twin.live() {
+	if o.needsShadow() {
+		if o.job.UniqueWhile != whilePending {
+			o.headers.While = o.job.UniqueWhile
+		}
 		o.headers.Into, o.headers.Retain = ref.ID, o.job.Retention
 		o.job.UniqueWhile, o.job.Retention, o.chosenID = whileShadow, 0, false
 		if o.job.ID, err = uuid.NewV7(); err == nil {
@@ -260,6 +262,22 @@ func (o *offer) duplicate(ctx context.Context) (_ Ref, err error) {
 		}
 	}
 	return ref, err
+}
+
+// needsShadow reports whether the twin may stop covering the job before the caller commits. A
+// pending twin may start too early to see the caller's writes. And if the job gets its place only
+// at the commit, another job of its key may come between the two, and undo the twin's work.
+func (o *offer) needsShadow() bool {
+	switch {
+	case o.guard.Alone || !o.twin.live():
+		return false
+	case o.job.UniqueWhile == whilePending:
+		return o.twin.UniqueWhile == whilePending && o.twin.Attempts == 0
+	case o.job.UniqueWhile == whileUnfinished:
+		return o.guard.PlacesAtCommit && o.job.Key != "" && o.twin.ID != o.job.ID &&
+			o.twin.Key == o.job.Key
+	}
+	return false
 }
 
 // retainTwin raises the twin's retention, if possible without keeping it locked. That change is

@@ -26,8 +26,8 @@ const (
 	whilePending    = "pending"
 	whileUnfinished = "unfinished"
 	whilePeriod     = "period"
-	// A shadow is the standby of an enqueue that was reported as the duplicate of a pending job.
-	// It runs if that job started too early to see the enqueuer's writes.
+	// A shadow is the standby of an enqueue that was reported as a duplicate. It runs if its twin
+	// no longer covers it once it has committed; see offer.needsShadow.
 	whileShadow = "shadow"
 )
 
@@ -100,10 +100,18 @@ func (r *record) sharesKey(other *record) bool {
 	return r.Key != "" && r.Key == other.Key && r.Queue == other.Queue
 }
 
+// while returns how long the job is unique, also if it is a shadow.
+func (r *record) while() string {
+	if r.shadow() {
+		return cmp.Or(r.meta.While, whilePending)
+	}
+	return r.UniqueWhile
+}
+
 // promote turns a standby into an ordinary job.
 func (r *record) promote() {
 	if r.shadow() {
-		r.UniqueWhile, r.Retention = whilePending, r.meta.Retain
+		r.UniqueWhile, r.Retention = r.while(), r.meta.Retain
 	}
 	r.Priority, r.meta.Into = cmp.Or(r.meta.Priority, priorityNormal), uuid.Nil
 }
@@ -171,7 +179,7 @@ func (u rule) covers(ctx context.Context, twin, j *record) (_ bool, err error) {
 		Queue: j.Queue, Key: j.Key, After: min(twin.Seq, j.Seq),
 		ExceptPriority: standbyPriority(j.meta.Unique), Bounded: u.bounded,
 	}
-	if j.UniqueWhile == whileUnfinished {
+	if j.while() == whileUnfinished && !j.meta.SetsState {
 		scan.ExceptType = j.Type // capturing an account's other charge must not repeat this one
 	}
 	next, known := u.next[scan]

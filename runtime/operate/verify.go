@@ -131,6 +131,7 @@ func (v *verification) database(ctx context.Context) error {
 	}
 	v.report("tables", state.Problems...)
 	checker.Indexes(ctx, state.Problems)
+	checker.Triggers(ctx)
 	checker.Clock(state.Now)
 	checker.Notifications(ctx, v.args.verify.direct)
 	checker.Connections(ctx)

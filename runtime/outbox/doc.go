@@ -35,8 +35,8 @@
 //     dead letter, which an operator can replay. A crash loses no events, but may cause some to be
 //     published again with the same id.
 //   - Ordering per key. Events with the same key are published in the order in which their
-//     transactions locked the aggregate's row, and wait while an earlier one is retried. A relay
-//     that stalls past its lease can duplicate an event, but never loses one.
+//     transactions committed, and wait while an earlier one is retried. A relay that stalls past
+//     its lease can duplicate an event, but never loses one.
 //
 // [runnable examples]: https://pkg.go.dev/github.com/outboxgen/outboxgen/examples/shop
 package outbox

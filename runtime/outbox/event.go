@@ -17,7 +17,7 @@ type Ordering uint8
 const (
 	// OrderingNone publishes events in any order. A key only selects the broker's partition.
 	OrderingNone Ordering = iota
-	// OrderingKey publishes the events of one key in the order in which they were enqueued. While
+	// OrderingKey publishes the events of one key in the order in which they were committed. While
 	// one is retried its successors wait; once it is a dead letter they are published.
 	OrderingKey
 	// OrderingStrict is like OrderingKey, but a dead letter also blocks its key until an operator

@@ -27,9 +27,11 @@ var (
 	warmUp = flag.Duration("warm-up", time.Second, "how long the load runs before it is measured")
 	window = flag.Duration("window", 2*time.Second, "how long the load is measured")
 	drain  = flag.Int("drain", 0, "measure only the relay, as it drains this `number` of events")
+	keys   = flag.Int("keys", 500, "the number of keys, at most 65,536")
+	ownTx  = flag.Bool("own-tx", false, "begin transactions with pgx instead of Store.Transact")
 )
 
-const connections, keys = 32, 500
+const connections = 32
 
 func main() {
 	flag.Parse()
@@ -71,9 +73,12 @@ func runPath(ctx context.Context, db *lab.Database, path rival.Path) error {
 		sources[i] = rand.New(rand.NewPCG(1, uint64(i)))
 	}
 	commit := func(ctx context.Context, producer int) error {
-		key := sources[producer].IntN(keys)
+		key := sources[producer].IntN(*keys)
 		o := rival.NewOrder(sources[producer], uuid.UUID{byte(key), byte(key >> 8), 1})
 		enqueue := func(tx pgx.Tx) error { return path.Enqueue(ctx, tx, o) }
+		if *ownTx {
+			return pgx.BeginFunc(ctx, db, enqueue)
+		}
 		return rival.Transact(ctx, db, path, enqueue)
 	}
 

@@ -35,8 +35,8 @@ func compareWithRelease(
 	ctx context.Context, l *lab.Lab, baseline string, goal float64,
 ) (r report.Result, err error) {
 	f := newFlow(l, 1)
-	path := func(batch string) []string {
-		return []string{batch, "-warm-up=" + f.warmUp.String(), "-window=" + f.window.String()}
+	path := func(option string) []string {
+		return []string{option, "-warm-up=" + f.warmUp.String(), "-window=" + f.window.String()}
 	}
 	drain := []string{fmt.Sprint("-drain=", lab.Pick(l, 60_000, 5_000))}
 
@@ -48,10 +48,12 @@ func compareWithRelease(
 		for _, c := range []struct {
 			what  string
 			flags []string
+			goal  float64
 		}{
-			{"whole path against %s: batch of 1", path("-batch=1")},
-			{"whole path against %s: batch of 100", path("-batch=100")},
-			{"drain against %s", drain},
+			{"whole path against %s: batch of 1", path("-batch=1"), goal},
+			{"whole path against %s: batch of 100", path("-batch=100"), goal},
+			{"whole path against %s: the program's transaction", path("-own-tx"), min(goal, 0.9)},
+			{"drain against %s", drain, goal},
 		} {
 			round := func(program string) func() (float64, error) {
 				return d.round(ctx, append([]string{program}, c.flags...)...)
@@ -62,7 +64,7 @@ func compareWithRelease(
 			}
 			r.Claims = append(r.Claims, report.Claim{
 				What:   fmt.Sprintf(c.what, baseline),
-				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(goal),
+				Values: rates[1].Over(rates[0]), Unit: "×", Bound: report.AtLeast(c.goal),
 				Detail: perSecond(rates[1]) + " against " + perSecond(rates[0]),
 			})
 		}

@@ -30,6 +30,7 @@ var All = []Scenario{
 	{"standby-released", pathWithStandby},
 	{"path-engines", pathOnOtherEngines},
 	{"mysql-released", mysqlAgainstRelease},
+	{"keys-released", keysAgainstRelease},
 	{"cost", everydayCost},
 	{"idle", idleService},
 	{"idle-released", idleAgainstRelease},

@@ -11,7 +11,8 @@
 //   - emitted: a handler's events and jobs exist if, and only if, its call committed. The events
 //     are published, and name their cause.
 //   - repair: a duplicate makes the pending events of the first delivery due.
-//   - order: an event passes an earlier one of its key only if one of the two was parked,
+//   - order: a key's events follow the order of their commits, even if their transactions overlap.
+//     An event passes an earlier one of its key only if one of the two was parked,
 //     discarded or ignored. Without a broker, the relay's limit on attempts does not release the
 //     key of a blocking consumer.
 //   - kept: a parked correction is not replaced by the event that it corrects, even a delayed one,
@@ -53,8 +54,9 @@
 //   - once: the writes of a job, checkpoint or request commit once, and never after a failure.
 //   - kept: a job keeps its id, headers and cursor, and is deleted when its retention ends.
 //   - unique: a job is a duplicate if, and only if, a twin will do its work.
-//   - order: the jobs of a key run one at a time and in order, and higher priorities go first.
-//     They wait behind a dead job, unless it was cancelled or has a death handler.
+//   - order: the jobs of a key run one at a time and in the order of their commits, and higher
+//     priorities go first. They wait behind a dead job, unless it was cancelled or has a death
+//     handler.
 //   - limit: a queue stays within its workers, limit and rate.
 //   - progress: a due job starts promptly, unless its key, a twin or its queue holds it back.
 //   - attempts: each outcome costs the documented attempts, and no job dies without a cause.

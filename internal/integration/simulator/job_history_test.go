@@ -33,6 +33,7 @@ type job struct {
 	row         jobs.Status
 
 	began, committed moment // the enqueue
+	resumed          moment // when its transaction continued, after an overlapping one had ended
 	started, done    moment // the last call, and the job's completion
 	doneAfter        time.Time
 	declined         bool // the job's answer is a jobs.Failure
@@ -99,9 +100,9 @@ func (j *job) sharesKey(other *job) bool {
 	return j != other && j.By == other.By && j.key() != "" && other.key() != ""
 }
 
-// precedes reports whether j was stored before the enqueue of the other job began.
+// precedes reports whether j is known to have been committed before the other job.
 func (j *job) precedes(other *job) bool {
-	return !j.duplicate && j.committed > 0 && j.committed < other.began ||
+	return !j.duplicate && j.committed > 0 && j.committed < max(other.began, other.resumed) ||
 		j.began == other.began && j.N < other.N // in one call of EnqueueMany
 }
 

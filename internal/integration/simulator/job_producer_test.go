@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -99,6 +100,12 @@ func (w *jobWorld) enqueued(ctx context.Context, tx any, j *job, ref jobs.Ref) e
 
 func (w *jobWorld) enqueue(ctx context.Context, a *app, tx any, s step, parent *job) error {
 	j, options := w.newJob(s, parent)
+	return w.enqueueJob(ctx, a, tx, j, options)
+}
+
+func (w *jobWorld) enqueueJob(
+	ctx context.Context, a *app, tx any, j *job, options []jobs.Option,
+) error {
 	w.locked(func() { j.tenant = tenantOf(j.N) })
 	ref, err := jobs.Enqueue(withTenant(ctx, tenantOf(j.N)), a.store, tx, j.task, options...)
 	if err != nil {
@@ -110,18 +117,30 @@ func (w *jobWorld) enqueue(ctx context.Context, a *app, tx any, s step, parent *
 // produce runs a step that enqueues jobs.
 func (w *jobWorld) produce(s step) {
 	a, unique := w.operator, kinds[s.Kind].Unique != ""
+	var waiter sync.WaitGroup
+	defer waiter.Wait()
 	w.transact(s, func(ctx context.Context, tx any) error {
 		if !unique && s.N > 1 {
 			return w.enqueueMany(ctx, a, tx, s)
 		} else if !unique && s.With == "id" {
 			return w.enqueueTwice(ctx, tx, s)
 		}
-		err := w.enqueue(ctx, a, tx, s, nil)
-		// On a server, a twin can commit and runners can work while this transaction is open.
-		if !w.simulated && (s.With == "overlap" || s.N > 1) && a == w.operator {
-			w.produce(step{Do: s.Do, Kind: s.Kind, Key: s.Key})
-			w.pass(tick)
+		j, options := w.newJob(s, nil)
+		err := w.enqueueJob(ctx, a, tx, j, options)
+		overlaps := s.With == "overlap" || s.N > 1
+		if w.simulated || !overlaps || a != w.operator {
+			return err
 		}
+
+		// On a server, a twin can be enqueued and runners can work while this transaction is open.
+		produceTwin := func() { w.produce(step{Do: s.Do, Kind: s.Kind, Key: s.Key}) }
+		if w.locksKeys && kinds[s.Kind].Keyed {
+			waiter.Go(produceTwin)
+		} else {
+			produceTwin()
+		}
+		w.pass(tick)
+		w.locked(func() { j.resumed = w.now() })
 		return err
 	})
 }

@@ -32,7 +32,7 @@ func TestServersJobsPostgreSQL(t *testing.T) {
 func TestServersJobsMySQL(t *testing.T) {
 	type generated struct{ *mysql.Store }
 	inRealTime(t, jobPlans, 6, engine{
-		create: createMySQL("mysql/payments"),
+		create: createMySQL("mysql/payments"), locksKeys: true,
 		newApp: func(w *jobWorld, link string, c *catalogue) *app {
 			s := mysql.NewStore(w.pool(link))
 			c.db = s.JobStore()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -41,11 +42,60 @@ func (w *world) amend(s step) {
 }
 
 // postIn is like post, but gets its transaction from begin.
-func (w *world) postIn(
-	begin func(store, context.Context) (dbTx, error), s step, original *event,
-) *event {
+func (w *world) postIn(begin beginner, s step, original *event) *event {
 	w.enqueueing <- struct{}{}
 	defer func() { <-w.enqueueing }()
+	e, enqueue := w.newEvent(s, original)
+	w.endEnqueue(e, enqueue(begin))
+	return e
+}
+
+// postOverlapping enqueues two events of a key in transactions that overlap on a server. The key's
+// order must be that of the commits, which the engine decides: either the second transaction waits
+// for the first, or it commits while the first is open.
+func (w *world) postOverlapping(s step) {
+	w.enqueueing <- struct{}{}
+	defer func() { <-w.enqueueing }()
+	earlier, enqueueEarlier := w.newEvent(s, nil)
+	later, enqueueLater := w.newEvent(s, nil)
+
+	if !w.locksKeys {
+		open := enqueueLater(store.begin)
+		w.endEnqueue(earlier, enqueueEarlier(store.begin))
+		w.endEnqueue(later, open)
+		return
+	}
+	open := enqueueEarlier(store.begin)
+	var waiter sync.WaitGroup
+	waiter.Go(func() { w.endEnqueue(later, enqueueLater(store.begin)) })
+	w.pass(tick) // in which the waiter would commit if it did not wait
+	w.endEnqueue(earlier, open)
+	waiter.Wait()
+}
+
+// openEnqueue is a transaction that has tried to enqueue an event. If it did not begin, tx is nil.
+type openEnqueue struct {
+	tx  dbTx
+	err error
+}
+
+// endEnqueue commits or rolls back the transaction of an event.
+func (w *world) endEnqueue(e *event, open openEnqueue) {
+	ctx, err := w.t.Context(), open.err
+	switch {
+	case open.tx == nil:
+	case err != nil || e.aborted:
+		err = errors.Join(err, open.tx.Rollback(ctx))
+	default:
+		err = open.tx.Commit(ctx)
+	}
+	w.locked(func() { w.read(err) })
+}
+
+type beginner = func(store, context.Context) (dbTx, error)
+
+// newEvent records an event as the last of its key, and returns a function that enqueues it.
+func (w *world) newEvent(s step, original *event) (*event, func(beginner) openEnqueue) {
 	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
 	e.refusal, e.isStray, e.isDelayed = s.With, s.Do == "stray", s.Do == "delay"
 	id := uuid.Must(uuid.NewV7())
@@ -69,17 +119,13 @@ func (w *world) postIn(
 		}
 	}
 	ctx := withTenant(w.t.Context(), tenantOf(int64(e.n)))
-	tx, err := begin(e.lane.store, ctx)
-	if err == nil {
-		err = e.lane.store.enqueue(ctx, tx, things, options...)
-		if err != nil || e.aborted {
-			err = errors.Join(err, tx.Rollback(ctx))
-		} else {
-			err = tx.Commit(ctx)
+	return e, func(begin beginner) openEnqueue {
+		tx, err := begin(e.lane.store, ctx)
+		if err != nil {
+			return openEnqueue{err: err}
 		}
+		return openEnqueue{tx, e.lane.store.enqueue(ctx, tx, things, options...)}
 	}
-	w.locked(func() { w.read(err) })
-	return e
 }
 
 // add gives an event its number and its lane. The caller holds w.mu.
@@ -112,9 +158,15 @@ func (w *world) add(e, original *event) {
 	}
 }
 
-// postHealthy enqueues an event for a key that never has a fault.
+// postHealthy enqueues an event for a key that never has a fault. On a server, which allows
+// several writers, it enqueues two that overlap.
 func (w *world) postHealthy() {
-	w.post(step{Key: "healthy", Versions: w.replica(0).release.one()}, nil)
+	s := step{Key: "healthy", Versions: w.replica(0).release.one()}
+	if w.simulated {
+		w.post(s, nil)
+	} else {
+		w.postOverlapping(s)
+	}
 }
 
 func (w *world) firstParked(key string) *event {

@@ -59,8 +59,8 @@ func TestServersDatabaseSQL(t *testing.T) {
 
 func TestServersMySQL(t *testing.T) {
 	inRealTime(t, eventPlans, 6, engine{
-		slowSQL: "SELECT SLEEP(4)",
-		create:  createMySQL("mysql/personal"),
+		slowSQL: "SELECT SLEEP(4)", locksKeys: true,
+		create: createMySQL("mysql/personal"),
 		newStore: onDatabaseSQL(func(w *world, p sqlPool) store {
 			s := mysql.NewStore(p.db)
 			return mysqlStore{s, p, hooksOf[*sql.Tx](w, s)}

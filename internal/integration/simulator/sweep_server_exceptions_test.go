@@ -30,7 +30,7 @@ var silentOnServers = []silentCall{
 	// The call only saves time, or gives advice.
 	{`outbox\.duePositions\.follow`, "the polls read from the start, and report an outage"},
 	{`Server\.LastSeq .*advanceWatermark`, "the first reads pass over more deleted rows"},
-	{`Service\.warnOfSequences`, "a warning is left out, and the roles report an outage"},
+	{`Service\.warnOf(Sequences|Triggers)`, "a warning is left out, and the roles report an outage"},
 	{`survey\.WritesAreLocked`, "status only asks whether this write waits for a lock"},
 	{`survey\.(barrier|semiSync)Waits`, "status leaves out whether commits wait for a standby"},
 	{`jobs\.(wakeRunners|Runner\.listen)`, "the runners poll"},

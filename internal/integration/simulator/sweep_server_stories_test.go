@@ -236,16 +236,16 @@ func (w *trial) enqueueUnswept(other *process, labels ...string) (commit func())
 func lateCommit(method string, fillers int) func(*trial) {
 	return func(w *trial) {
 		other := w.openUnswept()
-		commit := w.enqueueUnswept(other, append(slices.Repeat([]string{filler}, fillers), "a2")...)
+		commit := w.enqueueUnswept(other, append(slices.Repeat([]string{filler}, fillers), "b1")...)
 		oneEvent(w)
 		w.awaitPassed("a1")
 
 		release := w.holdRelay(method)
 		commit()
-		w.enqueueUnswept(other, "a3")()
+		w.enqueueUnswept(other, "b2")()
 		w.mark(w.name, `outbox\.reader\.readNew`, 2)
 		release()
-		w.await("a2", "a3")
+		w.await("b1", "b2")
 	}
 }
 

@@ -25,6 +25,16 @@
 // that rows are inserted through the store. A row from other SQL that stalls for a second is found
 // by the relay's sweep, possibly out of order.
 //
+// # The order of a key
+//
+// These servers run nothing at a commit, so a row cannot be renumbered then, as on PostgreSQL. An
+// enqueue instead locks a row of outbox_key for each key, and the next enqueuer of that key takes
+// its seq only after this transaction has ended. The lock is a statement of its own, because the
+// INSERT is timed, and because an INSERT of several rows reserves its seqs before any trigger runs.
+//
+// The rows stay after the commit. Deleting one in the same transaction costs more, and deadlocks
+// the enqueuers that wait for it. Relays and job runners delete rows when there are many.
+//
 // # Locks
 //
 // DELETE … IN can wait for other transactions' inserts, so rows are deleted through a join with

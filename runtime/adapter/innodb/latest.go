@@ -3,6 +3,8 @@ package innodb
 import (
 	"context"
 	"database/sql"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/mysqlwatch"
 )
 
 // MayHaveSnapshot reports whether q may be a transaction above READ COMMITTED. The server does not
@@ -21,7 +23,7 @@ type Latest struct{ Querier }
 
 // Some later versions, from 11.0.0 to 11.4.1, lack the variable. They reject the statement and keep
 // the transaction, so it is sent again without this prefix.
-const ignoreSnapshot = "/*M!101108 SET STATEMENT innodb_snapshot_isolation = OFF FOR */ "
+const ignoreSnapshot = mysqlwatch.IgnoreSnapshot
 
 // ExecContext implements Querier.
 func (l Latest) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {

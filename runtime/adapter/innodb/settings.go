@@ -202,3 +202,7 @@ func (s settings) statement(autocommit int, isolation, idle, lockWait string) st
 		autocommit, name, cmp.Or(isolation, s[name]), cmp.Or(idle, s["wait_timeout"]),
 		cmp.Or(lockWait, s["innodb_lock_wait_timeout"]))
 }
+
+// checksSnapshots reports whether MariaDB refuses to lock a row that has changed since the
+// transaction's snapshot.
+func (s settings) checksSnapshots() bool { return s["innodb_snapshot_isolation"] == "ON" }

@@ -56,6 +56,7 @@ func (t *tx) inspect(q *pgx.QueuedQuery) bool {
 		}
 	}
 	t.unchecked = t.unchecked || !plain
+	t.hasUnplaced = t.hasUnplaced || t.defers && insertsEvents(q.SQL)
 	t.saved = t.saved || t.defers && !plain && strings.Contains(strings.ToUpper(q.SQL), "SAVEPOINT")
 	if t.sql.Risky(q.SQL, plain) {
 		t.distrust(q.SQL)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/replication"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 var errTransactEnded = errors.New("outbox: the function passed to Transact ended the " +
@@ -75,6 +74,7 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 		return pgx.ErrTxCommitRollback
 	}
 	t.queue(replication.RaiseIfWeak) // the setting may have changed since it was read
+	t.placeHeld()
 	t.add("COMMIT").Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {
 			return pgx.ErrTxCommitRollback
@@ -103,67 +103,4 @@ func Control(ctx context.Context, tx pgx.Tx, statement string) error {
 func LevelOf(ctx context.Context, tx pgx.Tx) (level string, err error) {
 	err = tx.QueryRow(ctx, "SELECT current_setting('transaction_isolation')").Scan(&level)
 	return level, err
-}
-
-// Insert is the generated statement that enqueues events in one outbox.
-type Insert interface {
-	// Statement returns the SQL and arguments for rows. Equal Inserts write to the same outbox.
-	Statement(rows []outbox.Row) (sql string, args []any)
-}
-
-// The limits of the events that one statement defers.
-const maxHeldRows, maxHeldBytes = 1000, 1 << 20
-
-// heldEvents is a pgx.QueryRewriter, so that its statement is built when it is sent.
-type heldEvents struct {
-	insert Insert
-	query  *pgx.QueuedQuery
-	rows   []outbox.Row
-	bytes  int
-}
-
-func (h *heldEvents) RewriteQuery(
-	context.Context, *pgx.Conn, string, []any,
-) (sql string, args []any, err error) {
-	sql, args = h.insert.Statement(h.rows)
-	return sql, args, nil
-}
-
-// Defer holds rows back until the next statement or the commit, if tx is the transaction of
-// Transact or of a set. If it returns false, the caller must insert them.
-func Defer(tx pgx.Tx, insert Insert, rows []outbox.Row) (deferred bool) {
-	h, ok := tx.(*handle)
-	if !ok || !h.t.defers || len(rows) == 0 {
-		return false
-	}
-	size := 0
-	for i := range rows {
-		if rows[i].Due.Delayed() { // the delay starts at the insert
-			return false
-		}
-		size += len(rows[i].Payload) + len(rows[i].Headers)
-	}
-	_ = h.do(func() error { deferred = h.t.hold(insert, rows, size); return nil })
-	return deferred
-}
-
-func (t *tx) hold(insert Insert, rows []outbox.Row, size int) bool {
-	// After Begin or Conn, statements and rollbacks can reach the server without a flush. After a
-	// savepoint, the caller can recover from a refused insert only if the enqueue reports it.
-	if !t.pool.pipelines || t.exposed || t.saved || t.escaped || t.failure() != nil ||
-		t.status() == statusAborted || t.conn.PgConn().IsBusy() {
-		return false
-	}
-	h := t.held
-	if n := len(t.pending); h == nil || n == 0 || t.pending[n-1] != h.query {
-		h = &heldEvents{insert: insert}
-	}
-	if h.insert != insert || len(h.rows)+len(rows) > maxHeldRows || h.bytes+size > maxHeldBytes {
-		return false
-	}
-	if h.query == nil {
-		h.query, t.held = t.add("-- outboxgen: enqueue events", h), h
-	}
-	h.rows, h.bytes = append(h.rows, rows...), h.bytes+size
-	return true
 }

@@ -38,8 +38,9 @@ type tx struct {
 	eager bool   // Guard sends its statements at once, and includes the savepoint
 	last  string // the store's statement that will follow the handler
 
-	defers bool        // see Defer
-	held   *heldEvents // the last that were deferred
+	defers      bool        // see Defer
+	held        *heldEvents // the last that were deferred
+	hasUnplaced bool        // other events precede those in held
 
 	pending  []*pgx.QueuedQuery
 	err      error // why the transaction accepts no more statements
@@ -163,7 +164,8 @@ func (t *tx) leave(ctx context.Context) error {
 	if !t.reclaim() {
 		return errStillRunning
 	}
-	if t.begun || t.err != nil {
+	t.placeHeld()
+	if t.begun || t.err != nil || t.endsWithHeld() {
 		if err := t.flush(ctx); err != nil { // a batch's check must pass before COMMIT is sent
 			return err
 		}

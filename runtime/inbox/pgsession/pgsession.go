@@ -36,11 +36,15 @@ var Query = `SELECT pg_current_xact_id()::text, session_user::text, current_sett
 		SELECT name FROM pg_settings WHERE source = 'session' AND name NOT IN
 			('transaction_isolation', 'transaction_read_only', 'transaction_deferrable')
 		UNION SELECT unnest($1::text[])) AS kept),
-	(SELECT coalesce(string_agg(DISTINCT
-			format('%s.%I', connamespace::regnamespace, conname), ', '), '')
-		FROM pg_constraint WHERE condeferred AND has_schema_privilege(connamespace, 'USAGE')
-			AND NOT pg_is_other_temp_schema(connamespace)),
-	pg_my_temp_schema() <> 0`
+	c.deferred, c.has_deferrable, c.has_deferred, pg_my_temp_schema() <> 0
+	FROM (SELECT coalesce(string_agg(DISTINCT format('%s.%I', connamespace::regnamespace, conname),
+				', ') FILTER (WHERE is_deferred), '') AS deferred,
+			coalesce(bool_or(NOT is_stores), false) AS has_deferrable,
+			coalesce(bool_or(NOT is_stores AND is_deferred), false) AS has_deferred
+		FROM pg_constraint, LATERAL (SELECT conname IN ('outbox_place', 'job_place') AS is_stores,
+			condeferred AND has_schema_privilege(connamespace, 'USAGE')
+				AND NOT pg_is_other_temp_schema(connamespace) AS is_deferred) AS kind
+		WHERE condeferrable) AS c`
 
 // GuardedQuery is Query for a transaction whose driver maintains the settings that end it, and
 // that make its commit durable.
@@ -54,17 +58,29 @@ type State struct {
 	settings                string // a JSON object, or ""
 	deferred                string // the quoted names of initially deferred constraints
 	hasTempSchema           bool
+
+	// These leave out the stores' own triggers, which order events and jobs at the commit.
+	hasDeferrable, hasDeferred bool
 }
 
 // Fields returns the destinations for scanning the row of Query.
 func (s *State) Fields() []any {
-	return []any{&s.transaction, &s.user, &s.role, &s.settings, &s.deferred, &s.hasTempSchema}
+	return []any{
+		&s.transaction, &s.user, &s.role, &s.settings,
+		&s.deferred, &s.hasDeferrable, &s.hasDeferred, &s.hasTempSchema,
+	}
 }
 
 // Reset calls queue with each of the statements that restore the state.
 func (s *State) Reset(queue func(sql string, args ...any)) {
 	// Deferred checks and triggers run first, with the settings of the handler that caused them.
-	queue("SET CONSTRAINTS ALL IMMEDIATE")
+	// The stores' own triggers do not depend on settings, so on their own they wait for the commit.
+	if s.hasDeferrable {
+		queue("SET CONSTRAINTS ALL IMMEDIATE")
+	} else {
+		queue("SET CONSTRAINTS ALL DEFERRED")
+	}
+
 	queue("CLOSE ALL")
 	queue("RESET ALL")
 	if s.role == "none" {
@@ -76,7 +92,7 @@ func (s *State) Reset(queue func(sql string, args ...any)) {
 		queue("SELECT set_config(key, value, false) FROM json_each_text($1::text::json)",
 			s.settings)
 	}
-	if s.deferred != "" {
+	if s.hasDeferrable && s.deferred != "" {
 		queue("SET CONSTRAINTS " + s.deferred + " DEFERRED")
 	}
 }
@@ -97,8 +113,8 @@ func (s *State) WithCheck(insert string) string {
 	return insert + " RETURNING" + strings.TrimPrefix(s.CheckQuery(), "SELECT")
 }
 
-// HasDeferred reports whether the database has initially deferred constraints, which Reset runs.
-func (s *State) HasDeferred() bool { return s.deferred != "" }
+// HasDeferred reports whether the program has initially deferred constraints, which Reset runs.
+func (s *State) HasDeferred() bool { return s.hasDeferred }
 
 // Check scans the row of CheckQuery, and returns an error if a handler left state that Reset cannot
 // clear. Any temporary table counts, since the catalogue does not record ON COMMIT clauses.

@@ -119,9 +119,13 @@ var (
 	noStatement = regexp.MustCompile(`^\s*(?:/\*[^*;]*\*/\s*)?$`)
 )
 
+// IgnoreSnapshot turns MariaDB's innodb_snapshot_isolation off for the statement that follows it.
+// It is the only executable comment that leaves a statement plain.
+const IgnoreSnapshot = "/*M!101108 SET STATEMENT innodb_snapshot_isolation = OFF FOR */ "
+
 // kindOf classifies a statement. It does not parse strings, so a doubt results in the guard.
 func kindOf(statement string) kind {
-	text := strings.ToUpper(statement)
+	text := strings.ToUpper(strings.TrimPrefix(statement, IgnoreSnapshot))
 	switch _, rest, _ := strings.Cut(text, ";"); {
 	case !noStatement.MatchString(rest), strings.Contains(text, "AUTOCOMMIT"),
 		strings.Contains(text, "/*!"), strings.Contains(text, "/*M!"):

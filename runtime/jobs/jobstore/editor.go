@@ -56,6 +56,9 @@ type Guard struct {
 	Snapshot      bool // its reads may be out of date
 	ConflictLocks bool // inserting a duplicate would lock the existing job
 	Alone         bool // no other transaction can write before it ends
+	// PlacesAtCommit is set if a job gets its place in its key only at the commit, so that other
+	// transactions can still put jobs before it.
+	PlacesAtCommit bool
 }
 
 // Record is a job without its payloads. Save writes Outcome and the second group of fields.

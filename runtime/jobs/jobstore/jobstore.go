@@ -17,6 +17,8 @@ type DB interface {
 	Check(ctx context.Context) error
 	// SingleWriter reports whether a handler's transaction blocks all other writes.
 	SingleWriter() bool
+	// PruneKeyLocks deletes unused rows that LockKeys has created.
+	PruneKeyLocks(ctx context.Context) error
 	// Spare reports whether the pool can supply a connection without waiting.
 	// With a single writer, it reports whether the store has a pool.
 	Spare() bool
@@ -81,6 +83,9 @@ type Statements interface {
 	// Seeker returns the statements that speed up ordered claims.
 	Seeker() Seeker
 	Now(ctx context.Context) (time.Time, error)
+	// LockKeys precedes an enqueue. On an engine that cannot order jobs at the commit, it makes
+	// other enqueuers of the keys wait until the transaction ends.
+	LockKeys(ctx context.Context, keys []Key) error
 	// Insert adds a job, and returns false if its id or unique key exists.
 	Insert(ctx context.Context, j NewJob) (bool, error)
 

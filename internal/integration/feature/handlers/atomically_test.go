@@ -30,6 +30,7 @@ type helpers struct {
 	at         func(sql.IsolationLevel, handler) handler // calls the handler through AtomicallyAt
 	batching   func(handler) inbox.Handler
 	inTx       func(raw any) context.Context
+	consuming  func(name string, c inbox.Config, h func(tx, *outbox.Message) error) inbox.Maintained
 	middleware func(*slog.Logger) func(http.Handler) http.Handler
 }
 
@@ -59,6 +60,15 @@ func helpersOf[Tx any](w *world, s store[Tx]) helpers {
 			}
 			return inbox.New("books", s, map[string]inbox.Route[Tx]{"thing.happened@1": route}).
 				Configure(inbox.Config{Batch: 8, CancelSlowAfter: w.cancelSlow})
+		},
+		consuming: func(
+			name string, c inbox.Config, h func(tx, *outbox.Message) error,
+		) inbox.Maintained {
+			route := func(ctx context.Context, raw Tx, m *outbox.Message) error {
+				return h(tx{ctx, raw}, m)
+			}
+			return inbox.New(name, s, map[string]inbox.Route[Tx]{"charge.created@1": route}).
+				Configure(c)
 		},
 		inTx: func(raw any) context.Context { return outboxtest.InTx(w, s, raw.(Tx)) },
 		middleware: func(l *slog.Logger) func(http.Handler) http.Handler {

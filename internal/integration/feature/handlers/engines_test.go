@@ -110,21 +110,35 @@ func (w *world) connect(size int) {
 		w.Cleanup(pool.Close)
 		s := postgres.NewStore(pool)
 		use(w, s, s.EnqueueChargeCreatedV1, postgres.ChargeCreatedV1{ChargeID: uuid.New()})
+		w.emitFor = emitter(s.EnqueueVersions, func(key uuid.UUID) postgres.Event {
+			return strictPgx{postgres.ChargeCreatedV1{ChargeID: key}}
+		})
+		w.begin = func(ctx context.Context) (any, error) { return pool.Begin(ctx) }
 		return
 	}
 	db := open(w.T, w.driver, w.url)
 	db.SetMaxOpenConns(size)
 	db.SetMaxIdleConns(size)
+	w.begin = func(ctx context.Context) (any, error) { return db.BeginTx(ctx, nil) }
 	switch w.family {
 	case "mysql":
 		s := mysql.NewStore(db)
 		use(w, s, s.EnqueueChargeCreatedV1, mysql.ChargeCreatedV1{ChargeID: uuid.New()})
+		w.emitFor = emitter(s.EnqueueVersions, func(key uuid.UUID) mysql.Event {
+			return strictMySQL{mysql.ChargeCreatedV1{ChargeID: key}}
+		})
 	case "sqlite":
 		s := sqlite.NewStore(db)
 		use(w, s, s.EnqueueChargeCreatedV1, sqlite.ChargeCreatedV1{ChargeID: uuid.New()})
+		w.emitFor = emitter(s.EnqueueVersions, func(key uuid.UUID) sqlite.Event {
+			return strictSQLite{sqlite.ChargeCreatedV1{ChargeID: key}}
+		})
 	default:
 		s := pgsql.NewStore(db)
 		use(w, s, s.EnqueueChargeCreatedV1, pgsql.ChargeCreatedV1{ID: uuid.New()})
+		w.emitFor = emitter(s.EnqueueVersions, func(key uuid.UUID) pgsql.Event {
+			return strictDatabaseSQL{pgsql.StrictHappenedV1{Entity: key.String()}}
+		})
 	}
 }
 

@@ -53,6 +53,9 @@ type world struct {
 	emit       handler                         // enqueues charge.created@1 through the store
 	firstOfSet atomic.Pointer[context.Context] // of the last set; some cases run several at once
 
+	emitFor func(t tx, key uuid.UUID, value int) error
+	begin   func(context.Context) (any, error) // a transaction of the program's own
+
 	kinds   map[string]func() task
 	jobs    jobs.Store
 	dead    inbox.Operator

@@ -182,7 +182,7 @@ func (w *world) arguments() map[string]any {
 		"LastCopied": int64(0), "MovedAt": time.Time{},
 		"Mark": true, "FirstRow": "(100,0)", "EndRow": "(101,0)", "Newest": time.Now(),
 		"Skip": int32(0), "Policy": pgtype.Text{}, "DueAt": time.Now(), "DelayUs": int64(1000),
-		"Feature": "store:a", "Peek": int64(3e6), "Validated": true,
+		"Feature": "store:a", "Peek": int64(3e6), "Validated": true, "Placed": false,
 		"ReadPayloads": seqs, "ReadMessagePayloads": []int64{1, 2, 3}, "MaxPayload": int64(1000),
 		"LockReplays":   []int64{1, 2, 3},
 		"LockHolds.Ids": dead, "LeaseHolds.Ids": dead, "DeleteHolds.Ids": dead,

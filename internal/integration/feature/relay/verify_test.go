@@ -92,6 +92,6 @@ func TestVerifyReportsASequenceBehindItsRows(t *testing.T) {
 		SELECT now(), shard, id, type, version, topic, key, payload, content_type FROM outbox`)
 	for _, name := range []string{"outbox_seq", "outbox_delayed_number_seq"} {
 		w.diagnoses(w.store, name, `SELECT setval('`+name+`', 1, false)`,
-			`SELECT setval('`+name+`', 2)`)
+			`SELECT setval('`+name+`', 100)`)
 	}
 }

@@ -170,6 +170,17 @@ func (c Checker) Indexes(ctx context.Context, reported []string) {
 	c.Warn("indexes", slices.DeleteFunc(missing, isReported)...)
 }
 
+// Triggers reports the store's triggers that have been turned off, for all sessions or for some.
+func (c Checker) Triggers(ctx context.Context) {
+	disabled, err := pgcatalog.DisabledTriggers(ctx, c.Store)
+	if err != nil {
+		c.Warn("triggers", err.Error())
+	}
+	for _, t := range disabled {
+		c.Report("triggers", t.Problem())
+	}
+}
+
 // Grants warns of the grants that the service's roles need and this command's role lacks, apart
 // from those that the check of the tables has reported. They are not problems, because each role
 // of the service may use a database role of its own.

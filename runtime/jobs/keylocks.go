@@ -1,0 +1,40 @@
+package jobs
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+)
+
+// lockKeys keeps the jobs of each key in the order of their commits, on an engine that needs a lock
+// for that. It must precede the search for a twin, whose result depends on the key's last job.
+func (c caller) lockKeys(ctx context.Context, drafts ...*draft) error {
+	var keys []jobstore.Key
+	for _, d := range drafts {
+		if d.job.Key != "" {
+			keys = append(keys, jobstore.Key{Queue: d.job.Queue, Key: d.job.Key})
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	return c.LockKeys(ctx, keys)
+}
+
+const pruneKeyLocksInterval = time.Minute
+
+// pruneKeyLocksLoop deletes unused locks of keys. A relay does so too, but a service that has only
+// jobs may run no relay.
+func (r *Runner) pruneKeyLocksLoop(ctx context.Context) {
+	if !slices.ContainsFunc(r.queues, (*queue).hasKeys) {
+		return
+	}
+	for waits.Sleep(ctx, pruneKeyLocksInterval) {
+		pruneCtx, cancel := context.WithTimeout(ctx, pruneKeyLocksInterval)
+		r.logError(ctx, r.db.PruneKeyLocks(pruneCtx))
+		cancel()
+	}
+}
