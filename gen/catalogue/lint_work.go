@@ -36,6 +36,7 @@ func (l *linter) lintJobs() {
 		}
 	}
 }
+
 func (l *linter) lintEndpoints() {
 	for _, e := range l.Endpoints {
 		if e.Scope == "none" && e.Key == "text" {

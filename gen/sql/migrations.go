@@ -142,9 +142,15 @@ func schema(db catalogue.Database, service string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	f := functions(db, service, Statement{})
+	f["addColumns"] = func(table string, columns ...string) string { // sqlc runs no statement
+		return alter(db, table, "ADD", columns) + ";"
+	}
+
 	var all [][]byte
 	for _, m := range migrations {
-		text, err := m.Up(db, service, Statement{})
+		text, err := render(db, m.template("up"), f)
 		if err != nil {
 			return nil, err
 		}

@@ -197,6 +197,12 @@ func functions(db catalogue.Database, service string, s Statement) template.Func
 		"function": func(f catalogue.Feature, name string) (string, error) {
 			return function(db, f, name)
 		},
+		"addColumns": func(table string, columns ...string) string {
+			return alterOnce(db, table, "ADD", columns)
+		},
+		"dropColumns": func(table string, columns ...string) string {
+			return alterOnce(db, table, "DROP", columns)
+		},
 		"publication": func() string { return debezium.NamesOf(db, service).Publication },
 		"lockKey": func(name string) string {
 			return dialect.Of(db.Engine).LockKey(Channel(db) + "/" + name)

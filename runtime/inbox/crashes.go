@@ -80,6 +80,9 @@ func (i *Inbox[Tx]) countAndAttempt(ctx context.Context, m *outbox.Message) (Out
 	}
 
 	outcome, failed := i.applyAlone(ctx, m, i.callHandler)
+	if failed != nil {
+		i.charge(ctx, m, failed)
+	}
 	refunds := i.attempts.leave(a)
 	// The refund has its own transaction: the handler may have changed its role or search path.
 	if failed == nil || i.verdictOf(ctx, failed) != count {

@@ -8,6 +8,7 @@
 // # Transactions and connections
 //
 //   - handlertx runs the transactions of consumers, jobs and endpoints.
+//   - fault decides whether a failure uses an attempt.
 //   - enclosing carries a handler's transaction in its context.
 //   - mysqlwatch shows a MySQL connection's statements to the store.
 //   - sqlconn adds hooks to the connections of database/sql.

@@ -93,9 +93,10 @@ package jobs
 //
 // A transactional job's timeout starts once it has a connection. For other jobs, a timeout uses no
 // attempt if more than half of it was spent waiting for connections. A job that cannot start a
-// transaction uses none either, and one that loses its connection uses one only if that happens
-// twice in a row. After an outage of the database, no lease expires for two thirds of a lease, so
-// that runners can first release their jobs. A runner that starts after the outage does not wait.
+// transaction uses none either. Package fault judges every other failure, and the job's row keeps
+// the class of its error. After an outage of the database, no lease expires for two thirds of a
+// lease, so that runners can first release their jobs. A runner that starts after the outage does
+// not wait.
 //
 // # Death
 //

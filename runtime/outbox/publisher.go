@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
 // Publisher sends messages to a broker. The relay calls Publish concurrently, but never for the
@@ -61,7 +63,7 @@ var ErrUnreachable = errors.New("outbox: broker unreachable")
 var ErrPublisherClosed = errors.New("outbox: publisher permanently closed")
 
 // ErrPermanent is wrapped by the errors that Permanent returns.
-var ErrPermanent = errors.New("outbox: permanent failure")
+var ErrPermanent = handlertx.ErrPermanent
 
 // Permanent marks err as a failure that retrying cannot fix. Permanent(nil) is nil.
 //

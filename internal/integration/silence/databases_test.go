@@ -208,9 +208,12 @@ func newApplication[Tx any](w *world, store generatedStore[Tx], c catalogue[Tx])
 	return a
 }
 
-// record inserts an effect in a handler's transaction, on any driver.
-func record(ctx context.Context, tx any, e effect) (err error) {
-	statement := fmt.Sprintf("INSERT INTO effect VALUES ('%s', '%s')", e.kind, e.id)
+func record(ctx context.Context, tx any, e effect) error {
+	return exec(ctx, tx, fmt.Sprintf("INSERT INTO effect VALUES ('%s', '%s')", e.kind, e.id))
+}
+
+// exec runs a statement in a handler's transaction, on any driver.
+func exec(ctx context.Context, tx any, statement string) (err error) {
 	if native, ok := tx.(pgx.Tx); ok {
 		_, err = native.Exec(ctx, statement)
 	} else {

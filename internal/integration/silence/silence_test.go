@@ -76,7 +76,7 @@ func TestWorkResumesWhenAServerGoesSilent(t *testing.T) {
 					// Starting the other rows' servers would take the processors from this row.
 					started()
 					starting.Wait()
-					return w.story(r.isBusy)
+					return r.story(w)
 				})
 			})
 		})
@@ -84,17 +84,21 @@ func TestWorkResumesWhenAServerGoesSilent(t *testing.T) {
 }
 
 type row struct {
-	name   string
-	isBusy bool
-	open   func(*testing.T) *world
+	name  string
+	open  func(*testing.T) *world
+	story func(*world) error
 }
 
 func rows() (all []row) {
 	add := func(name string, open func(*testing.T) *world) {
-		all = append(all, row{name + "/busy", true, open}, row{name + "/idle", false, open})
+		all = append(all,
+			row{name + "/busy", open, func(w *world) error { return w.story(true) }},
+			row{name + "/idle", open, func(w *world) error { return w.story(false) }})
 	}
 	for name, open := range drivers {
-		add(name, func(t *testing.T) *world { return withSilentDatabase(t, open(t)) })
+		openWorld := func(t *testing.T) *world { return withSilentDatabase(t, open(t)) }
+		add(name, openWorld)
+		all = append(all, row{name + "/slow", openWorld, (*world).slowLinkStory})
 	}
 	for name, open := range transports {
 		add(name, func(t *testing.T) *world { return withSilentBroker(t, open(t)) })

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -63,6 +64,9 @@ type world struct {
 	entered  chan struct{} // gets a value from each of them
 	released chan struct{}
 
+	large     item // whose handlers call transfer
+	transfers atomic.Int64
+
 	mu    sync.Mutex
 	items []item // all that were submitted
 }
@@ -85,6 +89,7 @@ func newWorld(t *testing.T, d database, b broker, silent network, maxAttempts in
 	w := &world{
 		T: t, database: d, broker: b, silent: silent, maxAttempts: maxAttempts,
 		held: newItem(0), entered: make(chan struct{}), released: make(chan struct{}),
+		large: newItem(1),
 	}
 	w.health.Grace = defaultLease / 2 // the default is longer than the silence may last
 
@@ -138,6 +143,11 @@ func (w *world) handle(ctx context.Context, tx any, e effect) error {
 		case w.entered <- struct{}{}:
 			<-w.released
 		case <-w.released:
+		}
+	}
+	if e.id == w.large.id {
+		if err := w.transfer(ctx, tx, e.kind); err != nil {
+			return err
 		}
 	}
 	return record(ctx, tx, e)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"database/sql"
 	"database/sql/driver"
 	"errors"
 	"fmt"
@@ -19,8 +20,16 @@ import (
 
 var errInjected = errors.New("the sweep failed this call")
 
-// errDiskFull is an errInjected that has the text of SQLite's error.
-var errDiskFull = fmt.Errorf("database or disk is full (13): %w", errInjected)
+// errDiskFull is an errInjected that also wraps the driver's error for a full disk.
+var errDiskFull = func() error {
+	db, err := sql.Open("sqlite", ":memory:")
+	if err != nil {
+		panic(err)
+	}
+	defer func() { _ = db.Close() }()
+	_, full := db.Exec("PRAGMA max_page_count = 1; CREATE TABLE one_too_many (n)")
+	return fmt.Errorf("%w: %w", full, errInjected)
+}()
 
 // These suffixes distinguish the ways in which one call can fail.
 const (

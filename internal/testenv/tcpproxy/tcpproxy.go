@@ -19,6 +19,7 @@ type Proxy struct {
 	target string // empty while connections are refused
 	links  map[*link]bool
 	delay  time.Duration
+	rate   int // in bytes a second; zero for no limit
 	filter func(client io.Writer) io.Writer
 	closed bool
 }
@@ -89,6 +90,24 @@ func (p *Proxy) Delay(d time.Duration) {
 	p.delay = d
 }
 
+// Throttle limits each direction of each connection to about this many bytes a second, until
+// another rate is set. Zero removes the limit.
+func (p *Proxy) Throttle(rate int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.rate = rate
+}
+
+// pace waits for as long as n bytes take at the present rate.
+func (p *Proxy) pace(n int) {
+	p.mu.Lock()
+	rate := p.rate
+	p.mu.Unlock()
+	if rate > 0 {
+		time.Sleep(time.Duration(n) * time.Second / time.Duration(rate))
+	}
+}
+
 // Filter has what the server sends over a new connection written to filter(client), which may leave
 // something out.
 func (p *Proxy) Filter(filter func(client io.Writer) io.Writer) {
@@ -145,6 +164,7 @@ func (p *Proxy) forward(l *link, to io.Writer, from io.Reader) {
 			<-written
 			return
 		}
+		p.pace(n)
 		switch delay, silent := p.weather(l); {
 		case silent:
 		case delay > 0:

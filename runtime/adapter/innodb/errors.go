@@ -3,9 +3,9 @@ package innodb
 import (
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -23,15 +23,8 @@ const (
 	outOfRange    = "1690"
 )
 
-// Errors are recognised by their text, so that the runtime needs no driver.
-var errorNumber = regexp.MustCompile(`Error (\d{4})[ :]`)
-
 func is(err error, numbers ...string) bool {
-	if err == nil {
-		return false
-	}
-	found := errorNumber.FindStringSubmatch(fmt.Sprint(err))
-	return found != nil && slices.Contains(numbers, found[1])
+	return slices.Contains(numbers, fault.Find(err, fault.MySQL).Code)
 }
 
 // IsDuplicate reports whether an INSERT failed because its key exists.

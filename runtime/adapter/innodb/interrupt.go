@@ -18,13 +18,14 @@ import (
 type marker struct {
 	server *Server
 	name   string // as an SQL literal
+	made   time.Time
 
 	mu           sync.Mutex // held while the session is being killed
 	isCommitting bool
 }
 
 func newMarker(s *Server) *marker {
-	return &marker{server: s, name: "'outboxgen " + rand.Text() + "'"}
+	return &marker{server: s, name: "'outboxgen " + rand.Text() + "'", made: time.Now()}
 }
 
 // beginCommit stops interrupt from killing the session. MariaDB answers KILL by ending a commit's
@@ -69,6 +70,8 @@ type watchedConn struct {
 	marker *marker
 }
 
+func (c watchedConn) Traffic() uint64 { return silence.Traffic(c.Socket()) }
+
 func (c watchedConn) Inspect(ctx context.Context) (silence.Session, error) {
 	extra, err := sqlconn.ConnectExtra(ctx, c.marker.server.pool)
 	return markedSession{c.marker, extra}, err
@@ -80,10 +83,13 @@ type markedSession struct {
 	extra  *sql.DB
 }
 
-func (s markedSession) IsWorking(ctx context.Context, idle time.Duration) (bool, error) {
+func (s markedSession) IsWorking(ctx context.Context, waited, idle time.Duration) (bool, error) {
 	id, err := s.marker.findSession(ctx, s.extra)
-	if !id.Valid {
+	if err != nil {
 		return false, err
+	}
+	if !id.Valid {
+		return s.mayRunUnmarked(ctx, waited)
 	}
 
 	// The server counts whole seconds, and hides the sessions of other users.
@@ -92,6 +98,20 @@ func (s markedSession) IsWorking(ctx context.Context, idle time.Duration) (bool,
 		"information_schema.processlist WHERE id = %d AND command = 'Sleep' AND time >= %s",
 		id.Int64, seconds(idle))).Scan(&idleSessions)
 	return idleSessions == 0, err
+}
+
+// mayRunUnmarked reports whether the session may be working without its marker, which a handler
+// frees if it calls RELEASE_ALL_LOCKS. The session would then be running a statement that began
+// after the transaction did, and before the wait. The margins allow for the server's whole seconds.
+func (s markedSession) mayRunUnmarked(ctx context.Context, waited time.Duration) (bool, error) {
+	youngest := max(time.Second, waited-2*time.Second)
+	oldest := time.Since(s.marker.made) + time.Second
+
+	var sessions int
+	err := s.extra.QueryRowContext(ctx, fmt.Sprintf("SELECT count(*) FROM "+
+		"information_schema.processlist WHERE command IN ('Query', 'Execute') "+
+		"AND time BETWEEN %s AND %s", seconds(youngest), seconds(oldest))).Scan(&sessions)
+	return sessions > 0, err
 }
 
 // End is safe after beginCommit too, because an idle session is not waiting for a replica.

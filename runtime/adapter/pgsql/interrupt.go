@@ -46,6 +46,8 @@ type watchedConn struct {
 	marker *marker
 }
 
+func (c watchedConn) Traffic() uint64 { return silence.Traffic(c.Socket()) }
+
 func (c watchedConn) Inspect(ctx context.Context) (silence.Session, error) {
 	extra, err := sqlconn.ConnectExtra(ctx, c.marker.pool)
 	return c.marker.sessionThrough(extra), err

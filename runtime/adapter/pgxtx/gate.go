@@ -41,6 +41,7 @@ func (g *gate) addCallbacks(n int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.callbacks += n
+	g.steps++
 }
 
 func (g *gate) enter() bool {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
@@ -119,7 +120,7 @@ func (t *tx) note(err error) error {
 	case handlertx.IsConflict(err):
 		t.conflict = err
 	case handlertx.SQLState(err) != "" && !t.conn.IsClosed() && handlertx.IsServerFault(err):
-		t.hasMetFault = true
+		t.metFault = handlertx.CauseOf(err, fault.PostgreSQL)
 	case isUnencodable(err) && t.conn.IsClosed():
 		t.unencodable = true
 	}

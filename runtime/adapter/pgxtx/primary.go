@@ -6,6 +6,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
@@ -44,8 +45,8 @@ func (t *tx) checkFailure(err error, isHandler bool) error {
 		t.pool.leaveIfReadOnly(t.ctx, t.conn) {
 		return handlertx.MarkReadOnly(err)
 	}
-	if err != nil && isHandler && !t.inUse() && t.hasMetFault && !handlertx.IsServerFault(err) {
-		return handlertx.MarkServerFault(err)
+	if err != nil && isHandler && !t.inUse() && t.metFault != fault.Own {
+		return handlertx.WithCause(err, t.metFault)
 	}
 	return err
 }

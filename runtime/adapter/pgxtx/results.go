@@ -2,9 +2,11 @@ package pgxtx
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
 )
 
 // Results read from the connection, so they pass through the gate too. Each type embeds its
@@ -53,11 +55,19 @@ func (r *rows) Err() error             { return cmp.Or(r.err, r.Rows.Err()) }
 func (r *rows) Values() ([]any, error) { return get(r.h, r.Rows.Values) }
 
 func (r *rows) Scan(dest ...any) error {
-	err := r.h.do(func() error { return r.Rows.Scan(dest...) })
+	err := r.h.do(func() error { return r.h.scan(r.Rows, dest) })
 	if err != nil {
 		r.Close()
 	}
 	return err
+}
+
+// scan reads a row that has arrived. A destination may run the handler's own code, which must not
+// look like a wait for the server.
+func (h *handle) scan(from pgx.Rows, dest []any) error {
+	h.gate.addCallbacks(1)
+	defer h.gate.addCallbacks(-1)
+	return from.Scan(dest...)
 }
 
 func closeJoined(joined pgx.BatchResults) error {
@@ -82,14 +92,30 @@ type row struct {
 	h      *handle
 	joined pgx.BatchResults
 	err    error
+	dest   []any // during Scan
 }
 
 func (r *row) Scan(dest ...any) error {
 	if r.err != nil {
 		return r.err
 	}
+
+	// pgx refuses DriverBytes here, because they would outlive the row, and so has to see them.
+	if !slices.ContainsFunc(dest, isDriverBytes) {
+		r.dest, dest = dest, []any{(*rowScanner)(r)}
+	}
 	return r.h.do(func() error { return cmp.Or(r.Row.Scan(dest...), closeJoined(r.joined)) })
 }
+
+func isDriverBytes(dest any) bool {
+	_, ok := dest.(*pgtype.DriverBytes)
+	return ok
+}
+
+// rowScanner is a pgx.RowScanner, which pgx calls once it has finished waiting for the row.
+type rowScanner row
+
+func (r *rowScanner) ScanRow(from pgx.Rows) error { return r.h.scan(from, r.dest) }
 
 type results struct {
 	pgx.BatchResults

@@ -36,6 +36,8 @@ func (c watchedConn) NoteCall() (isWaiting func() bool) {
 	}
 }
 
+func (c watchedConn) Traffic() uint64 { return silence.Traffic(c.t.conn.PgConn().Conn()) }
+
 func (c watchedConn) Cut() { _ = c.t.conn.PgConn().Conn().Close() }
 
 func (c watchedConn) Inspect(ctx context.Context) (silence.Session, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
@@ -58,7 +59,8 @@ type tx struct {
 	escaped   bool // the handler may still refer to connState.open
 
 	unencodable bool // the handler's own batch has closed the connection
-	hasMetFault bool // a statement has met a failure of the server, which a handler may hide
+
+	metFault fault.Cause // of the last failure of the server, which a handler may hide
 }
 
 // The server's transaction statuses.

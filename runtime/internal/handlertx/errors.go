@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 )
 
 // The classes of failure. Package inbox exports the first two.
@@ -16,8 +18,16 @@ var (
 	ErrAbandoned      = errors.New("the handler ignored its context, and was left running")
 )
 
-// ErrSilent is an ErrConnectionLost that a handler cannot have caused; see package silence.
-var ErrSilent = fmt.Errorf("%w, because it stopped answering", ErrConnectionLost)
+// These errors are kinds of ErrConnectionLost.
+var (
+	// ErrSilent reports a connection that stopped answering; see package silence.
+	ErrSilent = fmt.Errorf("%w, because it stopped answering", ErrConnectionLost)
+	// ErrUnreachable is an ErrSilent during which no new connection could be made either.
+	ErrUnreachable = fmt.Errorf("%w", ErrSilent)
+	// ErrInDoubt reports that the store's own COMMIT may have succeeded. The work is retried, and
+	// its inbox record, fence or key then decides.
+	ErrInDoubt = fmt.Errorf("%w", ErrConnectionLost)
+)
 
 // SQLState returns the code of a PostgreSQL error, or "".
 func SQLState(err error) string {
@@ -41,7 +51,7 @@ func IsCancelled(err error) bool {
 
 // IsConflict reports whether err is PostgreSQL's serialisation failure or deadlock.
 func IsConflict(err error) bool {
-	code := SQLState(err)
+	code := fault.Find(err, fault.PostgreSQL).Code
 	return code == "40001" || code == "40P01"
 }
 
@@ -63,14 +73,14 @@ func GuardError(err error) error {
 	return err
 }
 
-// CommitError marks the error of a COMMIT as a lost connection, unless it is PostgreSQL's refusal.
+// CommitError marks the error of a COMMIT with ErrInDoubt, unless it is PostgreSQL's refusal.
 // Codes of class 57P end the session instead.
 func CommitError(err error) error {
 	if err == nil || errors.Is(err, ErrEnded) {
 		return err
 	}
 	if code := SQLState(err); code == "" || strings.HasPrefix(code, "57P") {
-		return mark(ErrConnectionLost, err)
+		return mark(ErrInDoubt, err)
 	}
 	return err
 }

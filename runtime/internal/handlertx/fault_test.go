@@ -5,40 +5,52 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 )
 
-type coded string
+// The table of errors in internal/integration/feature/handlers has those that a test can provoke on
+// each engine. This one has the others, and the combinations with the store's own errors.
+func TestOnlyTheDriversErrorsAreTheServersFault(t *testing.T) {
+	pg := func(code, file string) error { return &pgconn.PgError{Code: code, File: file} }
+	lost := func(err error) error { return mark(ErrConnectionLost, err) }
+	fullDisk := pg("53100", "md.c")
+	for name, c := range map[string]struct {
+		err  error
+		want fault.Cause
+	}{
+		"a full disk":                   {fullDisk, fault.Server},
+		"its text":                      {errors.New(fullDisk.Error()), fault.Own},
+		"a disk quota":                  {pg("XX000", "md.c"), fault.Server},
+		"a read-only file system":       {pg("42501", "md.c"), fault.Server},
+		"another internal error":        {pg("XX000", "lsyscache.c"), fault.Own},
+		"a missing privilege":           {pg("42501", "aclchk.c"), fault.Own},
+		"a statement's temporary files": {pg("53100", "buffile.c"), fault.Ambiguous},
+		"a pooler without room":         {pg("08P01", ""), fault.Server},
+		"a pooler that ends a session":  {lost(pg("08P01", "")), fault.Connection},
+		"a faulty request":              {pg("08P01", "postgres.c"), fault.Own},
+		"no answer to a login":          {new(pgconn.ConnectError), fault.Ambiguous},
+		"a nil pointer":                 {(*pgconn.PgError)(nil), fault.Own},
 
-func (c coded) Error() string    { return "pq: a text without the code" }
-func (c coded) SQLState() string { return string(c) }
-
-func TestOnlyTheServersFailuresAreItsFault(t *testing.T) {
-	text := errors.New
-	for err, want := range map[error]bool{
-		coded("53100"): true, coded("53200"): true, coded("53300"): true, coded("58030"): true,
-		coded("57P01"): true, coded("57P03"): true, ErrSilent: true, ErrReadOnly: true,
-		text("save: ERROR: could not extend file (SQLSTATE 53100)"):      true,
-		text("Error 1114 (HY000): The table 'effect' is full"):           true,
-		text("Error 3 (HY000): Error writing file"):                      true,
-		text("Error 1040: Too many connections"):                         true,
-		text("database or disk is full (13)"):                            true,
-		text("sqlite3: disk I/O error"):                                  true,
-		text(`save "a \" b": disk I/O error (778)`):                      true,
-		text(`ERROR: could not extend file "base/5/9" (SQLSTATE 53100)`): true,
-		MarkServerFault(text("the order was not saved")):                 true,
-
-		coded("53400"): false, coded("57014"): false, coded("23505"): false, coded("58P01"): false,
-		ErrConnectionLost: false,
-		text("Error 1038 (HY001): Out of sort memory"):         false,
-		text("Error 1213 (40001): Deadlock found"):             false,
-		text("the provider answered Error 1030: card expired"): false,
-		text("the renderer is out of memory"):                  false,
-		text(`unknown alarm "sda: disk I/O error"`):            false,
-		text(`invalid name "\" (SQLSTATE 53100)"`):             false,
-		errors.Join(coded("57P01"), context.DeadlineExceeded):  false,
+		"a replaced error":       {WithCause(errors.New("not saved"), fault.Server), fault.Server},
+		"a charged error":        {WithCause(lost(fullDisk), fault.Own), fault.Own},
+		"a permanent error":      {errors.Join(fullDisk, ErrPermanent), fault.Own},
+		"a silent connection":    {ErrSilent, fault.Ambiguous},
+		"an unreachable server":  {ErrUnreachable, fault.Server},
+		"a read-only server":     {MarkReadOnly(errors.New("refused")), fault.Server},
+		"a commit in doubt":      {CommitError(context.DeadlineExceeded), fault.Connection},
+		"an ended session":       {lost(pg("57P01", "postgres.c")), fault.Connection},
+		"a session that idled":   {lost(pg("25P03", "postgres.c")), fault.Own},
+		"a timeout on that disk": {errors.Join(fullDisk, context.DeadlineExceeded), fault.Own},
 	} {
-		if got := IsServerFault(fmt.Errorf("handler: %w", err)); got != want {
-			t.Errorf("%#v: got %v, want %v", err, got, want)
+		if got := CauseOf(fmt.Errorf("save: %w", c.err), fault.PostgreSQL); got != c.want {
+			t.Errorf("%s: got the cause %v, want %v", name, got, c.want)
 		}
+	}
+
+	if got := CauseOf(fmt.Errorf("save: %w", fullDisk), fault.MySQL); got != fault.Own {
+		t.Errorf("another engine's full disk: got the cause %v, want %v", got, fault.Own)
 	}
 }

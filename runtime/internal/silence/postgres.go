@@ -31,7 +31,7 @@ const workingQuery = `SELECT WHERE pg_catalog.pg_is_in_recovery() OR coalesce(
 			AND wait_event_type = 'Lock' AND state_change < pg_catalog.now() - interval '2 s'))`
 
 // IsWorking implements Session.
-func (p Postgres) IsWorking(ctx context.Context, idle time.Duration) (bool, error) {
+func (p Postgres) IsWorking(ctx context.Context, _, idle time.Duration) (bool, error) {
 	rows, err := p.Exec(ctx, asLoginRole+fmt.Sprintf(workingQuery, idle.Milliseconds(), p.Where))
 	return rows > 0, err
 }

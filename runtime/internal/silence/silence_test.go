@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // peer is a Conn and its Session, with a call that began when the peer was made.
@@ -18,7 +19,9 @@ type peer struct {
 	isMissing bool
 	busyFor   time.Duration // after which the session is idle
 	answersIn time.Duration // after which the call returns; zero for never
+	movesFor  time.Duration // after which no more bytes move
 	connect   func(context.Context) error
+	queuesFor time.Duration // of each question, as in a pooler
 
 	mu        sync.Mutex
 	questions int
@@ -30,6 +33,8 @@ func (p *peer) NoteCall() func() bool {
 	return func() bool { return p.answersIn == 0 || time.Since(p.began) < p.answersIn }
 }
 
+func (p *peer) Traffic() uint64 { return uint64(min(time.Since(p.began), p.movesFor)) }
+
 func (p *peer) Cut() { close(p.cut) }
 
 func (p *peer) Inspect(ctx context.Context) (Session, error) {
@@ -39,7 +44,11 @@ func (p *peer) Inspect(ctx context.Context) (Session, error) {
 	return p, nil
 }
 
-func (p *peer) IsWorking(_ context.Context, idle time.Duration) (bool, error) {
+func (p *peer) IsWorking(ctx context.Context, _, idle time.Duration) (bool, error) {
+	if p.queuesFor > 0 && !waits.Sleep(ctx, p.queuesFor) {
+		return false, ctx.Err()
+	}
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.questions++
@@ -71,11 +80,12 @@ func hang(ctx context.Context) error {
 	return ctx.Err()
 }
 
+func refuse(context.Context) error { return &net.OpError{Op: "dial", Err: net.ErrClosed} }
+
 func TestOnlyASilentConnectionIsCut(t *testing.T) {
 	const budget = 5 * time.Minute
 	full := func(context.Context) error { return errors.New("too many connections") }
 	queue := func(context.Context) error { <-time.After(4 * time.Second); return nil }
-	refuse := func(context.Context) error { return &net.OpError{Op: "dial", Err: net.ErrClosed} }
 	for name, c := range map[string]struct {
 		peer     *peer
 		budget   time.Duration
@@ -86,7 +96,9 @@ func TestOnlyASilentConnectionIsCut(t *testing.T) {
 		"a gateway has forgotten":  {&peer{}, budget, 15 * time.Second, true},
 		"a short timeout":          {&peer{}, 9 * time.Second, 5 * time.Second, true},
 		"a slow statement's reply": {&peer{busyFor: time.Minute}, budget, 80 * time.Second, true},
+		"a slow link that stops":   {&peer{movesFor: time.Minute}, budget, 80 * time.Second, true},
 
+		"a slow link":      {&peer{movesFor: time.Hour}, budget, 0, false},
 		"a slow statement": {&peer{busyFor: time.Hour}, budget, 0, false},
 		"a slow handler":   {&peer{answersIn: time.Millisecond}, budget, 0, false},
 		"a large value":    {&peer{answersIn: 9 * time.Second}, budget, 0, false},
@@ -118,6 +130,44 @@ func TestOnlyASilentConnectionIsCut(t *testing.T) {
 					t.Errorf("got the error %v, want silence to be %v", err, c.isSilent)
 				}
 			})
+		})
+	}
+}
+
+// Each case runs with every timeout up to two minutes, because the questions come in cycles, and a
+// timeout may fall into any part of a cycle. Several transactions share the turn to ask.
+func TestBlameDoesNotDependOnTheTimeout(t *testing.T) {
+	const never = 24 * time.Hour
+	for name, c := range map[string]struct {
+		newPeer    func() *peer
+		silentFrom time.Duration // the least timeout at which the handler must not be blamed
+	}{
+		"the server has changed":  {func() *peer { return &peer{isMissing: true} }, 5 * time.Second},
+		"a gateway has forgotten": {func() *peer { return &peer{} }, 5 * time.Second},
+		"no server answers":       {func() *peer { return &peer{connect: hang} }, 7 * time.Second},
+		"no server listens":       {func() *peer { return &peer{connect: refuse} }, 7 * time.Second},
+
+		"a slow statement": {func() *peer { return &peer{busyFor: never} }, never},
+		"a slow link":      {func() *peer { return &peer{movesFor: never} }, never},
+		"a pooler's queue": {func() *peer { return &peer{queuesFor: never} }, never},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for budget := c.silentFrom % never; budget <= 2*time.Minute; budget += tick / 2 {
+				synctest.Test(t, func(t *testing.T) {
+					w := NewWatcher(func() {})
+					var all sync.WaitGroup
+					for range 4 {
+						all.Go(func() {
+							_, err := c.newPeer().run(w, budget+time.Millisecond)
+							want := budget >= c.silentFrom
+							if errors.Is(err, handlertx.ErrSilent) != want {
+								t.Errorf("timeout %v: got %v, want silence: %v", budget, err, want)
+							}
+						})
+					}
+					all.Wait()
+				})
+			}
 		})
 	}
 }

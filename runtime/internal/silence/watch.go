@@ -4,9 +4,10 @@
 // The store's own calls have deadlines. A handler's statement may take as long as the handler, so
 // time alone cannot tell a silent connection from a slow statement. Neither can TCP, because a
 // proxy keeps acknowledging packets. A [Watcher] therefore asks the server, on a new connection,
-// about any call that has waited for a few seconds. If the server does not have the session, or if
-// the session is itself waiting for the client, no answer will come. The Watcher then closes the
-// socket, ends the session to release its locks, and drops the pool's idle connections.
+// about any call whose bytes have not moved for a few seconds. If the server does not have the
+// session, or if the session is itself waiting for the client, no answer will come. The Watcher
+// then closes the socket, ends the session to release its locks, and drops the pool's idle
+// connections.
 //
 // A transaction whose statements are quick pays only for a timer.
 package silence
@@ -33,8 +34,8 @@ const (
 	firstQuestion = 3 * time.Second
 	// maxPause is the longest time between two questions about one call.
 	maxPause = 5 * time.Second
-	// maxTransfer is how long the client and the server may both wait. They also do so while a very
-	// large value is on its way.
+	// maxTransfer is how long the client and the server may both wait. They also do so while a
+	// proxy passes on a large value that it has buffered.
 	maxTransfer = 10 * time.Second
 	// questionTimeout limits a question, including its connection.
 	questionTimeout = 10 * time.Second
@@ -44,6 +45,8 @@ const (
 type Conn interface {
 	// NoteCall returns a function that reports whether the driver is still in its present call.
 	NoteCall() (isWaiting func() bool)
+	// Traffic returns the result of the function Traffic for the socket.
+	Traffic() uint64
 	// Cut closes the socket, which makes the driver's call fail.
 	Cut()
 	// Inspect opens a connection outside the pool.
@@ -53,7 +56,8 @@ type Conn interface {
 // Session is the server's side of a Conn, as another connection sees it.
 type Session interface {
 	// IsWorking reports false if the session is missing, or has waited for its client for idle.
-	IsWorking(ctx context.Context, idle time.Duration) (bool, error)
+	// The client has waited for at least the time waited.
+	IsWorking(ctx context.Context, waited, idle time.Duration) (bool, error)
 	// End ends the session if it exists.
 	End(ctx context.Context)
 	// Close closes the connection that Inspect opened.
@@ -65,6 +69,9 @@ type Watcher struct {
 	dropIdle func()
 	turn     chan struct{} // limits the connections outside the pool to one
 	found    atomic.Int64  // the number of silent connections so far
+
+	// The transactions take turns to ask, so they share what the questions show about the server.
+	failingSince atomic.Pointer[time.Time] // nil once the server has answered a login
 }
 
 // NewWatcher returns a Watcher for the pool whose idle connections dropIdle closes.
@@ -82,7 +89,7 @@ type watch struct {
 	cancel  func() // nil until the first tick
 	stopped bool
 	wasCut  bool
-	asking  time.Time // since when no new connection has succeeded; otherwise zero
+	asking  time.Time // when the present call first needed a question; otherwise zero
 }
 
 // Watch watches a transaction until stop is called, which must precede the release of conn. Budget
@@ -104,12 +111,35 @@ func (p *Watcher) Watch(conn Conn, budget time.Duration) (stop func(error) error
 			w.cancel()
 		}
 
-		isUnreachable := !w.asking.IsZero() && time.Since(w.asking) >= firstQuestion
-		if err != nil && w.wasCut || isUnreachable && handlertx.IsCancelled(err) {
+		switch {
+		case err != nil && w.wasCut:
 			return fmt.Errorf("%w: %w", handlertx.ErrSilent, err)
+		case handlertx.IsCancelled(err) && w.isUnreachable():
+			return fmt.Errorf("%w: %w", handlertx.ErrUnreachable, err)
 		}
 		return err
 	}
+}
+
+// isUnreachable reports whether new connections have failed for a while during the present call. A
+// question that waits in a pooler's queue has its connection, and so is no such failure.
+func (w *watch) isUnreachable() bool {
+	failingSince := w.failingSince.Load()
+	if w.asking.IsZero() || failingSince == nil {
+		return false
+	}
+	return min(time.Since(*failingSince), time.Since(w.asking)) >= firstQuestion
+}
+
+// inspect opens a connection for a question, and records whether the server could be reached.
+func (w *watch) inspect(ctx context.Context) (Session, error) {
+	began := time.Now()
+	w.failingSince.CompareAndSwap(nil, &began)
+	session, err := w.conn.Inspect(ctx)
+	if isAnswer := ctx.Err() == nil && !errors.As(err, new(*net.OpError)); isAnswer {
+		w.failingSince.Store(nil)
+	}
+	return session, err
 }
 
 // update calls change and reports true, unless the transaction is over.
@@ -132,9 +162,11 @@ func (w *watch) run() {
 	}
 }
 
-// followCall waits until the driver's present call has returned, or cuts the connection.
+// followCall waits until the driver's present call has returned or its bytes have moved, or cuts
+// the connection.
 func (w *watch) followCall(ctx context.Context) (wasCut bool) {
-	isWaiting := w.conn.NoteCall()
+	isInCall, traffic := w.conn.NoteCall(), w.conn.Traffic()
+	isWaiting := func() bool { return isInCall() && w.conn.Traffic() == traffic }
 	foundBefore := w.found.Load()
 	next := firstQuestion
 
@@ -152,7 +184,7 @@ func (w *watch) followCall(ctx context.Context) (wasCut bool) {
 		if waited < transfer { // only a missing session counts so far
 			transfer = 24 * time.Hour
 		}
-		if w.cutIfSilent(ctx, isWaiting, transfer) {
+		if w.cutIfSilent(ctx, isWaiting, waited, transfer) {
 			return true
 		}
 	}
@@ -160,7 +192,9 @@ func (w *watch) followCall(ctx context.Context) (wasCut bool) {
 }
 
 // cutIfSilent asks the server about the session. Without a clear answer, it lets the call wait.
-func (w *watch) cutIfSilent(ctx context.Context, isWaiting func() bool, idle time.Duration) bool {
+func (w *watch) cutIfSilent(
+	ctx context.Context, isWaiting func() bool, waited, idle time.Duration,
+) bool {
 	w.update(func() {
 		if w.asking.IsZero() {
 			w.asking = time.Now()
@@ -176,16 +210,13 @@ func (w *watch) cutIfSilent(ctx context.Context, isWaiting func() bool, idle tim
 	began := time.Now()
 	limited, cancel := context.WithTimeout(ctx, questionTimeout)
 	defer cancel()
-	session, err := w.conn.Inspect(limited)
-	if isAnswer := limited.Err() == nil && !errors.As(err, new(*net.OpError)); isAnswer {
-		w.update(func() { w.asking = time.Time{} })
-	}
+	session, err := w.inspect(limited)
 	if err != nil {
 		return false
 	}
 	defer session.Close()
 
-	if isWorking, err := session.IsWorking(limited, idle); isWorking || err != nil {
+	if isWorking, err := session.IsWorking(limited, waited, idle); isWorking || err != nil {
 		return false
 	}
 
@@ -197,7 +228,8 @@ func (w *watch) cutIfSilent(ctx context.Context, isWaiting func() bool, idle tim
 	}
 	limited, cancel = context.WithTimeout(ctx, questionTimeout)
 	defer cancel()
-	if isWorking, err := session.IsWorking(limited, idle); isWorking || err != nil || !isWaiting() {
+	isWorking, err := session.IsWorking(limited, waited, idle)
+	if isWorking || err != nil || !isWaiting() {
 		return false
 	}
 

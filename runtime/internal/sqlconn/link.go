@@ -36,10 +36,13 @@ func (l Link) NoteCall() (isWaiting func() bool) {
 	return func() bool { return !returned.Load() }
 }
 
+// Socket returns the connection's socket, or nil if it cannot be found.
+func (l Link) Socket() net.Conn { return socketIn(reflect.ValueOf(l.driver), maxWrappers) }
+
 // Cut closes the connection's socket. There is no other way to end a call that takes no context,
 // such as Commit. Cut does nothing if it cannot find the socket.
 func (l Link) Cut() {
-	if socket := socketIn(reflect.ValueOf(l.driver), maxWrappers); socket != nil {
+	if socket := l.Socket(); socket != nil {
 		_ = socket.Close()
 	}
 }

@@ -74,6 +74,7 @@ type Record struct {
 	Unique             storage.ID // zero unless it holds its value
 	UniqueWhile        string
 	Headers, Error     string
+	ErrorClass         ErrorClass
 	AvailableAt        time.Time
 	Retention          time.Duration
 }

@@ -77,8 +77,21 @@ type Claimed struct {
 	Payload                []byte
 	Omitted                int // the size of the payload if the claim has left it out
 	Headers, Cursor, Error string
+	Strikes                int // see Move
 	DueAt, LeaseEnd        time.Time
 }
+
+// ErrorClass says what a job's stored error was charged to. Its values are a stored format. The
+// class is empty in the rows of release 0.8 and earlier.
+type ErrorClass string
+
+// The classes of error. Only ErrorOwn can have used an attempt.
+const (
+	ErrorOwn        ErrorClass = "own"
+	ErrorServer     ErrorClass = "server"
+	ErrorConnection ErrorClass = "connection"
+	ErrorConflict   ErrorClass = "conflict"
+)
 
 // Scan selects jobs of one queue and state.
 type Scan struct {
@@ -104,6 +117,11 @@ type Move struct {
 	// Zero values leave these columns unchanged.
 	Priority                       int
 	Cursor, Result, Failure, Error string
+
+	// These fields are stored together with Error.
+	ErrorClass ErrorClass // defaults to ErrorOwn
+	// Strikes counts the recent failures that looked like the database's, but spared other work.
+	Strikes int
 }
 
 // Job is a stored job. Payload, Result and Failure are read only on request.

@@ -3,6 +3,7 @@ package pglogin
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -35,14 +36,33 @@ func hasSeveralHosts(c *pgx.ConnConfig) bool {
 // never reach the hosts after it. Attempts to reach a single silent host would fill the pool. It
 // keeps a timeout that the program or its operator has chosen.
 func limitEachHost(c *pgx.ConnConfig) {
-	hasTimeout := c.ConnectTimeout != 0 || strings.Contains(c.ConnString(), "connect_timeout") ||
-		os.Getenv("PGCONNECT_TIMEOUT") != ""
 	switch {
-	case hasTimeout:
+	case c.ConnectTimeout != 0, namesTimeout(c):
 	case hasSeveralHosts(c):
 		c.ConnectTimeout = hostTimeout
 	default:
 		c.ConnectTimeout = silence.ConnectTimeout
+	}
+}
+
+func namesTimeout(c *pgx.ConnConfig) bool {
+	return strings.Contains(c.ConnString(), "connect_timeout") ||
+		os.Getenv("PGCONNECT_TIMEOUT") != ""
+}
+
+// limitEachAddress is limitEachHost for one attempt to connect to a name with several addresses,
+// which pgx also tries in turn. The attempt then uses the addresses that were found here.
+func limitEachAddress(ctx context.Context, c *pgx.ConnConfig) {
+	isSocket := filepath.IsAbs(c.Host)
+	if c.ConnectTimeout != silence.ConnectTimeout || namesTimeout(c) || isSocket ||
+		hasSeveralHosts(c) {
+		return
+	}
+
+	addresses, err := c.LookupFunc(ctx, c.Host)
+	c.LookupFunc = func(context.Context, string) ([]string, error) { return addresses, err }
+	if len(addresses) > 1 {
+		c.ConnectTimeout = hostTimeout
 	}
 }
 

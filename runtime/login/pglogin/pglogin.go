@@ -21,7 +21,8 @@ import (
 // When the file names a new user who can log in, the pool replaces its existing connections.
 //
 // Unless the URL has a connect_timeout, a single host gets 30 seconds to accept a connection, and
-// each of several hosts gets three. A pgx pool's ping of an idle connection gets three seconds.
+// each of several hosts, or of a name's several addresses, gets three. A pgx pool's ping of an idle
+// connection gets three seconds.
 type Config struct {
 	// Variable names the environment variable that holds the URL. With the suffix _FILE, the
 	// variable names a file that holds the URL.
@@ -78,6 +79,7 @@ func (c Config) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	limitEachAddress(ctx, config.ConnConfig)
 	return logIn(ctx, config.ConnConfig, c.setToken)
 }
 

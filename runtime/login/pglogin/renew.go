@@ -95,8 +95,13 @@ func (r *renewer) beforeConnect(ctx context.Context, conn *pgx.ConnConfig) error
 	if err == nil && r.next != nil {
 		err = r.next(ctx, conn)
 	}
-	if err != nil || r.Variable == "" {
+	if err != nil {
 		return err
+	}
+
+	limitEachAddress(ctx, conn)
+	if r.Variable == "" {
+		return nil
 	}
 	after := conn.AfterConnect
 	conn.AfterConnect = func(ctx context.Context, opened *pgconn.PgConn) error {

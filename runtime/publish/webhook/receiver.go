@@ -270,12 +270,12 @@ func refuse(h http.Header, delay time.Duration, err error) (status int) {
 		h.Set(headerWait, "in-flight")
 	case errors.Is(err, inbox.ErrBlocked):
 		h.Set(headerWait, waitBlocked)
-	case errors.As(err, &failed) && failed.Called && handlertx.IsServerFault(err):
+	case errors.As(err, &failed) && failed.Called && handlertx.IsInterrupted(err):
 		// The handler may be the cause, and a 503 would delay every key of the topic.
 		h.Set(headerWait, waitServerFault)
 		delay = 4 * time.Second
-	case errors.Is(err, subscribe.ErrStopped), errors.Is(err, inbox.ErrConnectionLost),
-		errors.As(err, &failed) && !failed.Called, handlertx.IsServerFault(err):
+	case errors.Is(err, subscribe.ErrStopped), errors.As(err, &failed) && !failed.Called,
+		handlertx.IsInterrupted(err):
 		return http.StatusServiceUnavailable
 	case errors.Is(err, cloudevents.ErrForeign), errors.As(err, new(*cloudevents.AttributeError)):
 		return http.StatusBadRequest

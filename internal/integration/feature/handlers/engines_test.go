@@ -105,6 +105,9 @@ func (w *world) connect(size int) {
 				return err
 			}
 		}
+		if w.wire != nil {
+			config.ConnConfig.DialFunc = w.wire.DialContext
+		}
 		pool, err := pgxpool.NewWithConfig(w.Context(), config)
 		must(w.T, err)
 		w.Cleanup(pool.Close)
@@ -116,7 +119,11 @@ func (w *world) connect(size int) {
 		w.begin = func(ctx context.Context) (any, error) { return pool.Begin(ctx) }
 		return
 	}
+
 	db := open(w.T, w.driver, w.url)
+	if w.wire != nil {
+		db = w.wire.open(w.T, w.driver, w.url)
+	}
 	db.SetMaxOpenConns(size)
 	db.SetMaxIdleConns(size)
 	w.begin = func(ctx context.Context) (any, error) { return db.BeginTx(ctx, nil) }

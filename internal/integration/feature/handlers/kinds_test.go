@@ -49,6 +49,9 @@ type world struct {
 	wrappers   []inbox.Middleware
 	isSilenced bool // a runner's own calls may fail too, because all connections go silent
 
+	wire   *wire           // if set, the store's connections pass through it
+	ending context.Context // if set, tries use it instead of the test's context
+
 	helpers
 	emit       handler                         // enqueues charge.created@1 through the store
 	firstOfSet atomic.Pointer[context.Context] // of the last set; some cases run several at once
@@ -101,6 +104,8 @@ func use[Tx, E any](w *world, s store[Tx], enqueue enqueuer[Tx, E], event E) {
 	}
 }
 
+func (w *world) contextOfTry() context.Context { return cmp.Or(w.ending, w.Context()) }
+
 func (w *world) task() task { return w.kinds[w.kind]() }
 
 func message[Tx any](w *world, s store[Tx]) task {
@@ -116,7 +121,7 @@ func message[Tx any](w *world, s store[Tx]) task {
 	}).Use(w.wrappers...)
 	w.upkeep = i.Upkeep
 	return func(h handler) outcome {
-		ctx, cancel := context.WithTimeout(w.Context(), w.timeout)
+		ctx, cancel := context.WithTimeout(w.contextOfTry(), w.timeout)
 		defer cancel()
 		current = h
 		return w.outcomeOf(i.Handle(ctx, m))
@@ -131,7 +136,7 @@ func set[Tx any](w *world, s store[Tx]) task {
 		{ID: uuid.New(), Type: "thing.happened", Version: 1},
 	}
 	return func(h handler) outcome {
-		ctx, cancel := context.WithTimeout(w.Context(), w.timeout)
+		ctx, cancel := context.WithTimeout(w.contextOfTry(), w.timeout)
 		defer cancel()
 		i := inbox.New("books", s, map[string]inbox.Route[Tx]{
 			all[0].TypeName(): func(ctx context.Context, raw Tx, m *outbox.Message) error {
@@ -148,6 +153,7 @@ func set[Tx any](w *world, s store[Tx]) task {
 			MaxAttempts: 1, Isolation: w.isolation, Set: 2, CancelSlowAfter: w.cancelSlow,
 			OnFailure: inbox.PolicyPark,
 		}).Use(w.wrappers...)
+		w.upkeep = i.Upkeep
 		r := outboxtest.DeliverSet(ctx, i, all...)[0]
 		return w.outcomeOf(r.Outcome, r.Err)
 	}
@@ -170,7 +176,7 @@ func request[Tx any](w *world, s store[Tx]) task {
 		e := &idempotency.Endpoint{
 			Name: "pay", Timeout: w.timeout, Isolation: w.isolation, Emits: w.emits,
 		}
-		_, err := idempotency.Do(w.Context(), s, e, r,
+		_, err := idempotency.Do(w.contextOfTry(), s, e, r,
 			func(ctx context.Context, raw Tx) ([]byte, error) { return nil, h(tx{ctx, raw}) },
 			idempotency.WithLogger(quiet))
 		if err == nil {
@@ -202,10 +208,14 @@ func (w *world) newJob() (*jobs.Type, outbox.ID) {
 // runJob runs a queue's due jobs, and returns the outcome of one.
 func (w *world) runJob(id outbox.ID, c jobs.Config, route jobs.Route) outcome {
 	c.Logger, c.Timeout, c.Lease = quiet, w.timeout, cmp.Or(c.Lease, w.lease)
+	if w.ending != nil {
+		c.DrainTimeout = time.Nanosecond // so that the job's context ends with the runner's
+	}
 	runner, err := jobs.NewRunner(w.jobs, c,
 		jobs.Queue{Name: route.Type.Queue, Routes: []jobs.Route{route}})
 	must(w.T, err)
-	if _, err = runner.RunOnce(w.Context()); err != nil && w.isSilenced {
+	_, err = runner.RunOnce(w.contextOfTry())
+	if err != nil && (w.isSilenced || w.ending != nil) {
 		w.Log(err)
 	} else {
 		must(w.T, err)

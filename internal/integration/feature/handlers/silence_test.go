@@ -35,6 +35,14 @@ func TestSlowIsNotSilent(t *testing.T) {
 	})
 }
 
+func TestSlowScannerIsNotSilent(t *testing.T) {
+	runTable(t, []row{{"", slowScanner, "job", servers}})
+}
+
+func TestHandlerMayReleaseItsNamedLocks(t *testing.T) {
+	runTable(t, []row{{"", releasesLocks, "job", "mysql"}})
+}
+
 var serverAddress = regexp.MustCompile(`127\.0\.0\.1:\d+`)
 
 // goesSilent returns a case in which a gateway forgets all connections before the handler's last
@@ -134,4 +142,21 @@ func slowCallback(w *world) {
 		})
 		return native.SendBatch(t, &batch).Close()
 	})
+}
+
+// pausing is an sql.Scanner that takes its time.
+type pausing struct{}
+
+func (*pausing) Scan(any) error {
+	<-time.After(slowness)
+	return nil
+}
+
+func slowScanner(w *world) {
+	w.finishesOnce(func(t tx) error { return t.scan("SELECT 1", new(pausing)) })
+}
+
+// releasesLocks also frees the lock by which the store finds the handler's session.
+func releasesLocks(w *world) {
+	w.finishesOnce(sends("DO RELEASE_ALL_LOCKS()", fmt.Sprintf("DO SLEEP(%v)", slowness.Seconds())))
 }

@@ -297,15 +297,8 @@ func lostConnection(w *world) {
 	w.recovers(writesThen(kill, nil))
 }
 
-func raises(condition string) handler {
-	return sends("DO $$ BEGIN RAISE 'no room' USING ERRCODE = '" + condition + "'; END $$")
-}
-
 func fullDisk(w *world) {
-	fill := raises("disk_full")
-	if w.family == "mysql" {
-		fill = sends("SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1114")
-	}
+	fill := sends(w.either(raising("disk_full"), signalling(1114)))
 	w.recovers(fill)
 	// On database/sql, PostgreSQL's store cannot see an error that the handler replaces.
 	if w.driver == "" || w.family == "mysql" {
@@ -314,7 +307,7 @@ func fullDisk(w *world) {
 }
 
 func ownLimit(w *world) {
-	w.want("outcome", w.task()(raises("configuration_limit_exceeded")), failed)
+	w.want("outcome", w.task()(sends(raising("configuration_limit_exceeded"))), failed)
 }
 
 func sessionState(w *world) {

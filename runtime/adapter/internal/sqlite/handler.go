@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
@@ -75,9 +76,8 @@ func (t handlerTx) Leave(ctx context.Context, _ time.Duration) error {
 
 func (t handlerTx) Diagnose(ctx context.Context, cause error) handlertx.State {
 	// SQLite itself rolls back after an interrupted statement, or if it cannot write.
-	text := fmt.Sprint(cause)
-	bySQLite := handlertx.IsCancelled(cause) || strings.Contains(text, "disk is full") ||
-		strings.Contains(text, "disk I/O error")
+	bySQLite := handlertx.IsCancelled(cause) ||
+		fault.Find(cause, fault.SQLite).Cause() == fault.Server
 	if !bySQLite && t.Undo(ctx) == handlertx.ErrEnded || t.end() {
 		return handlertx.Ended
 	}

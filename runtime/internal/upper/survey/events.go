@@ -114,7 +114,7 @@ func isRefused(e *storage.EventStatus) bool {
 	waits := strings.Count(e.Error, delivery.ErrNotStarted.Error()) +
 		strings.Count(e.Error, delivery.ErrDelayed.Error())
 	onlyWaited := waits > 0 && waits >= strings.Count(e.Error, "inbox: consumer ")
-	return e.Attempts > 0 || operation.AwaitsRetry(e) && !onlyWaited
+	return e.Attempts > 0 || e.Error != "" && !onlyWaited
 }
 
 // wasAnswered reports whether a failed event is known to have been refused. An outage uses no

@@ -4,7 +4,6 @@ import (
 	"context"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobcrash"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -40,7 +39,7 @@ func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) er
 				return err
 			}
 			for _, r := range found {
-				if strings.Contains(r.Error, handlertx.ErrServerFault.Error()) {
+				if hasMetServerFault(r) {
 					q.faulted.id = r.ID
 					q.faulted.error = firstError(ctx, store, jobs.Filter{IDs: []outbox.ID{r.ID}})
 					return nil
@@ -49,6 +48,13 @@ func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) er
 		}
 	}
 	return nil
+}
+
+func hasMetServerFault(r *jobstore.Record) bool {
+	if r.ErrorClass == "" { // release 0.8 stored the class as a mark in the text
+		return strings.Contains(r.Error, "the database server could not do the work")
+	}
+	return r.ErrorClass == jobstore.ErrorServer
 }
 
 func (j faultedJob) problem() Problem {

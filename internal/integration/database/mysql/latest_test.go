@@ -1,4 +1,4 @@
-package innodb
+package mysql_test
 
 import (
 	"context"
@@ -6,15 +6,18 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"github.com/go-sql-driver/mysql"
+
+	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 )
 
 // mariaDB113 answers like a version without innodb_snapshot_isolation.
-type mariaDB113 struct{ Querier }
+type mariaDB113 struct{ innodb.Querier }
 
 func (mariaDB113) ExecContext(_ context.Context, query string, _ ...any) (sql.Result, error) {
 	if strings.Contains(query, "innodb_snapshot_isolation") {
-		return nil, errors.New(
-			"Error 1193 (HY000): Unknown system variable 'innodb_snapshot_isolation'")
+		return nil, &mysql.MySQLError{Number: 1193, Message: "Unknown system variable"}
 	}
 	return nil, nil
 }
@@ -25,7 +28,7 @@ func (m mariaDB113) QueryContext(ctx context.Context, query string, _ ...any) (*
 }
 
 func TestLatestWorksWithoutSnapshotIsolation(t *testing.T) {
-	l := Latest{mariaDB113{}}
+	l := innodb.Latest{Querier: mariaDB113{}}
 	_, execErr := l.ExecContext(t.Context(), "DO 1")
 	_, queryErr := l.QueryContext(t.Context(), "SELECT 1")
 	if err := errors.Join(execErr, queryErr); err != nil {

@@ -1,0 +1,13 @@
+package adapter
+
+import (
+	"github.com/outboxgen/outboxgen/runtime/internal/fault"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+)
+
+// SetEngine records the engine of a new store, as the catalogue spells it. Only the errors of that
+// engine's drivers can then count as failures of the store's server.
+func SetEngine(bell *storage.Doorbell, engine string) {
+	(*wake.Bell)(bell).Judge().Engine = fault.Engine(engine)
+}

@@ -1,0 +1,91 @@
+package fault
+
+import (
+	"reflect"
+	"strconv"
+)
+
+// DriverError holds the fields of a driver's error that do not depend on the server's language.
+type DriverError struct {
+	Engine Engine
+	// Code is PostgreSQL's SQLSTATE, MySQL's error number or SQLite's primary result code. It is
+	// empty if pgx could not connect and got no answer from a server.
+	Code string
+	// File is the source file of PostgreSQL that raised the error. A pooler names none.
+	File string
+}
+
+// Find returns the first error in err's tree that comes from a driver of the engine. If there is
+// none, it returns the zero value.
+func Find(err error, engine Engine) (found DriverError) {
+	defer func() { _ = recover() }() // a handler may return a nil pointer, whose Unwrap panics
+
+	if own := read(err); own.Engine != "" && (engine == AnyEngine || own.Engine == engine) {
+		if own.Code != "" {
+			return own
+		}
+		found = own // an error that it wraps may have a code
+	}
+
+	var wrapped []error
+	switch e := err.(type) {
+	case interface{ Unwrap() error }:
+		wrapped = []error{e.Unwrap()}
+	case interface{ Unwrap() []error }:
+		wrapped = e.Unwrap()
+	}
+	for _, e := range wrapped {
+		if inner := Find(e, engine); inner.Engine != "" {
+			return inner
+		}
+	}
+	return found
+}
+
+// read recognises a driver's error by the name of its type, so that the runtime imports no driver.
+func read(err error) DriverError {
+	v := reflect.Indirect(reflect.ValueOf(err))
+	if !v.IsValid() {
+		return DriverError{}
+	}
+
+	switch v.Type().String() {
+	case "pgconn.PgError", "pq.Error":
+		return DriverError{PostgreSQL, codeOf(v.FieldByName("Code")), codeOf(v.FieldByName("File"))}
+	case "pgconn.ConnectError":
+		return DriverError{Engine: PostgreSQL}
+	case "pgdriver.Error":
+		if bun, ok := err.(interface{ Field(byte) string }); ok {
+			return DriverError{PostgreSQL, bun.Field('C'), bun.Field('F')}
+		}
+	case "mysql.MySQLError":
+		return DriverError{Engine: MySQL, Code: codeOf(v.FieldByName("Number"))}
+	case "sqlite3.ErrorCode", "sqlite3.ExtendedErrorCode":
+		return sqliteError(v)
+	case "sqlite.Error", "sqlite3.Error":
+		if code := v.FieldByName("Code"); code.IsValid() {
+			return sqliteError(code)
+		}
+		return sqliteError(v.FieldByName("code"))
+	}
+	return DriverError{}
+}
+
+// sqliteError keeps the low byte of an extended result code, which is the primary code.
+func sqliteError(code reflect.Value) DriverError {
+	extended, _ := strconv.Atoi(codeOf(code))
+	return DriverError{Engine: SQLite, Code: strconv.Itoa(extended & 0xff)}
+}
+
+// codeOf returns a string or an integer as text, and any other value as "".
+func codeOf(v reflect.Value) string {
+	switch {
+	case v.Kind() == reflect.String:
+		return v.String()
+	case v.CanInt():
+		return strconv.FormatInt(v.Int(), 10)
+	case v.CanUint():
+		return strconv.FormatUint(v.Uint(), 10)
+	}
+	return ""
+}
