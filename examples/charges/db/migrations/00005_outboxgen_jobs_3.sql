@@ -14,8 +14,16 @@ CREATE TABLE "job_hold" (
 
 CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
 
+-- Describes the last error of each job. The class is own, server, connection or conflict, and is
+-- empty if an earlier release stored the error. The strikes count recent failures that looked like
+-- the database's although they spared other work.
+ALTER TABLE "job" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
+ALTER TABLE "job" ADD COLUMN strikes INTEGER NOT NULL DEFAULT 0;
+
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
 
 -- +goose Down
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';
 DROP TABLE "job_hold";
+ALTER TABLE "job" DROP COLUMN error_class;
+ALTER TABLE "job" DROP COLUMN strikes;

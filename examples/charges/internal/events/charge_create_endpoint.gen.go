@@ -35,39 +35,9 @@ var endpointChargeCreate = &idempotency.Endpoint{
 // The provider refused the payment.
 var ErrChargeCreateDeclined = &idempotency.Error{Code: "declined", Status: 402, Store: true}
 
-// DoChargeCreate runs f once per key, and stores its response in the same transaction. Retries get that
-// response. Test errors against idempotency.ErrKey, ErrInFlight and ErrMismatch. It does not start
-// payment.capture@1, and logs a warning; use ChargeCreateHandler or FinishChargeCreate instead.
-//
-// Charges the caller's card.
-func (s *Store) DoChargeCreate(
-	ctx context.Context, r idempotency.Request,
-	f func(ctx context.Context, tx ChargeCreateTx) ([]byte, error),
-	opts ...idempotency.Option,
-) (idempotency.Result, error) {
-	handle := func(ctx context.Context, tx *sql.Tx) ([]byte, error) {
-		return f(ctx, ChargeCreateTx{Tx: tx})
-	}
-	return idempotency.Do(ctx, s, endpointChargeCreate, r, handle, opts...)
-}
-
-// ChargeCreateMiddleware makes a handler idempotent. The handler must write through ChargeCreateTxFrom. scope
-// returns a stable id of the caller; with "scope: none" it may be nil. It does not start payment.capture@1,
-// and logs a warning; use ChargeCreateHandler or FinishChargeCreate instead.
-func (s *Store) ChargeCreateMiddleware(
-	scope func(*http.Request) string, opts ...idempotency.Option,
-) func(http.Handler) http.Handler {
-	return idempotency.Middleware[*sql.Tx](s, endpointChargeCreate, scope, opts...)
-}
-
-// ChargeCreateTxFrom returns the request's transaction. It panics unless ctx comes from
-// ChargeCreateMiddleware.
-func ChargeCreateTxFrom(ctx context.Context) ChargeCreateTx {
-	return ChargeCreateTx{Tx: idempotency.TxFrom[*sql.Tx](ctx, endpointChargeCreate)}
-}
-
-// FinishChargeCreate is like DoChargeCreate, but enqueues the job that f returns, and answers with the job's
-// result as JSON. It returns idempotency.ErrInFlight if the job takes too long.
+// FinishChargeCreate runs f once per key, enqueues the job that f returns, and answers with the job's result
+// as JSON. It returns idempotency.ErrInFlight if the job takes too long. Also test errors against
+// idempotency.ErrKey and ErrMismatch.
 //
 // Charges the caller's card.
 func (s *Store) FinishChargeCreate(

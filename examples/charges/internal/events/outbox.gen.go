@@ -46,7 +46,7 @@ type storeAdapter = outboxstore.Store
 // Open the database with immediate transactions, a busy timeout and a write-ahead log, or
 // concurrent queries fail with "database is locked". With modernc.org/sqlite, the parameters are:
 //
-//	?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)
+//	?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)&_pragma=synchronous(full)
 func NewStore(pool *sql.DB) *Store {
 	s := new(Store)
 	outboxstore.Init(&s.storeAdapter, pool)
@@ -55,7 +55,8 @@ func NewStore(pool *sql.DB) *Store {
 
 // Enqueue adds events to the outbox in tx, in order, and returns their ids. They are published if
 // and only if tx commits. An *outbox.EventError reports an invalid event and leaves tx usable.
-// After any other error, roll tx back.
+// After any other error, roll tx back. Inside a handler, tx must be the handler's transaction, or
+// one of TransactSeparately.
 func (s *Store) Enqueue(ctx context.Context, tx *sql.Tx, events ...Event) ([]outbox.ID, error) {
 	return outboxstore.Enqueue(ctx, &s.storeAdapter, tx, events)
 }
@@ -71,16 +72,14 @@ func (s *Store) EnqueueVersions(
 // enqueueVersions serves handlers, whose runner wakes the relay after the commit.
 var enqueueVersions = outboxstore.Emit[Event]
 
-// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
-// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
+// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from. It
+// fails if that transaction is on another pool, and begins a transaction if ctx has none. If f
 // fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
 // transaction, they commit with that transaction, and its handler is the events' cause.
 //
 // The function must pass on the context that it receives. It must not commit or roll back tx, or
 // use tx after returning. Concurrent calls in one transaction run one at a time, and its commit
 // waits for a running call. A later call begins its own transaction, or fails after a rollback.
-//
-// Atomically also joins the transactions of other stores on the same pool.
 func (s *Store) Atomically(
 	ctx context.Context, f func(ctx context.Context, tx *sql.Tx) error,
 ) error {
@@ -117,7 +116,8 @@ func (s *Store) CountBacklog(
 //
 // SQLite allows one writer at a time. Transact waits its turn until ctx ends, whereas other
 // transactions fail with "database is locked" after their busy_timeout. Keep f short. It must write
-// only through tx. Inside a transaction or handler, Transact would deadlock; use Atomically.
+// only through tx.
+// If ctx has an open transaction, as in a handler, Transact fails. Use Atomically there.
 func (s *Store) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
 	return s.storeAdapter.Transact(ctx, f)
 }

@@ -52,7 +52,8 @@ func NewStore(pool *pgxpool.Pool) *Store {
 
 // Enqueue adds events to the outbox in tx, in order, and returns their ids. They are published if
 // and only if tx commits. An *outbox.EventError reports an invalid event and leaves tx usable.
-// After any other error, roll tx back.
+// After any other error, roll tx back. Inside a handler, tx must be the handler's transaction, or
+// one of TransactSeparately.
 func (s *Store) Enqueue(ctx context.Context, tx pgx.Tx, events ...Event) ([]outbox.ID, error) {
 	return outboxstore.Enqueue(ctx, &s.storeAdapter, tx, events)
 }
@@ -68,16 +69,14 @@ func (s *Store) EnqueueVersions(
 // enqueueVersions serves handlers, whose runner wakes the relay after the commit.
 var enqueueVersions = outboxstore.Emit[Event]
 
-// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from, if
-// that transaction belongs to this store. Otherwise it begins a transaction, as Transact does. If f
+// Atomically runs f in the transaction of the handler or Atomically call that ctx comes from. It
+// fails if that transaction is on another pool, and begins a transaction if ctx has none. If f
 // fails or panics, its writes and events are rolled back. If f succeeds in an enclosing
 // transaction, they commit with that transaction, and its handler is the events' cause.
 //
 // The function must pass on the context that it receives. It must not commit or roll back tx, or
 // use tx after returning. Concurrent calls in one transaction run one at a time, and its commit
 // waits for a running call. A later call begins its own transaction, or fails after a rollback.
-//
-// Atomically also joins the transactions of other stores on the same pool.
 func (s *Store) Atomically(
 	ctx context.Context, f func(ctx context.Context, tx pgx.Tx) error,
 ) error {
@@ -111,7 +110,7 @@ func (s *Store) CountBacklog(
 // Transact runs f in a transaction at the connection's isolation level. It commits if f returns
 // nil; otherwise it rolls back and returns f's error. It then wakes the relay and the job queues
 // that f wrote to. The function must not commit or roll back tx, or use it after returning.
-// Inside a handler, Transact commits on its own and logs a warning. Use Atomically there.
+// If ctx has an open transaction, as in a handler, Transact fails. Use Atomically there.
 //
 // BEGIN is sent with the first statement, and events with the next one or with COMMIT. Enqueue
 // methods still validate at once, but a database error may be returned by a later call.
@@ -120,8 +119,8 @@ func (s *Store) Transact(ctx context.Context, f func(tx pgx.Tx) error) error {
 }
 
 // QueueVersions adds the statements of EnqueueVersions to batch. Send it with tx.SendBatch: a batch
-// sent by a pool or connection is a separate transaction. Every error is an *outbox.EventError and
-// leaves batch unchanged.
+// sent by a pool or connection is a separate transaction, and fails inside a handler. Every error
+// is an *outbox.EventError and leaves batch unchanged.
 func (s *Store) QueueVersions(
 	ctx context.Context, batch *pgx.Batch, versions []Event, opts ...outbox.EnqueueOption,
 ) (outbox.ID, error) {

@@ -1184,14 +1184,15 @@ func (q *Queries) FailWaitingMessage(ctx context.Context, arg FailWaitingMessage
 }
 
 const findEvents = `-- name: FindEvents :many
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1203,9 +1204,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1217,9 +1219,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1231,9 +1234,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1245,9 +1249,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
@@ -1259,9 +1264,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq -- pending events come by seq alone
@@ -1273,9 +1279,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
@@ -1291,19 +1298,19 @@ ORDER BY f.place, f.seq LIMIT ?13
 `
 
 type FindEventsParams struct {
-	Payloads int64
-	State    string
-	Ids      string
-	AfterAt  int64
-	AfterSeq int64
-	Since    int64
-	Before   int64
-	Type     string
-	Version  int64
-	Topic    string
-	Key      string
-	Error    string
-	Count    int64
+	MaxPayload int64
+	State      string
+	Ids        string
+	AfterAt    int64
+	AfterSeq   int64
+	Since      int64
+	Before     int64
+	Type       string
+	Version    int64
+	Topic      string
+	Key        string
+	Error      string
+	Count      int64
 }
 
 type FindEventsRow struct {
@@ -1315,6 +1322,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -1332,7 +1340,7 @@ type FindEventsRow struct {
 // branch per index, because an optional condition cannot use an index.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, findEvents,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.State,
 		arg.Ids,
 		arg.AfterAt,
@@ -1362,6 +1370,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -1910,12 +1919,14 @@ func (q *Queries) ListAttempts(ctx context.Context, arg ListAttemptsParams) ([]*
 }
 
 const listDeadMessages = `-- name: ListDeadMessages :many
-SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers,
+SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload,
+       CAST(f.size AS INTEGER) AS size, f.content_type, f.headers,
        f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id
 FROM (
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) <> '[]' AND d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -1927,9 +1938,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) <> '' AND d.key = CAST(?8 AS TEXT) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -1941,9 +1953,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
@@ -1956,9 +1969,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
@@ -1971,9 +1985,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) = '' AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -1989,7 +2004,7 @@ ORDER BY f.number LIMIT ?13
 `
 
 type ListDeadMessagesParams struct {
-	Payloads     int64
+	MaxPayload   int64
 	Ids          string
 	After        int64
 	Consumer     string
@@ -2014,6 +2029,7 @@ type ListDeadMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2030,7 +2046,7 @@ type ListDeadMessagesRow struct {
 // Lists dead messages for operators, with one branch per index, as in FindEvents.
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	rows, err := q.db.QueryContext(ctx, listDeadMessages,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.Ids,
 		arg.After,
 		arg.Consumer,
@@ -2061,6 +2077,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2125,7 +2142,7 @@ func (q *Queries) ListDueKeys(ctx context.Context, arg ListDueKeysParams) ([]*Li
 }
 
 const listEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - CAST(?1 AS INTEGER)
@@ -2141,6 +2158,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2170,6 +2188,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2193,7 +2212,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - CAST(?1 AS INTEGER)
@@ -2209,6 +2228,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2237,6 +2257,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2260,15 +2281,18 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 }
 
 const listHeldByEvent = `-- name: ListHeldByEvent :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = ?1 AND d.event_id = ?2 AND d.blocking ORDER BY d.version
+WHERE d.consumer = ?2 AND d.event_id = ?3 AND d.blocking ORDER BY d.version
 `
 
 type ListHeldByEventParams struct {
-	Consumer string
-	EventID  []byte
+	MaxPayload int64
+	Consumer   string
+	EventID    []byte
 }
 
 type ListHeldByEventRow struct {
@@ -2281,6 +2305,7 @@ type ListHeldByEventRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2295,7 +2320,7 @@ type ListHeldByEventRow struct {
 }
 
 func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams) ([]*ListHeldByEventRow, error) {
-	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.Consumer, arg.EventID)
+	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.MaxPayload, arg.Consumer, arg.EventID)
 	if err != nil {
 		return nil, err
 	}
@@ -2313,6 +2338,7 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2339,20 +2365,23 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 }
 
 const listHeldByKey = `-- name: ListHeldByKey :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.key = ?1 AND d.number >= ?2 AND CAST(d.consumer AS TEXT) = CAST(?3 AS TEXT) AND d.blocking
-  AND (CAST(?4 AS TEXT) = '' OR d.topic = CAST(?4 AS TEXT))
-ORDER BY d.number LIMIT ?5
+WHERE d.key = ?2 AND d.number >= ?3 AND CAST(d.consumer AS TEXT) = CAST(?4 AS TEXT) AND d.blocking
+  AND (CAST(?5 AS TEXT) = '' OR d.topic = CAST(?5 AS TEXT))
+ORDER BY d.number LIMIT ?6
 `
 
 type ListHeldByKeyParams struct {
-	Key      string
-	Head     int64
-	Consumer string
-	Topic    string
-	Count    int64
+	MaxPayload int64
+	Key        string
+	Head       int64
+	Consumer   string
+	Topic      string
+	Count      int64
 }
 
 type ListHeldByKeyRow struct {
@@ -2365,6 +2394,7 @@ type ListHeldByKeyRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2381,6 +2411,7 @@ type ListHeldByKeyRow struct {
 // The cast keeps the planner from the consumer's indexes.
 func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([]*ListHeldByKeyRow, error) {
 	rows, err := q.db.QueryContext(ctx, listHeldByKey,
+		arg.MaxPayload,
 		arg.Key,
 		arg.Head,
 		arg.Consumer,
@@ -2404,6 +2435,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2468,15 +2500,22 @@ func (q *Queries) ListHolds(ctx context.Context, arg ListHoldsParams) ([]*ListHo
 }
 
 const listLoneMessages = `-- name: ListLoneMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (
+WHERE d.number IN (SELECT m.value FROM json_each(CAST(?2 AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (
     SELECT o.number FROM "inbox_dead" o INDEXED BY "inbox_dead_event"
     WHERE o.event_id = d.event_id AND o.consumer = d.consumer AND o.number <> d.number LIMIT 1) ELSE (
     SELECT o.number FROM "inbox_dead" o INDEXED BY "inbox_dead_key"
     WHERE o.key = d.key AND o.consumer = d.consumer AND o.number <> d.number LIMIT 1) END IS NULL
 `
+
+type ListLoneMessagesParams struct {
+	MaxPayload int64
+	Numbers    string
+}
 
 type ListLoneMessagesRow struct {
 	Consumer    string
@@ -2488,6 +2527,7 @@ type ListLoneMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2502,8 +2542,8 @@ type ListLoneMessagesRow struct {
 }
 
 // Returns those messages whose key, or event if they have no key, has no other.
-func (q *Queries) ListLoneMessages(ctx context.Context, numbers string) ([]*ListLoneMessagesRow, error) {
-	rows, err := q.db.QueryContext(ctx, listLoneMessages, numbers)
+func (q *Queries) ListLoneMessages(ctx context.Context, arg ListLoneMessagesParams) ([]*ListLoneMessagesRow, error) {
+	rows, err := q.db.QueryContext(ctx, listLoneMessages, arg.MaxPayload, arg.Numbers)
 	if err != nil {
 		return nil, err
 	}
@@ -2521,6 +2561,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, numbers string) ([]*List
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2688,17 +2729,22 @@ func (q *Queries) ListUnreachable(ctx context.Context) ([]*ListUnreachableRow, e
 }
 
 const listWaitingMessages = `-- name: ListWaitingMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = ?1 AND d.number > ?2 AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
-ORDER BY d.number LIMIT ?3
+WHERE d.consumer = ?2 AND d.number > ?3 AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.replaying OR EXISTS (SELECT 1 FROM "inbox" i
+       WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)))
+ORDER BY d.number LIMIT ?4
 `
 
 type ListWaitingMessagesParams struct {
-	Consumer string
-	After    int64
-	Count    int64
+	MaxPayload int64
+	Consumer   string
+	After      int64
+	Count      int64
 }
 
 type ListWaitingMessagesRow struct {
@@ -2711,6 +2757,7 @@ type ListWaitingMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2724,9 +2771,14 @@ type ListWaitingMessagesRow struct {
 	ReplayID    []byte
 }
 
-// Lists the dead messages that await a replay or block their key.
+// Lists the dead messages that await a replay, and those that block their key although their event has been handled.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
-	rows, err := q.db.QueryContext(ctx, listWaitingMessages, arg.Consumer, arg.After, arg.Count)
+	rows, err := q.db.QueryContext(ctx, listWaitingMessages,
+		arg.MaxPayload,
+		arg.Consumer,
+		arg.After,
+		arg.Count,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -2744,6 +2796,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessag
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3125,21 +3178,24 @@ func (q *Queries) ReadClock(ctx context.Context) (int64, error) {
 }
 
 const readDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.available_at >= CAST(?1 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
-  AND o.seq <= ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
-  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
-ORDER BY o.available_at LIMIT CAST(?5 AS INTEGER)
+WHERE o.available_at >= CAST(?2 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+  AND o.seq <= ?3 AND o.shard IN (SELECT s.value FROM json_each(CAST(?4 AS TEXT)) AS s)
+  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?5 AS TEXT)) AS k)
+ORDER BY o.available_at LIMIT CAST(?6 AS INTEGER)
 `
 
 type ReadDueParams struct {
-	Since  int64
-	UpTo   int64
-	Shards string
-	Known  string
-	Count  int64
+	MaxBytes int64
+	Since    int64
+	UpTo     int64
+	Shards   string
+	Known    string
+	Count    int64
 }
 
 type ReadDueRow struct {
@@ -3151,6 +3207,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3163,6 +3220,7 @@ type ReadDueRow struct {
 
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	rows, err := q.db.QueryContext(ctx, readDue,
+		arg.MaxBytes,
 		arg.Since,
 		arg.UpTo,
 		arg.Shards,
@@ -3185,6 +3243,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3209,8 +3268,8 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 
 const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       CAST(CASE WHEN length(o.payload) <= CAST(?1 AS INTEGER) THEN o.payload END AS BLOB) AS payload,
-       o.content_type, o.headers, o.causation_id,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
@@ -3235,6 +3294,7 @@ type ReadEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3245,8 +3305,8 @@ type ReadEventsRow struct {
 	Policy      *string
 }
 
-// The four Read queries return the same columns. Shards at the same position are read together, by
-// seq. Payloads over their share of the byte limit are omitted and fetched separately. Frequent
+// The queries that read events return the same columns. Shards at the same position are read together, by
+// seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 // reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
 func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*ReadEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, readEvents,
@@ -3272,6 +3332,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3353,18 +3414,21 @@ func (q *Queries) ReadHorizon(ctx context.Context, consumer string) ([]int64, er
 }
 
 const readKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.seq BETWEEN ?1 AND ?2 AND o.key IN (SELECT k.value FROM json_each(CAST(?3 AS TEXT)) AS k)
-ORDER BY o.seq LIMIT ?4
+WHERE o.seq BETWEEN ?2 AND ?3 AND o.key IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
+ORDER BY o.seq LIMIT ?5
 `
 
 type ReadKeysParams struct {
-	First int64
-	Last  int64
-	Keys  string
-	Count int64
+	MaxBytes int64
+	First    int64
+	Last     int64
+	Keys     string
+	Count    int64
 }
 
 type ReadKeysRow struct {
@@ -3376,6 +3440,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3388,6 +3453,7 @@ type ReadKeysRow struct {
 
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	rows, err := q.db.QueryContext(ctx, readKeys,
+		arg.MaxBytes,
 		arg.First,
 		arg.Last,
 		arg.Keys,
@@ -3409,6 +3475,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3418,6 +3485,39 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const readMessagePayloads = `-- name: ReadMessagePayloads :many
+SELECT d.number, d.payload FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m)
+`
+
+type ReadMessagePayloadsRow struct {
+	Number  int64
+	Payload []byte
+}
+
+// Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+func (q *Queries) ReadMessagePayloads(ctx context.Context, numbers string) ([]*ReadMessagePayloadsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readMessagePayloads, numbers)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessagePayloadsRow
+	for rows.Next() {
+		var i ReadMessagePayloadsRow
+		if err := rows.Scan(&i.Number, &i.Payload); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -3464,15 +3564,44 @@ func (q *Queries) ReadMessageStates(ctx context.Context, numbers string) ([]*Rea
 	return items, nil
 }
 
-const readPayload = `-- name: ReadPayload :one
-SELECT payload FROM "outbox" WHERE seq = ?1
+const readPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq IN (SELECT s.value FROM json_each(CAST(?1 AS TEXT)) AS s)
 `
 
-func (q *Queries) ReadPayload(ctx context.Context, seq int64) ([]byte, error) {
-	row := q.db.QueryRowContext(ctx, readPayload, seq)
-	var payload []byte
-	err := row.Scan(&payload)
-	return payload, err
+type ReadPayloadsRow struct {
+	Shard   int64
+	Seq     int64
+	ID      []byte
+	Payload []byte
+}
+
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs string) ([]*ReadPayloadsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readPayloads, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadPayloadsRow
+	for rows.Next() {
+		var i ReadPayloadsRow
+		if err := rows.Scan(
+			&i.Shard,
+			&i.Seq,
+			&i.ID,
+			&i.Payload,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const readStoreList = `-- name: ReadStoreList :many

@@ -35,6 +35,8 @@ type Job struct {
 	Result      string
 	Failure     string
 	LastError   string
+	ErrorClass  string
+	Strikes     int64
 }
 
 type JobControl struct {

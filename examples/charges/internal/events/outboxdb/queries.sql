@@ -88,23 +88,26 @@ UPDATE "outbox_shard" SET relay = NULL WHERE relay = @relay;
 DELETE FROM "outbox_relay" WHERE relay = @relay;
 
 -- name: ReadEvents :many
--- The four Read queries return the same columns. Shards at the same position are read together, by
--- seq. Payloads over their share of the byte limit are omitted and fetched separately. Frequent
+-- The queries that read events return the same columns. Shards at the same position are read together, by
+-- seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 -- reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       CAST(CASE WHEN length(o.payload) <= CAST(@max_bytes AS INTEGER) THEN o.payload END AS BLOB) AS payload,
-       o.content_type, o.headers, o.causation_id,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > @after AND o.shard IN (SELECT s.value FROM json_each(CAST(@shards AS TEXT)) AS s)
   AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(@known AS TEXT)) AS k)
 ORDER BY o.seq LIMIT CAST(@count AS INTEGER);
 
--- name: ReadPayload :one
-SELECT payload FROM "outbox" WHERE seq = @seq;
+-- name: ReadPayloads :many
+-- Fetches the payloads that the other reads have left out, for the events that are about to be published.
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s);
 
 -- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.available_at >= CAST(@since AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
@@ -113,7 +116,9 @@ WHERE o.available_at >= CAST(@since AS INTEGER) AND o.available_at <= CAST(unixe
 ORDER BY o.available_at LIMIT CAST(@count AS INTEGER);
 
 -- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq BETWEEN @first AND @last AND o.key IN (SELECT k.value FROM json_each(CAST(@keys AS TEXT)) AS k)
@@ -186,14 +191,15 @@ DELETE FROM "outbox_delayed" WHERE number IN (SELECT n.value FROM json_each(CAST
 -- name: FindEvents :many
 -- Returns a page of events in one state; SQLite skips the other branches. Dead letters have one
 -- branch per index, because an optional condition cannot use an index.
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -205,9 +211,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -219,9 +226,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -233,9 +241,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -247,9 +256,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
@@ -261,9 +271,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq -- pending events come by seq alone
@@ -275,9 +286,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
@@ -459,14 +471,14 @@ FROM (SELECT e.topic FROM "outbox_delayed" e LIMIT @most) AS w GROUP BY w.topic;
 
 -- name: ListEnqueued :many
 -- Lists the newest visible events, for tests. SQLite cannot tell which transaction wrote a row.
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - CAST(@newest AS INTEGER)
 ORDER BY o.seq;
 
 -- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - CAST(@newest AS INTEGER)
@@ -492,7 +504,8 @@ WHERE seq IN (SELECT j.seq FROM "job" j
       AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(@types AS TEXT)) AS v)
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || CAST(@queue AS TEXT) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT @count)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us;
+RETURNING CAST(CASE WHEN length(payload) <= CAST(@max_payload AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us;
 
 -- name: ListJobCandidates :many
 -- Queues with keys or a limit choose their jobs under the control row's lock.
@@ -517,7 +530,8 @@ UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(@fence
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(@lease_us AS INTEGER),
     unique_key = CASE WHEN unique_while <> 'pending' THEN unique_key END
 WHERE seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us;
+RETURNING CAST(CASE WHEN length(payload) <= CAST(@max_payload AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us;
 
 -- name: ListJobHeads :many
 -- Returns each key's first blocked job, unless another job holds the key.
@@ -581,6 +595,8 @@ UPDATE "job" SET state = CAST(@to_state AS TEXT), outcome = CAST(@outcome AS TEX
     unique_key = CASE WHEN unique_while = 'period' OR CAST(@unfinished AS INTEGER) THEN unique_key END,
     priority = coalesce(nullif(CAST(@priority AS INTEGER), 0), priority), cursor = coalesce(nullif(CAST(@progress AS TEXT), ''), cursor),
     result = coalesce(nullif(CAST(@result AS TEXT), ''), result), failure = coalesce(nullif(CAST(@failure AS TEXT), ''), failure),
+    error_class = CASE WHEN CAST(@last_error AS TEXT) = '' THEN error_class ELSE CAST(@error_class AS TEXT) END,
+    strikes = CASE WHEN CAST(@afresh AS INTEGER) THEN 0 WHEN CAST(@last_error AS TEXT) = '' THEN strikes ELSE CAST(@strikes AS INTEGER) END,
     last_error = coalesce(nullif(CAST(@last_error AS TEXT), ''), last_error),
     payload = CASE WHEN CAST(@drop_args AS INTEGER) THEN CAST('{}' AS BLOB) ELSE payload END
 WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(@seqs AS TEXT)) AS v)
@@ -599,27 +615,27 @@ DELETE FROM "job" WHERE seq = @seq AND fence = @fence AND state = 'running' AND 
 
 -- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.id = @id;
 
 -- name: FindJobHolder :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.unique_key = @unique_key;
 
 -- name: HoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = @seq;
 
 -- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = @seq;
 
 -- name: RankJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS TEXT) AND j.priority >= @lowest AND j.priority <= @highest
 ORDER BY j.priority, j.available_at LIMIT @count;
 
@@ -656,21 +672,23 @@ LIMIT @count;
 -- name: SaveJob :exec
 UPDATE "job" SET state = @state, outcome = @outcome, cancel = @cancel, priority = @priority,
     attempts = @attempts, unique_key = @unique_key, unique_while = @unique_while, headers = @headers,
-    last_error = @last_error, available_at = @available_at, retention_us = @retention_us
+    error_class = @error_class, last_error = @last_error, available_at = @available_at, retention_us = @retention_us
 WHERE seq = @seq;
 
 -- name: GetJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j WHERE j.id IN (SELECT unhex(v.value) FROM json_each(CAST(@ids AS TEXT)) AS v);
 
 -- name: ListJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(@payloads AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j
 WHERE j.seq > CAST(@after AS INTEGER) AND j.seq <= coalesce(nullif(CAST(@through AS INTEGER), 0), 9223372036854775807)
   AND (CAST(@queue AS TEXT) = '' OR j.queue = CAST(@queue AS TEXT))
@@ -788,7 +806,7 @@ SELECT t.noted_fence, t.retry_at_us, t.excused, t.excuses, t.death, t.permanent 
 
 -- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq IN (SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = CAST(@unique_value AS TEXT))
   AND j.state NOT IN ('ended', 'done', 'dead');
 

@@ -88,21 +88,25 @@ WHERE seq IN (SELECT j.seq FROM "job" j
       AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(?7 AS TEXT)) AS v)
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || CAST(?3 AS TEXT) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT ?8)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING CAST(CASE WHEN length(payload) <= CAST(?9 AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us
 `
 
 type ClaimJobsParams struct {
-	Fence    int64
-	LeaseUs  int64
-	Queue    string
-	Priority int64
-	AfterAt  int64
-	AfterSeq int64
-	Types    string
-	Count    int64
+	Fence      int64
+	LeaseUs    int64
+	Queue      string
+	Priority   int64
+	AfterAt    int64
+	AfterSeq   int64
+	Types      string
+	Count      int64
+	MaxPayload int64
 }
 
 type ClaimJobsRow struct {
+	Column1     []byte
+	Column2     int64
 	Seq         int64
 	Fence       int64
 	Key         string
@@ -111,10 +115,10 @@ type ClaimJobsRow struct {
 	Version     int64
 	Attempts    int64
 	Cancel      int64
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int64
 	DueAt       int64
 	AvailableAt int64
 	RetentionUs int64
@@ -130,6 +134,7 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 		arg.AfterSeq,
 		arg.Types,
 		arg.Count,
+		arg.MaxPayload,
 	)
 	if err != nil {
 		return nil, err
@@ -139,6 +144,8 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 	for rows.Next() {
 		var i ClaimJobsRow
 		if err := rows.Scan(
+			&i.Column1,
+			&i.Column2,
 			&i.Seq,
 			&i.Fence,
 			&i.Key,
@@ -147,10 +154,10 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
@@ -800,14 +807,15 @@ func (q *Queries) ExpireRelays(ctx context.Context) error {
 }
 
 const findEvents = `-- name: FindEvents :many
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -819,9 +827,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -833,9 +842,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -847,9 +857,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -861,9 +872,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
@@ -875,9 +887,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq -- pending events come by seq alone
@@ -889,9 +902,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
@@ -907,19 +921,19 @@ ORDER BY f.place, f.seq LIMIT ?13
 `
 
 type FindEventsParams struct {
-	Payloads int64
-	State    string
-	Ids      string
-	AfterAt  int64
-	AfterSeq int64
-	Since    int64
-	Before   int64
-	Type     string
-	Version  int64
-	Topic    string
-	Key      string
-	Error    string
-	Count    int64
+	MaxPayload int64
+	State      string
+	Ids        string
+	AfterAt    int64
+	AfterSeq   int64
+	Since      int64
+	Before     int64
+	Type       string
+	Version    int64
+	Topic      string
+	Key        string
+	Error      string
+	Count      int64
 }
 
 type FindEventsRow struct {
@@ -931,6 +945,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -948,7 +963,7 @@ type FindEventsRow struct {
 // branch per index, because an optional condition cannot use an index.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, findEvents,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.State,
 		arg.Ids,
 		arg.AfterAt,
@@ -978,6 +993,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -1005,7 +1021,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 
 const findJobHolder = `-- name: FindJobHolder :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.unique_key = ?1
 `
 
@@ -1025,6 +1041,7 @@ type FindJobHolderRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1055,6 +1072,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey []byte) ([]*FindJ
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1243,7 +1261,7 @@ func (q *Queries) FindPostponedJob(ctx context.Context, queue string) ([]*FindPo
 
 const findTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq IN (SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = CAST(?1 AS TEXT))
   AND j.state NOT IN ('ended', 'done', 'dead')
 `
@@ -1264,6 +1282,7 @@ type FindTrackedJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1294,6 +1313,7 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*F
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1370,7 +1390,8 @@ const getJobs = `-- name: GetJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j WHERE j.id IN (SELECT unhex(v.value) FROM json_each(CAST(?2 AS TEXT)) AS v)
 `
 
@@ -1399,6 +1420,7 @@ type GetJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow, error) {
@@ -1430,6 +1452,7 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -1446,7 +1469,7 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 
 const holdJob = `-- name: HoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = ?1
 `
 
@@ -1466,6 +1489,7 @@ type HoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1496,6 +1520,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*HoldJobRow, error)
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1789,7 +1814,7 @@ func (q *Queries) InsertShard(ctx context.Context, shard int64) error {
 
 const inspectJob = `-- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.id = ?1
 `
 
@@ -1809,6 +1834,7 @@ type InspectJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1839,6 +1865,7 @@ func (q *Queries) InspectJob(ctx context.Context, id []byte) ([]*InspectJobRow, 
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -2097,7 +2124,7 @@ func (q *Queries) ListEndedTrackedJobs(ctx context.Context, arg ListEndedTracked
 }
 
 const listEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - CAST(?1 AS INTEGER)
@@ -2113,6 +2140,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2142,6 +2170,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2165,7 +2194,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - CAST(?1 AS INTEGER)
@@ -2181,6 +2210,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2209,6 +2239,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2544,7 +2575,8 @@ const listJobs = `-- name: ListJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j
 WHERE j.seq > CAST(?2 AS INTEGER) AND j.seq <= coalesce(nullif(CAST(?3 AS INTEGER), 0), 9223372036854775807)
   AND (CAST(?4 AS TEXT) = '' OR j.queue = CAST(?4 AS TEXT))
@@ -2599,6 +2631,7 @@ type ListJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobsRow, error) {
@@ -2647,6 +2680,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3002,11 +3036,13 @@ UPDATE "job" SET state = CAST(?1 AS TEXT), outcome = CAST(?2 AS TEXT),
     unique_key = CASE WHEN unique_while = 'period' OR CAST(?6 AS INTEGER) THEN unique_key END,
     priority = coalesce(nullif(CAST(?7 AS INTEGER), 0), priority), cursor = coalesce(nullif(CAST(?8 AS TEXT), ''), cursor),
     result = coalesce(nullif(CAST(?9 AS TEXT), ''), result), failure = coalesce(nullif(CAST(?10 AS TEXT), ''), failure),
+    error_class = CASE WHEN CAST(?11 AS TEXT) = '' THEN error_class ELSE CAST(?12 AS TEXT) END,
+    strikes = CASE WHEN CAST(?4 AS INTEGER) THEN 0 WHEN CAST(?11 AS TEXT) = '' THEN strikes ELSE CAST(?13 AS INTEGER) END,
     last_error = coalesce(nullif(CAST(?11 AS TEXT), ''), last_error),
-    payload = CASE WHEN CAST(?12 AS INTEGER) THEN CAST('{}' AS BLOB) ELSE payload END
-WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?13 AS TEXT)) AS v)
-    AND j.state = CAST(?14 AS TEXT) AND j.fence IN (SELECT v.value FROM json_each(CAST(?15 AS TEXT)) AS v)
-    AND (CAST(?16 AS INTEGER) OR j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)))
+    payload = CASE WHEN CAST(?14 AS INTEGER) THEN CAST('{}' AS BLOB) ELSE payload END
+WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?15 AS TEXT)) AS v)
+    AND j.state = CAST(?16 AS TEXT) AND j.fence IN (SELECT v.value FROM json_each(CAST(?17 AS TEXT)) AS v)
+    AND (CAST(?18 AS INTEGER) OR j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)))
 RETURNING seq
 `
 
@@ -3022,6 +3058,8 @@ type MoveJobsParams struct {
 	Result     string
 	Failure    string
 	LastError  string
+	ErrorClass string
+	Strikes    int64
 	DropArgs   int64
 	Seqs       string
 	FromState  string
@@ -3043,6 +3081,8 @@ func (q *Queries) MoveJobs(ctx context.Context, arg MoveJobsParams) ([]int64, er
 		arg.Result,
 		arg.Failure,
 		arg.LastError,
+		arg.ErrorClass,
+		arg.Strikes,
 		arg.DropArgs,
 		arg.Seqs,
 		arg.FromState,
@@ -3303,7 +3343,7 @@ func (q *Queries) PurgeDead(ctx context.Context, arg PurgeDeadParams) (int64, er
 
 const rankJobs = `-- name: RankJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.priority >= ?3 AND j.priority <= ?4
 ORDER BY j.priority, j.available_at LIMIT ?5
 `
@@ -3332,6 +3372,7 @@ type RankJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -3368,6 +3409,7 @@ func (q *Queries) RankJobs(ctx context.Context, arg RankJobsParams) ([]*RankJobs
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -3397,21 +3439,24 @@ func (q *Queries) ReadClock(ctx context.Context) (int64, error) {
 }
 
 const readDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.available_at >= CAST(?1 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
-  AND o.seq <= ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
-  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
-ORDER BY o.available_at LIMIT CAST(?5 AS INTEGER)
+WHERE o.available_at >= CAST(?2 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+  AND o.seq <= ?3 AND o.shard IN (SELECT s.value FROM json_each(CAST(?4 AS TEXT)) AS s)
+  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?5 AS TEXT)) AS k)
+ORDER BY o.available_at LIMIT CAST(?6 AS INTEGER)
 `
 
 type ReadDueParams struct {
-	Since  int64
-	UpTo   int64
-	Shards string
-	Known  string
-	Count  int64
+	MaxBytes int64
+	Since    int64
+	UpTo     int64
+	Shards   string
+	Known    string
+	Count    int64
 }
 
 type ReadDueRow struct {
@@ -3423,6 +3468,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3435,6 +3481,7 @@ type ReadDueRow struct {
 
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	rows, err := q.db.QueryContext(ctx, readDue,
+		arg.MaxBytes,
 		arg.Since,
 		arg.UpTo,
 		arg.Shards,
@@ -3457,6 +3504,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3481,8 +3529,8 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 
 const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       CAST(CASE WHEN length(o.payload) <= CAST(?1 AS INTEGER) THEN o.payload END AS BLOB) AS payload,
-       o.content_type, o.headers, o.causation_id,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
@@ -3507,6 +3555,7 @@ type ReadEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3517,8 +3566,8 @@ type ReadEventsRow struct {
 	Policy      *string
 }
 
-// The four Read queries return the same columns. Shards at the same position are read together, by
-// seq. Payloads over their share of the byte limit are omitted and fetched separately. Frequent
+// The queries that read events return the same columns. Shards at the same position are read together, by
+// seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 // reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
 func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*ReadEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, readEvents,
@@ -3544,6 +3593,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3677,18 +3727,21 @@ func (q *Queries) ReadKeyExpiry(ctx context.Context, id []byte) ([]*ReadKeyExpir
 }
 
 const readKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.seq BETWEEN ?1 AND ?2 AND o.key IN (SELECT k.value FROM json_each(CAST(?3 AS TEXT)) AS k)
-ORDER BY o.seq LIMIT ?4
+WHERE o.seq BETWEEN ?2 AND ?3 AND o.key IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
+ORDER BY o.seq LIMIT ?5
 `
 
 type ReadKeysParams struct {
-	First int64
-	Last  int64
-	Keys  string
-	Count int64
+	MaxBytes int64
+	First    int64
+	Last     int64
+	Keys     string
+	Count    int64
 }
 
 type ReadKeysRow struct {
@@ -3700,6 +3753,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3712,6 +3766,7 @@ type ReadKeysRow struct {
 
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	rows, err := q.db.QueryContext(ctx, readKeys,
+		arg.MaxBytes,
 		arg.First,
 		arg.Last,
 		arg.Keys,
@@ -3733,6 +3788,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3755,15 +3811,44 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 	return items, nil
 }
 
-const readPayload = `-- name: ReadPayload :one
-SELECT payload FROM "outbox" WHERE seq = ?1
+const readPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq IN (SELECT s.value FROM json_each(CAST(?1 AS TEXT)) AS s)
 `
 
-func (q *Queries) ReadPayload(ctx context.Context, seq int64) ([]byte, error) {
-	row := q.db.QueryRowContext(ctx, readPayload, seq)
-	var payload []byte
-	err := row.Scan(&payload)
-	return payload, err
+type ReadPayloadsRow struct {
+	Shard   int64
+	Seq     int64
+	ID      []byte
+	Payload []byte
+}
+
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs string) ([]*ReadPayloadsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readPayloads, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadPayloadsRow
+	for rows.Next() {
+		var i ReadPayloadsRow
+		if err := rows.Scan(
+			&i.Shard,
+			&i.Seq,
+			&i.ID,
+			&i.Payload,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const readStoreList = `-- name: ReadStoreList :many
@@ -3946,8 +4031,8 @@ func (q *Queries) RetryEvent(ctx context.Context, arg RetryEventParams) (int64, 
 const saveJob = `-- name: SaveJob :exec
 UPDATE "job" SET state = ?1, outcome = ?2, cancel = ?3, priority = ?4,
     attempts = ?5, unique_key = ?6, unique_while = ?7, headers = ?8,
-    last_error = ?9, available_at = ?10, retention_us = ?11
-WHERE seq = ?12
+    error_class = ?9, last_error = ?10, available_at = ?11, retention_us = ?12
+WHERE seq = ?13
 `
 
 type SaveJobParams struct {
@@ -3959,6 +4044,7 @@ type SaveJobParams struct {
 	UniqueKey   []byte
 	UniqueWhile string
 	Headers     string
+	ErrorClass  string
 	LastError   string
 	AvailableAt int64
 	RetentionUs int64
@@ -3975,6 +4061,7 @@ func (q *Queries) SaveJob(ctx context.Context, arg SaveJobParams) error {
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Headers,
+		arg.ErrorClass,
 		arg.LastError,
 		arg.AvailableAt,
 		arg.RetentionUs,
@@ -4112,16 +4199,20 @@ UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(?1 AS 
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?2 AS INTEGER),
     unique_key = CASE WHEN unique_while <> 'pending' THEN unique_key END
 WHERE seq IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING CAST(CASE WHEN length(payload) <= CAST(?4 AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us
 `
 
 type StartJobsParams struct {
-	Fence   int64
-	LeaseUs int64
-	Seqs    string
+	Fence      int64
+	LeaseUs    int64
+	Seqs       string
+	MaxPayload int64
 }
 
 type StartJobsRow struct {
+	Column1     []byte
+	Column2     int64
 	Seq         int64
 	Fence       int64
 	Key         string
@@ -4130,17 +4221,22 @@ type StartJobsRow struct {
 	Version     int64
 	Attempts    int64
 	Cancel      int64
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int64
 	DueAt       int64
 	AvailableAt int64
 	RetentionUs int64
 }
 
 func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJobsRow, error) {
-	rows, err := q.db.QueryContext(ctx, startJobs, arg.Fence, arg.LeaseUs, arg.Seqs)
+	rows, err := q.db.QueryContext(ctx, startJobs,
+		arg.Fence,
+		arg.LeaseUs,
+		arg.Seqs,
+		arg.MaxPayload,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -4149,6 +4245,8 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 	for rows.Next() {
 		var i StartJobsRow
 		if err := rows.Scan(
+			&i.Column1,
+			&i.Column2,
 			&i.Seq,
 			&i.Fence,
 			&i.Key,
@@ -4157,10 +4255,10 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
@@ -4236,7 +4334,7 @@ func (q *Queries) TrackJobs(ctx context.Context, arg TrackJobsParams) error {
 
 const tryHoldJob = `-- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = ?1
 `
 
@@ -4256,6 +4354,7 @@ type TryHoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -4286,6 +4385,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*TryHoldJobRow, 
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,

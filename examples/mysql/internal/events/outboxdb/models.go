@@ -136,6 +136,10 @@ type OutboxDelayed struct {
 	Policy      string
 }
 
+type OutboxKey struct {
+	Hash []byte
+}
+
 type OutboxMetum struct {
 	Singleton int64
 	Service   string

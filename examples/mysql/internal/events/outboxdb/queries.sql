@@ -101,21 +101,23 @@ UPDATE `outbox_shard` SET relay = NULL WHERE relay = sqlc.arg(relay);
 DELETE FROM `outbox_relay` WHERE relay = sqlc.arg(relay);
 
 -- name: ReadEvents :many
--- Payloads over their share of the byte limit are omitted and fetched separately.
+-- A payload is left out if it exceeds its share of the byte limit, or if its event is not due.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       COALESCE(IF(LENGTH(o.payload) > CAST(sqlc.arg(max_bytes) AS SIGNED), '', NULL), o.payload) AS payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+       COALESCE(IF(LENGTH(o.payload) > CAST(sqlc.arg(max_bytes) AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM `outbox` o FORCE INDEX (PRIMARY)
 WHERE o.seq > sqlc.arg('after') AND o.shard IN (sqlc.slice(shards)) AND COALESCE(o.seq IN (sqlc.slice(known)), 0) = 0
 ORDER BY o.seq LIMIT ?;
 
--- name: ReadPayload :one
-SELECT payload FROM `outbox` WHERE seq = sqlc.arg(seq);
+-- name: ReadPayloads :many
+-- Fetches the payloads that the other reads have left out, for the events that are about to be published.
+SELECT o.shard, o.seq, o.id, o.payload FROM `outbox` o FORCE INDEX (PRIMARY) WHERE o.seq IN (sqlc.slice(seqs));
 
 -- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       COALESCE(IF(LENGTH(o.payload) > CAST(sqlc.arg(max_bytes) AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM `outbox` o FORCE INDEX (outbox_retry)
 WHERE o.available_at >= CAST(sqlc.arg(since) AS SIGNED) AND o.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
@@ -129,8 +131,9 @@ SELECT CAST(COALESCE((SELECT o.available_at FROM `outbox` o FORCE INDEX (outbox_
                       WHERE d.due_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) ORDER BY d.due_at LIMIT 1), (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))) AS SIGNED) AS delayed_event;
 
 -- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       COALESCE(IF(LENGTH(o.payload) > CAST(sqlc.arg(max_bytes) AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM `outbox` o FORCE INDEX (PRIMARY)
 WHERE o.seq >= sqlc.arg(first) AND o.seq <= sqlc.arg(last) AND o.key IN (sqlc.slice('keys'))
@@ -227,7 +230,8 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
 
 -- name: FindEvents :many
 -- Returns a page of events in one state. The server skips the other branches and the unset filters.
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
         CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq
     FROM `outbox_dead` e
@@ -241,7 +245,8 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
       AND (e.died_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.seq > CAST(sqlc.arg(after_seq) AS SIGNED))
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0
     FROM `outbox` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'dead') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
@@ -254,7 +259,8 @@ UNION ALL
       AND (e.died_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.seq > CAST(sqlc.arg(after_seq) AS SIGNED))
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
         IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0
     FROM `outbox` e
@@ -267,7 +273,8 @@ UNION ALL
       AND e.seq > CAST(sqlc.arg(after_seq) AS SIGNED)
     ORDER BY e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0
     FROM `outbox_delayed` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'delayed') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
@@ -280,7 +287,8 @@ UNION ALL
       AND (e.due_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.number > CAST(sqlc.arg(after_seq) AS SIGNED))
     ORDER BY e.due_at, e.number LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq
     FROM `outbox_sent` e
     WHERE (CAST(sqlc.arg(state) AS BINARY) = '' OR CAST(sqlc.arg(state) AS BINARY) = 'published') AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.id IN (sqlc.slice(ids)))
@@ -471,13 +479,12 @@ SELECT w.topic, 0, 0, 0, 0, count(*) FROM (SELECT e.topic FROM `outbox_delayed` 
 
 -- name: ListEnqueued :many
 -- Lists the newest visible events, for tests.
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM `outbox` o WHERE o.seq > (SELECT MAX(n.seq) FROM `outbox` n) - CAST(sqlc.arg(newest) AS SIGNED) ORDER BY o.seq;
 
 -- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(LENGTH(d.payload) AS SIGNED) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS SIGNED) AS attempts, CAST(0 AS SIGNED) AS interrupted, CAST(1 AS SIGNED) AS not_due, d.due_at AS created_at, d.policy
 FROM `outbox_delayed` d
 WHERE d.number > (SELECT MAX(n.number) FROM `outbox_delayed` n) - CAST(sqlc.arg(newest) AS SIGNED) ORDER BY d.number;
@@ -501,8 +508,7 @@ SELECT CAST((UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) - COALESCE(MAX(re
 -- Claims an event in the handler's transaction, without waiting. No row means that another delivery has the lock.
 INSERT INTO `inbox` (consumer, event_id)
 SELECT sqlc.arg(consumer), sqlc.arg(event_id) FROM DUAL
-WHERE EXISTS (SELECT 1 FROM `outbox_meta` m WHERE m.service = CAST(sqlc.arg(service) AS BINARY))
-  AND GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(sqlc.arg(lock_name) AS BINARY))), 256), 0) = 1;
+WHERE GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(sqlc.arg(lock_name) AS BINARY))), 256), 0) = 1;
 
 -- name: IsHandled :one
 SELECT EXISTS (SELECT 1 FROM `inbox` i WHERE i.consumer = sqlc.arg(consumer) AND i.event_id = sqlc.arg(event_id)) AS handled;
@@ -586,7 +592,8 @@ ON DUPLICATE KEY UPDATE attempts = GREATEST(attempts, VALUES(attempts)), last_er
 -- name: ListDeadMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
        e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
-       COALESCE(IF(CAST(sqlc.arg(payloads) AS SIGNED), NULL, ''), e.payload) AS payload
+       COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM `inbox_dead` e WHERE e.number > sqlc.arg('after') AND (CAST(sqlc.arg(consumer) AS BINARY) = '' OR e.consumer = CAST(sqlc.arg(consumer) AS BINARY))
       AND (CAST(sqlc.arg(any_id) AS SIGNED) = 1 OR e.event_id IN (sqlc.slice(ids)))
       AND (CAST(sqlc.arg('error') AS BINARY) = '' OR INSTR(e.last_error, CAST(sqlc.arg('error') AS BINARY)) > 0) AND (CAST(sqlc.arg(type) AS BINARY) = '' OR e.type = CAST(sqlc.arg(type) AS BINARY))
@@ -615,11 +622,20 @@ WHERE CAST(sqlc.arg(most) AS SIGNED) > 0
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version;
 
 -- name: ListWaitingMessages :many
--- Lists the dead messages that await a replay or block their key.
+-- Lists the dead messages that await a replay, and those that block their key although their event has been handled.
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM `inbox_dead` e FORCE INDEX (inbox_dead_waiting)
-WHERE e.consumer = sqlc.arg(consumer) AND e.waiting = 1 AND NOT (e.blocking AND e.replaying AND e.replays = 0) AND e.number > sqlc.arg('after') ORDER BY e.number LIMIT ?;
+WHERE e.consumer = sqlc.arg(consumer) AND e.waiting = 1 AND NOT (e.blocking AND e.replaying AND e.replays = 0) AND e.number > sqlc.arg('after')
+  AND (e.replaying <> 0 OR (SELECT 1 FROM `inbox` i
+       WHERE i.consumer = e.consumer AND i.event_id = COALESCE(e.replay_id, e.event_id) LIMIT 1) IS NOT NULL)
+ORDER BY e.number LIMIT ?;
+
+-- name: ReadMessagePayloads :many
+-- Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+SELECT e.number, e.payload FROM `inbox_dead` e FORCE INDEX (inbox_dead_number) WHERE e.number IN (sqlc.slice(numbers));
 
 -- name: CheckDeadMessages :many
 -- Reports for a page of dead messages whether another delivery has applied the event. LIMIT keeps the lookup by key.
@@ -654,8 +670,7 @@ DELETE d FROM `inbox_dead` d WHERE (d.consumer = sqlc.arg(consumer) AND d.event_
 -- Claims a new event, unless its key is held. No row is inconclusive.
 INSERT INTO `inbox` (consumer, event_id)
 SELECT sqlc.arg(consumer), sqlc.arg(event_id) FROM DUAL
-WHERE EXISTS (SELECT 1 FROM `outbox_meta` m WHERE m.service = CAST(sqlc.arg(service) AS BINARY))
-  AND NOT EXISTS (SELECT 1 FROM `inbox_hold` h WHERE h.consumer = sqlc.arg(consumer) AND h.id = sqlc.arg(hold))
+WHERE NOT EXISTS (SELECT 1 FROM `inbox_hold` h WHERE h.consumer = sqlc.arg(consumer) AND h.id = sqlc.arg(hold))
   AND GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(sqlc.arg(lock_name) AS BINARY))), 256), 0) = 1;
 
 -- name: LockHold :exec
@@ -695,7 +710,9 @@ FROM `inbox_dead` d WHERE d.consumer = sqlc.arg(consumer) AND d.waiting = 1 AND 
 
 -- name: ListHeldByKey :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM `inbox_dead` e FORCE INDEX (inbox_dead_key, inbox_dead_waiting)
 WHERE e.key = sqlc.arg('key') AND e.number >= sqlc.arg(head) AND e.consumer = sqlc.arg(consumer) AND e.waiting = 1 AND e.blocking
   AND (e.topic = sqlc.arg(topic) OR sqlc.arg(topic) = '')
@@ -703,7 +720,9 @@ ORDER BY e.number LIMIT ?;
 
 -- name: ListHeldByEvent :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM `inbox_dead` e
 WHERE e.consumer = sqlc.arg(consumer) AND e.event_id = sqlc.arg(event_id) AND e.blocking ORDER BY e.version;
 
@@ -758,7 +777,9 @@ SELECT z.handled_at FROM `inbox_horizon` z WHERE z.consumer = sqlc.arg(consumer)
 -- name: ListLoneMessages :many
 -- Returns those messages whose key, or event if they have no key, has no other.
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(sqlc.arg(max_payload) AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM `inbox_dead` e FORCE INDEX (inbox_dead_number)
 WHERE e.number IN (sqlc.slice(numbers)) AND CASE WHEN e.key = '' THEN (
     SELECT o.number FROM `inbox_dead` o FORCE INDEX (PRIMARY)

@@ -326,25 +326,18 @@ func (q *Queries) CheckRelay(ctx context.Context, relay []byte) (*CheckRelayRow,
 const claimEvent = `-- name: ClaimEvent :execrows
 INSERT INTO ` + "`" + `inbox` + "`" + ` (consumer, event_id)
 SELECT ?, ? FROM DUAL
-WHERE EXISTS (SELECT 1 FROM ` + "`" + `outbox_meta` + "`" + ` m WHERE m.service = CAST(? AS BINARY))
-  AND GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(? AS BINARY))), 256), 0) = 1
+WHERE GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(? AS BINARY))), 256), 0) = 1
 `
 
 type ClaimEventParams struct {
 	Consumer string
 	EventID  []byte
-	Service  string
 	LockName string
 }
 
 // Claims an event in the handler's transaction, without waiting. No row means that another delivery has the lock.
 func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (int64, error) {
-	result, err := q.db.ExecContext(ctx, claimEvent,
-		arg.Consumer,
-		arg.EventID,
-		arg.Service,
-		arg.LockName,
-	)
+	result, err := q.db.ExecContext(ctx, claimEvent, arg.Consumer, arg.EventID, arg.LockName)
 	if err != nil {
 		return 0, err
 	}
@@ -354,15 +347,13 @@ func (q *Queries) ClaimEvent(ctx context.Context, arg ClaimEventParams) (int64, 
 const claimUnheld = `-- name: ClaimUnheld :execrows
 INSERT INTO ` + "`" + `inbox` + "`" + ` (consumer, event_id)
 SELECT ?, ? FROM DUAL
-WHERE EXISTS (SELECT 1 FROM ` + "`" + `outbox_meta` + "`" + ` m WHERE m.service = CAST(? AS BINARY))
-  AND NOT EXISTS (SELECT 1 FROM ` + "`" + `inbox_hold` + "`" + ` h WHERE h.consumer = ? AND h.id = ?)
+WHERE NOT EXISTS (SELECT 1 FROM ` + "`" + `inbox_hold` + "`" + ` h WHERE h.consumer = ? AND h.id = ?)
   AND GET_LOCK(SHA2(CONCAT(HEX(DATABASE()), 'outbox', HEX(CAST(? AS BINARY))), 256), 0) = 1
 `
 
 type ClaimUnheldParams struct {
 	Consumer string
 	EventID  []byte
-	Service  string
 	Hold     []byte
 	LockName string
 }
@@ -372,7 +363,6 @@ func (q *Queries) ClaimUnheld(ctx context.Context, arg ClaimUnheldParams) (int64
 	result, err := q.db.ExecContext(ctx, claimUnheld,
 		arg.Consumer,
 		arg.EventID,
-		arg.Service,
 		arg.Consumer,
 		arg.Hold,
 		arg.LockName,
@@ -1449,7 +1439,8 @@ func (q *Queries) FindCaused(ctx context.Context, causationID []byte) ([]int64, 
 }
 
 const findEvents = `-- name: FindEvents :many
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
         CAST(0 AS SIGNED) AS next_at, CAST(0 AS SIGNED) AS blocking, e.died_at AS place, CAST(0 AS SIGNED) AS outbox_seq
     FROM ` + "`" + `outbox_dead` + "`" + ` e
@@ -1463,7 +1454,8 @@ const findEvents = `-- name: FindEvents :many
       AND (e.died_at > CAST(? AS SIGNED) OR e.seq > CAST(? AS SIGNED))
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.died_at, e.created_at, 0, 1, e.died_at AS place, 0
     FROM ` + "`" + `outbox` + "`" + ` e
     WHERE e.available_at = 9223372036854775807 AND (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'dead') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -1476,7 +1468,8 @@ UNION ALL
       AND (e.died_at > CAST(? AS SIGNED) OR e.seq > CAST(? AS SIGNED))
     ORDER BY e.died_at, e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.seq, e.attempts, e.replays, COALESCE(e.last_error, ''), e.created_at AS at, e.created_at,
         IF(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), e.available_at, 0), 0, 0 AS place, 0
     FROM ` + "`" + `outbox` + "`" + ` e
@@ -1489,7 +1482,8 @@ UNION ALL
       AND e.seq > CAST(? AS SIGNED)
     ORDER BY e.seq LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.number, 0, 0, '', e.due_at, e.due_at, e.due_at, 0, e.due_at, 0
     FROM ` + "`" + `outbox_delayed` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'delayed') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -1502,7 +1496,8 @@ UNION ALL
       AND (e.due_at > CAST(? AS SIGNED) OR e.number > CAST(? AS SIGNED))
     ORDER BY e.due_at, e.number LIMIT ?)
 UNION ALL
-(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload,
+(SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size,
         e.content_type, e.headers, e.causation_id, e.number, e.attempts, 0, '', e.sent_at, e.created_at, 0, 0, 0, e.seq
     FROM ` + "`" + `outbox_sent` + "`" + ` e
     WHERE (CAST(? AS BINARY) = '' OR CAST(? AS BINARY) = 'published') AND (CAST(? AS SIGNED) = 1 OR e.id IN (/*SLICE:ids*/?))
@@ -1517,25 +1512,25 @@ ORDER BY place, seq LIMIT ?
 `
 
 type FindEventsParams struct {
-	Payloads int64
-	State    string
-	AnyID    int64
-	Ids      [][]byte
-	Error    string
-	Type     string
-	Version  int64
-	Topic    string
-	Key      string
-	Since    int64
-	Before   int64
-	AfterAt  int64
-	AfterSeq int64
-	Count    int64
-	Count_2  int64
-	Count_3  int64
-	Count_4  int64
-	Count_5  int64
-	Count_6  int64
+	MaxPayload int64
+	State      string
+	AnyID      int64
+	Ids        [][]byte
+	Error      string
+	Type       string
+	Version    int64
+	Topic      string
+	Key        string
+	Since      int64
+	Before     int64
+	AfterAt    int64
+	AfterSeq   int64
+	Count      int64
+	Count_2    int64
+	Count_3    int64
+	Count_4    int64
+	Count_5    int64
+	Count_6    int64
 }
 
 type FindEventsRow struct {
@@ -1546,6 +1541,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -1565,7 +1561,7 @@ type FindEventsRow struct {
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	query := findEvents
 	var queryParams []interface{}
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.AnyID)
@@ -1593,7 +1589,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.AfterAt)
 	queryParams = append(queryParams, arg.AfterSeq)
 	queryParams = append(queryParams, arg.Count)
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.AnyID)
@@ -1621,7 +1617,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.AfterAt)
 	queryParams = append(queryParams, arg.AfterSeq)
 	queryParams = append(queryParams, arg.Count_2)
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.AnyID)
@@ -1647,7 +1643,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterSeq)
 	queryParams = append(queryParams, arg.Count_3)
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.AnyID)
@@ -1674,7 +1670,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.AfterAt)
 	queryParams = append(queryParams, arg.AfterSeq)
 	queryParams = append(queryParams, arg.Count_4)
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.State)
 	queryParams = append(queryParams, arg.AnyID)
@@ -1716,6 +1712,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2493,7 +2490,8 @@ func (q *Queries) ListAttempts(ctx context.Context, arg ListAttemptsParams) ([]*
 const listDeadMessages = `-- name: ListDeadMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
        e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
-       COALESCE(IF(CAST(? AS SIGNED), NULL, ''), e.payload) AS payload
+       COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `inbox_dead` + "`" + ` e WHERE e.number > ? AND (CAST(? AS BINARY) = '' OR e.consumer = CAST(? AS BINARY))
       AND (CAST(? AS SIGNED) = 1 OR e.event_id IN (/*SLICE:ids*/?))
       AND (CAST(? AS BINARY) = '' OR INSTR(e.last_error, CAST(? AS BINARY)) > 0) AND (CAST(? AS BINARY) = '' OR e.type = CAST(? AS BINARY))
@@ -2507,7 +2505,7 @@ ORDER BY e.number LIMIT ?
 `
 
 type ListDeadMessagesParams struct {
-	Payloads     int64
+	MaxPayload   int64
 	After        int64
 	Consumer     string
 	AnyID        int64
@@ -2544,12 +2542,13 @@ type ListDeadMessagesRow struct {
 	Replays     int64
 	ReplayID    []byte
 	Payload     []byte
+	Size        int64
 }
 
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	query := listDeadMessages
 	var queryParams []interface{}
-	queryParams = append(queryParams, arg.Payloads)
+	queryParams = append(queryParams, arg.MaxPayload)
 	queryParams = append(queryParams, arg.After)
 	queryParams = append(queryParams, arg.Consumer)
 	queryParams = append(queryParams, arg.Consumer)
@@ -2607,6 +2606,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 			&i.Replays,
 			&i.ReplayID,
 			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -2660,8 +2660,7 @@ func (q *Queries) ListDueKeys(ctx context.Context, arg ListDueKeysParams) ([]*Li
 }
 
 const listEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM ` + "`" + `outbox` + "`" + ` o WHERE o.seq > (SELECT MAX(n.seq) FROM ` + "`" + `outbox` + "`" + ` n) - CAST(? AS SIGNED) ORDER BY o.seq
 `
@@ -2675,6 +2674,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2704,6 +2704,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2727,7 +2728,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(LENGTH(d.payload) AS SIGNED) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS SIGNED) AS attempts, CAST(0 AS SIGNED) AS interrupted, CAST(1 AS SIGNED) AS not_due, d.due_at AS created_at, d.policy
 FROM ` + "`" + `outbox_delayed` + "`" + ` d
 WHERE d.number > (SELECT MAX(n.number) FROM ` + "`" + `outbox_delayed` + "`" + ` n) - CAST(? AS SIGNED) ORDER BY d.number
@@ -2742,6 +2743,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2770,6 +2772,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2794,14 +2797,17 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 
 const listHeldByEvent = `-- name: ListHeldByEvent :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `inbox_dead` + "`" + ` e
 WHERE e.consumer = ? AND e.event_id = ? AND e.blocking ORDER BY e.version
 `
 
 type ListHeldByEventParams struct {
-	Consumer string
-	EventID  []byte
+	MaxPayload int64
+	Consumer   string
+	EventID    []byte
 }
 
 type ListHeldByEventRow struct {
@@ -2825,10 +2831,11 @@ type ListHeldByEventRow struct {
 	Replays     int64
 	ReplayID    []byte
 	Payload     []byte
+	Size        int64
 }
 
 func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams) ([]*ListHeldByEventRow, error) {
-	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.Consumer, arg.EventID)
+	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.MaxPayload, arg.Consumer, arg.EventID)
 	if err != nil {
 		return nil, err
 	}
@@ -2857,6 +2864,7 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 			&i.Replays,
 			&i.ReplayID,
 			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -2873,7 +2881,9 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 
 const listHeldByKey = `-- name: ListHeldByKey :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_key, inbox_dead_waiting)
 WHERE e.key = ? AND e.number >= ? AND e.consumer = ? AND e.waiting = 1 AND e.blocking
   AND (e.topic = ? OR ? = '')
@@ -2881,11 +2891,12 @@ ORDER BY e.number LIMIT ?
 `
 
 type ListHeldByKeyParams struct {
-	Key      string
-	Head     int64
-	Consumer string
-	Topic    string
-	Count    int64
+	MaxPayload int64
+	Key        string
+	Head       int64
+	Consumer   string
+	Topic      string
+	Count      int64
 }
 
 type ListHeldByKeyRow struct {
@@ -2909,10 +2920,12 @@ type ListHeldByKeyRow struct {
 	Replays     int64
 	ReplayID    []byte
 	Payload     []byte
+	Size        int64
 }
 
 func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([]*ListHeldByKeyRow, error) {
 	rows, err := q.db.QueryContext(ctx, listHeldByKey,
+		arg.MaxPayload,
 		arg.Key,
 		arg.Head,
 		arg.Consumer,
@@ -2948,6 +2961,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([
 			&i.Replays,
 			&i.ReplayID,
 			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3042,7 +3056,9 @@ func (q *Queries) ListKeyExpiries(ctx context.Context, arg ListKeyExpiriesParams
 
 const listLoneMessages = `-- name: ListLoneMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_number)
 WHERE e.number IN (/*SLICE:numbers*/?) AND CASE WHEN e.key = '' THEN (
     SELECT o.number FROM ` + "`" + `inbox_dead` + "`" + ` o FORCE INDEX (PRIMARY)
@@ -3050,6 +3066,11 @@ WHERE e.number IN (/*SLICE:numbers*/?) AND CASE WHEN e.key = '' THEN (
     SELECT o.number FROM ` + "`" + `inbox_dead` + "`" + ` o FORCE INDEX (inbox_dead_key)
     WHERE o.key = e.key AND o.consumer = e.consumer AND o.number <> e.number LIMIT 1) END IS NULL
 `
+
+type ListLoneMessagesParams struct {
+	MaxPayload int64
+	Numbers    []int64
+}
 
 type ListLoneMessagesRow struct {
 	Consumer    string
@@ -3072,17 +3093,19 @@ type ListLoneMessagesRow struct {
 	Replays     int64
 	ReplayID    []byte
 	Payload     []byte
+	Size        int64
 }
 
 // Returns those messages whose key, or event if they have no key, has no other.
-func (q *Queries) ListLoneMessages(ctx context.Context, numbers []int64) ([]*ListLoneMessagesRow, error) {
+func (q *Queries) ListLoneMessages(ctx context.Context, arg ListLoneMessagesParams) ([]*ListLoneMessagesRow, error) {
 	query := listLoneMessages
 	var queryParams []interface{}
-	if len(numbers) > 0 {
-		for _, v := range numbers {
+	queryParams = append(queryParams, arg.MaxPayload)
+	if len(arg.Numbers) > 0 {
+		for _, v := range arg.Numbers {
 			queryParams = append(queryParams, v)
 		}
-		query = strings.Replace(query, "/*SLICE:numbers*/?", strings.Repeat(",?", len(numbers))[1:], 1)
+		query = strings.Replace(query, "/*SLICE:numbers*/?", strings.Repeat(",?", len(arg.Numbers))[1:], 1)
 	} else {
 		query = strings.Replace(query, "/*SLICE:numbers*/?", "NULL", 1)
 	}
@@ -3115,6 +3138,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, numbers []int64) ([]*Lis
 			&i.Replays,
 			&i.ReplayID,
 			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3374,15 +3398,21 @@ func (q *Queries) ListUnreachable(ctx context.Context) ([]*ListUnreachableRow, e
 
 const listWaitingMessages = `-- name: ListWaitingMessages :many
 SELECT e.consumer, e.number, e.event_id, e.type, e.version, e.source, e.topic, e.key, e.content_type, e.headers,
-       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id, e.payload
+       e.causation_id, e.created_at, e.attempts, e.last_error, e.died_at, e.blocking, e.replaying, e.replays, e.replay_id,
+       COALESCE(IF(LENGTH(e.payload) > CAST(? AS SIGNED), '', NULL), e.payload) AS payload,
+        CAST(LENGTH(e.payload) AS SIGNED) AS size
 FROM ` + "`" + `inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_waiting)
-WHERE e.consumer = ? AND e.waiting = 1 AND NOT (e.blocking AND e.replaying AND e.replays = 0) AND e.number > ? ORDER BY e.number LIMIT ?
+WHERE e.consumer = ? AND e.waiting = 1 AND NOT (e.blocking AND e.replaying AND e.replays = 0) AND e.number > ?
+  AND (e.replaying <> 0 OR (SELECT 1 FROM ` + "`" + `inbox` + "`" + ` i
+       WHERE i.consumer = e.consumer AND i.event_id = COALESCE(e.replay_id, e.event_id) LIMIT 1) IS NOT NULL)
+ORDER BY e.number LIMIT ?
 `
 
 type ListWaitingMessagesParams struct {
-	Consumer string
-	After    int64
-	Count    int64
+	MaxPayload int64
+	Consumer   string
+	After      int64
+	Count      int64
 }
 
 type ListWaitingMessagesRow struct {
@@ -3406,11 +3436,17 @@ type ListWaitingMessagesRow struct {
 	Replays     int64
 	ReplayID    []byte
 	Payload     []byte
+	Size        int64
 }
 
-// Lists the dead messages that await a replay or block their key.
+// Lists the dead messages that await a replay, and those that block their key although their event has been handled.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
-	rows, err := q.db.QueryContext(ctx, listWaitingMessages, arg.Consumer, arg.After, arg.Count)
+	rows, err := q.db.QueryContext(ctx, listWaitingMessages,
+		arg.MaxPayload,
+		arg.Consumer,
+		arg.After,
+		arg.Count,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -3439,6 +3475,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessag
 			&i.Replays,
 			&i.ReplayID,
 			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3993,8 +4030,9 @@ func (q *Queries) ReadClock(ctx context.Context) (int64, error) {
 }
 
 const readDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM ` + "`" + `outbox` + "`" + ` o FORCE INDEX (outbox_retry)
 WHERE o.available_at >= CAST(? AS SIGNED) AND o.available_at <= (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))
@@ -4003,11 +4041,12 @@ ORDER BY o.available_at LIMIT ?
 `
 
 type ReadDueParams struct {
-	Since  int64
-	UpTo   int64
-	Shards []int64
-	Known  []int64
-	Count  int64
+	MaxBytes int64
+	Since    int64
+	UpTo     int64
+	Shards   []int64
+	Known    []int64
+	Count    int64
 }
 
 type ReadDueRow struct {
@@ -4019,6 +4058,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -4032,6 +4072,7 @@ type ReadDueRow struct {
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	query := readDue
 	var queryParams []interface{}
+	queryParams = append(queryParams, arg.MaxBytes)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.UpTo)
 	if len(arg.Shards) > 0 {
@@ -4068,6 +4109,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4092,8 +4134,8 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 
 const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED), '', NULL), o.payload) AS payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+       COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM ` + "`" + `outbox` + "`" + ` o FORCE INDEX (PRIMARY)
 WHERE o.seq > ? AND o.shard IN (/*SLICE:shards*/?) AND COALESCE(o.seq IN (/*SLICE:known*/?), 0) = 0
@@ -4117,6 +4159,7 @@ type ReadEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -4127,7 +4170,7 @@ type ReadEventsRow struct {
 	Policy      string
 }
 
-// Payloads over their share of the byte limit are omitted and fetched separately.
+// A payload is left out if it exceeds its share of the byte limit, or if its event is not due.
 func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*ReadEventsRow, error) {
 	query := readEvents
 	var queryParams []interface{}
@@ -4167,6 +4210,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4315,8 +4359,9 @@ func (q *Queries) ReadKeyExpiry(ctx context.Context, id []byte) ([]*ReadKeyExpir
 }
 
 const readKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload,
-       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       COALESCE(IF(LENGTH(o.payload) > CAST(? AS SIGNED) OR o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), '', NULL), o.payload) AS payload,
+       CAST(LENGTH(o.payload) AS SIGNED) AS size, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted,
        CAST(COALESCE(o.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))), 0) AS SIGNED) AS not_due, o.created_at, o.policy
 FROM ` + "`" + `outbox` + "`" + ` o FORCE INDEX (PRIMARY)
 WHERE o.seq >= ? AND o.seq <= ? AND o.key IN (/*SLICE:keys*/?)
@@ -4324,10 +4369,11 @@ ORDER BY o.seq LIMIT ?
 `
 
 type ReadKeysParams struct {
-	First int64
-	Last  int64
-	Keys  []string
-	Count int64
+	MaxBytes int64
+	First    int64
+	Last     int64
+	Keys     []string
+	Count    int64
 }
 
 type ReadKeysRow struct {
@@ -4339,6 +4385,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -4352,6 +4399,7 @@ type ReadKeysRow struct {
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	query := readKeys
 	var queryParams []interface{}
+	queryParams = append(queryParams, arg.MaxBytes)
 	queryParams = append(queryParams, arg.First)
 	queryParams = append(queryParams, arg.Last)
 	if len(arg.Keys) > 0 {
@@ -4380,6 +4428,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4389,6 +4438,49 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const readMessagePayloads = `-- name: ReadMessagePayloads :many
+SELECT e.number, e.payload FROM ` + "`" + `inbox_dead` + "`" + ` e FORCE INDEX (inbox_dead_number) WHERE e.number IN (/*SLICE:numbers*/?)
+`
+
+type ReadMessagePayloadsRow struct {
+	Number  int64
+	Payload []byte
+}
+
+// Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+func (q *Queries) ReadMessagePayloads(ctx context.Context, numbers []int64) ([]*ReadMessagePayloadsRow, error) {
+	query := readMessagePayloads
+	var queryParams []interface{}
+	if len(numbers) > 0 {
+		for _, v := range numbers {
+			queryParams = append(queryParams, v)
+		}
+		query = strings.Replace(query, "/*SLICE:numbers*/?", strings.Repeat(",?", len(numbers))[1:], 1)
+	} else {
+		query = strings.Replace(query, "/*SLICE:numbers*/?", "NULL", 1)
+	}
+	rows, err := q.db.QueryContext(ctx, query, queryParams...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessagePayloadsRow
+	for rows.Next() {
+		var i ReadMessagePayloadsRow
+		if err := rows.Scan(&i.Number, &i.Payload); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -4445,15 +4537,54 @@ func (q *Queries) ReadMessageStates(ctx context.Context, numbers []int64) ([]*Re
 	return items, nil
 }
 
-const readPayload = `-- name: ReadPayload :one
-SELECT payload FROM ` + "`" + `outbox` + "`" + ` WHERE seq = ?
+const readPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM ` + "`" + `outbox` + "`" + ` o FORCE INDEX (PRIMARY) WHERE o.seq IN (/*SLICE:seqs*/?)
 `
 
-func (q *Queries) ReadPayload(ctx context.Context, seq int64) ([]byte, error) {
-	row := q.db.QueryRowContext(ctx, readPayload, seq)
-	var payload []byte
-	err := row.Scan(&payload)
-	return payload, err
+type ReadPayloadsRow struct {
+	Shard   int64
+	Seq     int64
+	ID      []byte
+	Payload []byte
+}
+
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs []int64) ([]*ReadPayloadsRow, error) {
+	query := readPayloads
+	var queryParams []interface{}
+	if len(seqs) > 0 {
+		for _, v := range seqs {
+			queryParams = append(queryParams, v)
+		}
+		query = strings.Replace(query, "/*SLICE:seqs*/?", strings.Repeat(",?", len(seqs))[1:], 1)
+	} else {
+		query = strings.Replace(query, "/*SLICE:seqs*/?", "NULL", 1)
+	}
+	rows, err := q.db.QueryContext(ctx, query, queryParams...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadPayloadsRow
+	for rows.Next() {
+		var i ReadPayloadsRow
+		if err := rows.Scan(
+			&i.Shard,
+			&i.Seq,
+			&i.ID,
+			&i.Payload,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const readStoreList = `-- name: ReadStoreList :many

@@ -146,6 +146,17 @@ CREATE TABLE IF NOT EXISTS `outbox_schema` (
 
 INSERT IGNORE INTO `outbox_schema` (feature, version, min_compatible) VALUES ('outbox', 1, 1);
 
+-- Orders the events and jobs of a key by the commits of their transactions. An enqueue locks the
+-- row of its key, so the next enqueue of that key waits until the transaction has ended.
+--
+-- The rows serve only as locks. An enqueue inserts a missing row, and upkeep deletes unlocked rows
+-- when there are many.
+CREATE TABLE IF NOT EXISTS `outbox_key` (
+    hash BINARY(16) NOT NULL PRIMARY KEY -- of the key and, for a job, its queue
+) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
+
+UPDATE `outbox_schema` SET version = 2 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 

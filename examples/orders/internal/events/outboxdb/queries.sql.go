@@ -1399,13 +1399,13 @@ func (q *Queries) FailWaitingMessage(ctx context.Context, arg FailWaitingMessage
 }
 
 const FindEvents = `-- name: FindEvents :many
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
        f.blocking::boolean AS blocking
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
             e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking
      FROM "outbox_dead" e
@@ -1417,7 +1417,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
             e.died_at, e.created_at, false, e.died_at, false
      FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
@@ -1429,7 +1429,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.died_at, e.created_at, false, e.died_at, true
      FROM "outbox" e
@@ -1444,7 +1444,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false
      FROM "outbox" e
@@ -1456,7 +1456,7 @@ FROM (
      ORDER BY e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
@@ -1467,7 +1467,7 @@ FROM (
      ORDER BY e.due_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, 0, '', e.sent_at, e.created_at, false, e.sent_at, false
      FROM "outbox_sent" e
      WHERE $2::text = 'published' AND (e.sent_at, e.seq) > ($4::timestamptz, $5::bigint)
@@ -1481,19 +1481,19 @@ ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $13::integer
 `
 
 type FindEventsParams struct {
-	Payloads bool
-	State    string
-	Ids      []string
-	AfterAt  time.Time
-	AfterSeq int64
-	Since    time.Time
-	Before   time.Time
-	Error    string
-	Type     string
-	Version  int32
-	Topic    string
-	Key      string
-	Count    int32
+	MaxPayload int64
+	State      string
+	Ids        []string
+	AfterAt    time.Time
+	AfterSeq   int64
+	Since      time.Time
+	Before     time.Time
+	Error      string
+	Type       string
+	Version    int32
+	Topic      string
+	Key        string
+	Count      int32
 }
 
 type FindEventsRow struct {
@@ -1505,6 +1505,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -1523,7 +1524,7 @@ type FindEventsRow struct {
 // the statistics. Blocking dead letters are in the outbox table, indexed by shard.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.Query(ctx, FindEvents,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.State,
 		arg.Ids,
 		arg.AfterAt,
@@ -1553,6 +1554,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -1940,9 +1942,9 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 }
 
 const InsertEvent = `-- name: InsertEvent :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated, placed)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11)
+        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11, $12)
 `
 
 type InsertEventParams struct {
@@ -1957,9 +1959,11 @@ type InsertEventParams struct {
 	Headers     []byte
 	CausationID pgtype.UUID
 	Validated   bool
+	Placed      bool
 }
 
-// Enqueues an event in the caller's transaction. The server checks the row unless validated is true.
+// Enqueues an event in the caller's transaction. The server checks the row unless validated is true,
+// and gives an event with a key a new seq at the commit unless placed is true.
 func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error {
 	_, err := q.db.Exec(ctx, InsertEvent,
 		arg.Shard,
@@ -1973,15 +1977,16 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 		arg.Headers,
 		arg.CausationID,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
 
 const InsertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated, placed)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
         replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10, $11,
-        COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'), $14)
+        COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'), $14, $15)
 `
 
 type InsertEventWithPolicyParams struct {
@@ -1999,9 +2004,10 @@ type InsertEventWithPolicyParams struct {
 	DueAt       time.Time
 	DelayUs     int64
 	Validated   bool
+	Placed      bool
 }
 
-// Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
+// Enqueues an event with a policy or a chosen id. A delayed event takes its position like any other, and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.Exec(ctx, InsertEventWithPolicy,
 		arg.Shard,
@@ -2018,20 +2024,22 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 		arg.DueAt,
 		arg.DelayUs,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
 
 const InsertEvents = `-- name: InsertEvents :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated, placed)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
        replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
-       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated
+       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated,
+       e.placed OR 'unordered' = ANY (string_to_array(e.policy, ' '))
 FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::uuid[]) AS id, unnest($3::text[]) AS type,
              unnest($4::integer[]) AS version, unnest($5::text[]) AS topic, unnest($6::text[]) AS key,
              unnest($7::bytea[]) AS payload, unnest($8::text[]) AS content_type,
              unnest($9::bytea[]) AS headers, unnest($10::uuid[]) AS cause, unnest($11::text[]) AS policy,
-             ($12::boolean) AS validated) AS e
+             ($12::boolean) AS validated, ($13::boolean) AS placed) AS e
 `
 
 type InsertEventsParams struct {
@@ -2047,6 +2055,7 @@ type InsertEventsParams struct {
 	Causes       []pgtype.UUID
 	Policies     []string
 	Validated    bool
+	Placed       bool
 }
 
 // Enqueues many events in the order of the arrays. Unlike COPY, it works under row-level security.
@@ -2065,6 +2074,7 @@ func (q *Queries) InsertEvents(ctx context.Context, arg InsertEventsParams) erro
 		arg.Causes,
 		arg.Policies,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
@@ -2344,7 +2354,8 @@ func (q *Queries) ListAttempts(ctx context.Context, arg ListAttemptsParams) ([]*
 
 const ListDeadMessages = `-- name: ListDeadMessages :many
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-       (CASE WHEN $1::boolean THEN d.payload ELSE '' END)::bytea AS payload, d.content_type, d.headers,
+       (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.number > $2::bigint AND ($3::text = '' OR d.consumer = $3::text) AND ($4::text[] IS NULL OR d.event_id = ANY (($4::text[])::uuid[]))
@@ -2358,7 +2369,7 @@ ORDER BY d.number LIMIT $13::integer
 `
 
 type ListDeadMessagesParams struct {
-	Payloads     bool
+	MaxPayload   int64
 	After        int64
 	Consumer     string
 	Ids          []string
@@ -2383,6 +2394,7 @@ type ListDeadMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2400,7 +2412,7 @@ type ListDeadMessagesRow struct {
 // the use of an index.
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	rows, err := q.db.Query(ctx, ListDeadMessages,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.After,
 		arg.Consumer,
 		arg.Ids,
@@ -2431,6 +2443,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2454,7 +2467,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 }
 
 const ListEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, octet_length(o.payload)::bigint AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - $1::bigint AND o.xid = pg_current_xact_id_if_assigned()
@@ -2470,6 +2483,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2499,6 +2513,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2519,7 +2534,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const ListEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, octet_length(d.payload)::bigint AS size, d.content_type, d.headers, d.causation_id,
        0::integer AS attempts, false::boolean AS interrupted, true::boolean AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - $1::bigint AND d.xid = pg_current_xact_id_if_assigned()
@@ -2535,6 +2550,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2563,6 +2579,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2583,15 +2600,18 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 }
 
 const ListHeldByEvent = `-- name: ListHeldByEvent :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = $1 AND d.event_id = $2 AND d.blocking ORDER BY d.version
+WHERE d.consumer = $2 AND d.event_id = $3 AND d.blocking ORDER BY d.version
 `
 
 type ListHeldByEventParams struct {
-	Consumer string
-	EventID  pgtype.UUID
+	MaxPayload int64
+	Consumer   string
+	EventID    pgtype.UUID
 }
 
 type ListHeldByEventRow struct {
@@ -2604,6 +2624,7 @@ type ListHeldByEventRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2618,7 +2639,7 @@ type ListHeldByEventRow struct {
 }
 
 func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams) ([]*ListHeldByEventRow, error) {
-	rows, err := q.db.Query(ctx, ListHeldByEvent, arg.Consumer, arg.EventID)
+	rows, err := q.db.Query(ctx, ListHeldByEvent, arg.MaxPayload, arg.Consumer, arg.EventID)
 	if err != nil {
 		return nil, err
 	}
@@ -2636,6 +2657,7 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2659,20 +2681,23 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 }
 
 const ListHeldByKey = `-- name: ListHeldByKey :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE (d.key, d.number) >= ($1::text, $2::bigint) AND d.key <= $1::text
-  AND (d.consumer = $3::text AND d.blocking AND $4::text IN ('', d.topic)) IS TRUE
-ORDER BY d.key, d.number LIMIT $5::integer
+WHERE (d.key, d.number) >= ($2::text, $3::bigint) AND d.key <= $2::text
+  AND (d.consumer = $4::text AND d.blocking AND $5::text IN ('', d.topic)) IS TRUE
+ORDER BY d.key, d.number LIMIT $6::integer
 `
 
 type ListHeldByKeyParams struct {
-	Key      string
-	Head     int64
-	Consumer string
-	Topic    string
-	Count    int32
+	MaxPayload int64
+	Key        string
+	Head       int64
+	Consumer   string
+	Topic      string
+	Count      int32
 }
 
 type ListHeldByKeyRow struct {
@@ -2685,6 +2710,7 @@ type ListHeldByKeyRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2701,6 +2727,7 @@ type ListHeldByKeyRow struct {
 // Only the index on keys has this order. IS TRUE keeps the planner from the others.
 func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([]*ListHeldByKeyRow, error) {
 	rows, err := q.db.Query(ctx, ListHeldByKey,
+		arg.MaxPayload,
 		arg.Key,
 		arg.Head,
 		arg.Consumer,
@@ -2724,6 +2751,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2782,15 +2810,22 @@ func (q *Queries) ListHolds(ctx context.Context, arg ListHoldsParams) ([]*ListHo
 }
 
 const ListLoneMessages = `-- name: ListLoneMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.number = ANY ($1::bigint[]) AND CASE WHEN d.key = '' THEN (
+WHERE d.number = ANY ($2::bigint[]) AND CASE WHEN d.key = '' THEN (
     SELECT o.number FROM "inbox_dead" o WHERE o.event_id BETWEEN d.event_id AND d.event_id
       AND (o.consumer = d.consumer AND o.number <> d.number) IS TRUE ORDER BY o.event_id LIMIT 1) ELSE (
     SELECT o.number FROM "inbox_dead" o WHERE o.key BETWEEN d.key AND d.key
       AND (o.consumer = d.consumer AND o.number <> d.number) IS TRUE ORDER BY o.key, o.number LIMIT 1) END IS NULL
 `
+
+type ListLoneMessagesParams struct {
+	MaxPayload int64
+	Numbers    []int64
+}
 
 type ListLoneMessagesRow struct {
 	Consumer    string
@@ -2802,6 +2837,7 @@ type ListLoneMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2816,8 +2852,8 @@ type ListLoneMessagesRow struct {
 }
 
 // Returns those messages whose key, or event if they have no key, has no other. The order selects the index.
-func (q *Queries) ListLoneMessages(ctx context.Context, numbers []int64) ([]*ListLoneMessagesRow, error) {
-	rows, err := q.db.Query(ctx, ListLoneMessages, numbers)
+func (q *Queries) ListLoneMessages(ctx context.Context, arg ListLoneMessagesParams) ([]*ListLoneMessagesRow, error) {
+	rows, err := q.db.Query(ctx, ListLoneMessages, arg.MaxPayload, arg.Numbers)
 	if err != nil {
 		return nil, err
 	}
@@ -2835,6 +2871,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, numbers []int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2987,17 +3024,22 @@ func (q *Queries) ListUnreachable(ctx context.Context) ([]*ListUnreachableRow, e
 }
 
 const ListWaitingMessages = `-- name: ListWaitingMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= $1::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = $1::text AND d.number > $2::bigint AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
-ORDER BY d.consumer, d.number LIMIT $3::integer
+WHERE d.consumer = $2::text AND d.number > $3::bigint AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.replaying OR EXISTS (SELECT FROM "inbox" i
+       WHERE i.consumer = d.consumer AND i.event_id = COALESCE(d.replay_id, d.event_id) OFFSET 0))
+ORDER BY d.consumer, d.number LIMIT $4::integer
 `
 
 type ListWaitingMessagesParams struct {
-	Consumer string
-	After    int64
-	Count    int32
+	MaxPayload int64
+	Consumer   string
+	After      int64
+	Count      int32
 }
 
 type ListWaitingMessagesRow struct {
@@ -3010,6 +3052,7 @@ type ListWaitingMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -3023,9 +3066,14 @@ type ListWaitingMessagesRow struct {
 	ReplayID    pgtype.UUID
 }
 
-// Lists the dead messages that await a replay or block their key.
+// Lists the dead messages that await a replay, and those that block their key although their event has been handled.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
-	rows, err := q.db.Query(ctx, ListWaitingMessages, arg.Consumer, arg.After, arg.Count)
+	rows, err := q.db.Query(ctx, ListWaitingMessages,
+		arg.MaxPayload,
+		arg.Consumer,
+		arg.After,
+		arg.Count,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -3043,6 +3091,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessag
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3441,7 +3490,7 @@ WITH owned AS MATERIALIZED (
     DELETE FROM "outbox" o
     WHERE o.seq = ANY ($4::bigint[]) AND (o.shard IN (SELECT owned.shard FROM owned)) IS TRUE
       AND ($5::uuid[] IS NULL OR o.id = ANY ($5::uuid[]))
-    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated
+    RETURNING o.xid, o.seq, o.shard, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, o.available_at, o.last_error, o.created_at, o.replays, o.policy, o.died_at, o.validated, o.placed
 )
 INSERT INTO "outbox_sent"
     (shard, seq, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, created_at)
@@ -3543,13 +3592,15 @@ func (q *Queries) Peek(ctx context.Context, aheadUs int64) (*PeekRow, error) {
 const PlanRead = `-- name: PlanRead :exec
 SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('enable_sort', 'off', true),
-       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)
+       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
 `
 
 // A Plan query accompanies each statement outside the caller's transactions, in the same
 // transaction and round trip. The outbox can grow from empty to millions of rows before the
 // statistics are updated, so these settings constrain the planner. Reads follow an index, with a
-// cached plan that suits any table size. The other settings fix the text formats that pgx parses.
+// cached plan that suits any table size. The other settings fix the text formats that pgx parses,
+// and make a commit durable.
 func (q *Queries) PlanRead(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, PlanRead)
 	return err
@@ -3568,7 +3619,8 @@ func (q *Queries) PlanSettle(ctx context.Context) error {
 
 const PlanWrite = `-- name: PlanWrite :exec
 SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
-       set_config('jit', 'off', true)
+       set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
 `
 
 // Writes select events from a list and are planned on each call.
@@ -3682,23 +3734,26 @@ func (q *Queries) ReadClock(ctx context.Context) (time.Time, error) {
 }
 
 const ReadDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::bigint[]) AS after, unnest($3::integer[]) AS lim) AS s
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-    WHERE p.shard = s.shard AND p.available_at >= $4::timestamptz AND p.available_at <= now()
-      AND p.seq <= s.after AND p.seq NOT IN (SELECT unnest($5::bigint[]))
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
+    WHERE p.shard = s.shard AND p.available_at >= $5::timestamptz AND p.available_at <= now()
+      AND p.seq <= s.after AND p.seq NOT IN (SELECT unnest($6::bigint[]))
     ORDER BY p.available_at LIMIT s.lim
 ) AS o
 `
 
 type ReadDueParams struct {
-	Shards []int32
-	Afters []int64
-	Limits []int32
-	Since  time.Time
-	Known  []int64
+	MaxBytes int64
+	Shards   []int32
+	Afters   []int64
+	Limits   []int32
+	Since    time.Time
+	Known    []int64
 }
 
 type ReadDueRow struct {
@@ -3710,6 +3765,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -3722,6 +3778,7 @@ type ReadDueRow struct {
 
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	rows, err := q.db.Query(ctx, ReadDue,
+		arg.MaxBytes,
 		arg.Shards,
 		arg.Afters,
 		arg.Limits,
@@ -3744,6 +3801,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3819,23 +3877,26 @@ func (q *Queries) ReadHorizon(ctx context.Context, consumer string) ([]time.Time
 }
 
 const ReadKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::text[]) AS key, unnest($3::bigint[]) AS first,
-             unnest($4::bigint[]) AS last, unnest($5::integer[]) AS lim) AS k
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::text[]) AS key, unnest($4::bigint[]) AS first,
+             unnest($5::bigint[]) AS last, unnest($6::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-    WHERE (p.shard, p.seq) >= (k.shard, k.first) AND (p.shard, p.seq) <= (k.shard, k.last) AND p.key = k.key
-    ORDER BY p.shard, p.seq LIMIT k.lim
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
+    WHERE (p.shard, p.seq) >= (s.shard, s.first) AND (p.shard, p.seq) <= (s.shard, s.last) AND p.key = s.key
+    ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
 `
 
 type ReadKeysParams struct {
-	Shards []int32
-	Keys   []string
-	Froms  []int64
-	Tos    []int64
-	Limits []int32
+	MaxBytes int64
+	Shards   []int32
+	Keys     []string
+	Froms    []int64
+	Tos      []int64
+	Limits   []int32
 }
 
 type ReadKeysRow struct {
@@ -3847,6 +3908,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -3859,6 +3921,7 @@ type ReadKeysRow struct {
 
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	rows, err := q.db.Query(ctx, ReadKeys,
+		arg.MaxBytes,
 		arg.Shards,
 		arg.Keys,
 		arg.Froms,
@@ -3881,6 +3944,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3900,81 +3964,26 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 	return items, nil
 }
 
-const ReadLarge = `-- name: ReadLarge :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::bigint[]) AS after, unnest($3::integer[]) AS lim) AS s
-CROSS JOIN LATERAL (
-    SELECT e.xid, e.seq, e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type, e.headers, e.causation_id, e.attempts, e.interrupted, e.available_at, e.last_error, e.created_at, e.replays, e.policy, e.died_at, e.validated, sum(octet_length(e.payload)) OVER (ORDER BY e.shard, e.seq ROWS UNBOUNDED PRECEDING)
-                - octet_length(e.payload) AS bytes_before
-    FROM (SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-          WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($4::bigint[]))
-          ORDER BY p.shard, p.seq LIMIT s.lim) AS e
-) AS o
-WHERE o.bytes_before < $5::bigint
+const ReadMessagePayloads = `-- name: ReadMessagePayloads :many
+SELECT d.number, d.payload FROM "inbox_dead" d WHERE d.number = ANY ($1::bigint[])
 `
 
-type ReadLargeParams struct {
-	Shards   []int32
-	Afters   []int64
-	Limits   []int32
-	Known    []int64
-	MaxBytes int64
+type ReadMessagePayloadsRow struct {
+	Number  int64
+	Payload []byte
 }
 
-type ReadLargeRow struct {
-	Shard       int32
-	Seq         int64
-	ID          pgtype.UUID
-	Type        string
-	Version     int32
-	Topic       string
-	Key         string
-	Payload     []byte
-	ContentType string
-	Headers     []byte
-	CausationID pgtype.UUID
-	Attempts    int32
-	Interrupted bool
-	NotDue      bool
-	CreatedAt   time.Time
-	Policy      pgtype.Text
-}
-
-// Like ReadShards, but limited by total bytes. Summing is costly, so only large payloads use it.
-func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLargeRow, error) {
-	rows, err := q.db.Query(ctx, ReadLarge,
-		arg.Shards,
-		arg.Afters,
-		arg.Limits,
-		arg.Known,
-		arg.MaxBytes,
-	)
+// Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+func (q *Queries) ReadMessagePayloads(ctx context.Context, numbers []int64) ([]*ReadMessagePayloadsRow, error) {
+	rows, err := q.db.Query(ctx, ReadMessagePayloads, numbers)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	var items []*ReadLargeRow
+	var items []*ReadMessagePayloadsRow
 	for rows.Next() {
-		var i ReadLargeRow
-		if err := rows.Scan(
-			&i.Shard,
-			&i.Seq,
-			&i.ID,
-			&i.Type,
-			&i.Version,
-			&i.Topic,
-			&i.Key,
-			&i.Payload,
-			&i.ContentType,
-			&i.Headers,
-			&i.CausationID,
-			&i.Attempts,
-			&i.Interrupted,
-			&i.NotDue,
-			&i.CreatedAt,
-			&i.Policy,
-		); err != nil {
+		var i ReadMessagePayloadsRow
+		if err := rows.Scan(&i.Number, &i.Payload); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -4033,13 +4042,51 @@ func (q *Queries) ReadMessageStates(ctx context.Context, numbers []int64) ([]*Re
 	return items, nil
 }
 
+const ReadPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq = ANY ($1::bigint[])
+`
+
+type ReadPayloadsRow struct {
+	Shard   int32
+	Seq     int64
+	ID      pgtype.UUID
+	Payload []byte
+}
+
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs []int64) ([]*ReadPayloadsRow, error) {
+	rows, err := q.db.Query(ctx, ReadPayloads, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadPayloadsRow
+	for rows.Next() {
+		var i ReadPayloadsRow
+		if err := rows.Scan(
+			&i.Shard,
+			&i.Seq,
+			&i.ID,
+			&i.Payload,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
 const ReadShards = `-- name: ReadShards :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -4062,6 +4109,7 @@ type ReadShardsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -4072,9 +4120,9 @@ type ReadShardsRow struct {
 	Policy      pgtype.Text
 }
 
-// The four Read queries take no locks and return the same columns. Comparing (shard, seq) as a pair
+// The queries that read events take no locks and return the same columns. Comparing (shard, seq) as a pair
 // forces the right index; with equality on shard, the planner would scan the index on seq once per
-// shard. Payloads over their share of the byte limit are omitted, and ReadLarge fetches them.
+// shard. A payload is left out if it exceeds its share of the byte limit, or if its event is not due.
 func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*ReadShardsRow, error) {
 	rows, err := q.db.Query(ctx, ReadShards,
 		arg.MaxBytes,
@@ -4099,6 +4147,7 @@ func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4120,11 +4169,12 @@ func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*Read
 
 const ReadShardsWithStatus = `-- name: ReadShardsWithStatus :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -4144,7 +4194,7 @@ SELECT -1, 0, $6::uuid, '', 0, '', concat_ws(' ',
            (SELECT d.due_at FROM "outbox_delayed" d
             WHERE d.due_at >= $9::timestamptz AND d.due_at <= now() ORDER BY d.due_at LIMIT 1) IS NOT NULL,
            pg_current_snapshot()),
-       ''::bytea, '', NULL, NULL, 0, false, false, now(), NULL
+       ''::bytea, 0, '', NULL, NULL, 0, false, false, now(), NULL
 FROM (SELECT pg_sequence_last_value('"outbox_seq"'::regclass) AS seq OFFSET 0) AS q
 `
 
@@ -4169,6 +4219,7 @@ type ReadShardsWithStatusRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -4209,6 +4260,7 @@ func (q *Queries) ReadShardsWithStatus(ctx context.Context, arg ReadShardsWithSt
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,

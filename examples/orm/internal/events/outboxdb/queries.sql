@@ -3,10 +3,11 @@
 ;
 
 -- name: InsertEvent :exec
--- Enqueues an event in the caller's transaction. The server checks the row unless validated is true.
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated)
+-- Enqueues an event in the caller's transaction. The server checks the row unless validated is true,
+-- and gives an event with a key a new seq at the commit unless placed is true.
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated, placed)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @validated);
+        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @validated, @placed);
 
 -- name: InsertDelayed :exec
 -- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing, which is always earlier.
@@ -17,11 +18,11 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         GREATEST(COALESCE((@due_at::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'), statement_timestamp() + interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
--- Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated)
+-- Enqueues an event with a policy or a chosen id. A delayed event takes its position like any other, and blocks its key.
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated, placed)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id, @policy,
-        COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'), @validated);
+        COALESCE((@due_at::timestamptz), clock_timestamp() + NULLIF((@delay_us::bigint), 0) * interval '1 microsecond'), @validated, @placed);
 
 -- name: CopyEvents :copyfrom
 -- Enqueues many events. COPY costs an extra round trip, but half as much per row.
@@ -31,15 +32,16 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type, @he
 -- name: InsertEvents :exec
 -- Enqueues many events in the order of the arrays. Unlike COPY, it works under row-level security.
 -- Empty values stand for NULL, which an array in text form cannot hold if array_nulls is off.
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated, placed)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
        replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
-       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated
+       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated,
+       e.placed OR 'unordered' = ANY (string_to_array(e.policy, ' '))
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@ids::uuid[]) AS id, unnest(@types::text[]) AS type,
              unnest(@versions::integer[]) AS version, unnest(@topics::text[]) AS topic, unnest(@keys::text[]) AS key,
              unnest(@payloads::bytea[]) AS payload, unnest(@content_types::text[]) AS content_type,
              unnest(@headers::bytea[]) AS headers, unnest(@causes::uuid[]) AS cause, unnest(@policies::text[]) AS policy,
-             (@validated::boolean) AS validated) AS e;
+             (@validated::boolean) AS validated, (@placed::boolean) AS placed) AS e;
 
 -- name: SchemaVersions :many
 -- Returns the schema version of each feature.
@@ -168,15 +170,18 @@ DELETE FROM "outbox_relay" r WHERE r.relay = @relay::uuid;
 -- A Plan query accompanies each statement outside the caller's transactions, in the same
 -- transaction and round trip. The outbox can grow from empty to millions of rows before the
 -- statistics are updated, so these settings constrain the planner. Reads follow an index, with a
--- cached plan that suits any table size. The other settings fix the text formats that pgx parses.
+-- cached plan that suits any table size. The other settings fix the text formats that pgx parses,
+-- and make a commit durable.
 SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('enable_sort', 'off', true),
-       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true);
+       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END;
 
 -- name: PlanWrite :exec
 -- Writes select events from a list and are planned on each call.
 SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
-       set_config('jit', 'off', true);
+       set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END;
 
 -- name: PlanSettle :exec
 -- Like PlanWrite, but commits asynchronously, for work that is safe to repeat after a crash.
@@ -184,11 +189,12 @@ SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('byt
        set_config('jit', 'off', true), set_config('synchronous_commit', 'off', true);
 
 -- name: ReadShards :many
--- The four Read queries take no locks and return the same columns. Comparing (shard, seq) as a pair
+-- The queries that read events take no locks and return the same columns. Comparing (shard, seq) as a pair
 -- forces the right index; with equality on shard, the planner would scan the index on seq once per
--- shard. Payloads over their share of the byte limit are omitted, and ReadLarge fetches them.
+-- shard. A payload is left out if it exceeds its share of the byte limit, or if its event is not due.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@afters::bigint[]) AS after, unnest(@limits::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
@@ -201,7 +207,8 @@ CROSS JOIN LATERAL (
 -- ReadShards with a last row of shard -1, whose key replaces CheckRelay, MarkSequence and TakeSnapshot, and says
 -- whether ReadDue and MoveDueEvents have work. The sequence is read before a transaction id is taken.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@afters::bigint[]) AS after, unnest(@limits::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
@@ -225,26 +232,18 @@ SELECT -1, 0, @relay::uuid, '', 0, '', concat_ws(' ',
            (SELECT d.due_at FROM "outbox_delayed" d
             WHERE d.due_at >= @delayed_since::timestamptz AND d.due_at <= now() ORDER BY d.due_at LIMIT 1) IS NOT NULL,
            pg_current_snapshot()),
-       ''::bytea, '', NULL, NULL, 0, false, false, now(), NULL
+       ''::bytea, 0, '', NULL, NULL, 0, false, false, now(), NULL
 FROM (SELECT pg_sequence_last_value('"outbox_seq"'::regclass) AS seq OFFSET 0) AS q;
 
--- name: ReadLarge :many
--- Like ReadShards, but limited by total bytes. Summing is costly, so only large payloads use it.
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@afters::bigint[]) AS after, unnest(@limits::integer[]) AS lim) AS s
-CROSS JOIN LATERAL (
-    SELECT e.*, sum(octet_length(e.payload)) OVER (ORDER BY e.shard, e.seq ROWS UNBOUNDED PRECEDING)
-                - octet_length(e.payload) AS bytes_before
-    FROM (SELECT * FROM "outbox" p
-          WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest(@known::bigint[]))
-          ORDER BY p.shard, p.seq LIMIT s.lim) AS e
-) AS o
-WHERE o.bytes_before < @max_bytes::bigint;
+-- name: ReadPayloads :many
+-- Fetches the payloads that the other reads have left out, for the events that are about to be published.
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq = ANY (@seqs::bigint[]);
 
 -- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@afters::bigint[]) AS after, unnest(@limits::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
     SELECT * FROM "outbox" p
@@ -267,14 +266,16 @@ FROM (SELECT greatest(least(now(), min(COALESCE(a.xact_start, '-infinity'))), no
       WHERE a.datname = current_database() AND a.backend_xid IS NOT NULL) AS t;
 
 -- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= (@max_bytes::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest(@shards::integer[]) AS shard, unnest(@keys::text[]) AS key, unnest(@froms::bigint[]) AS first,
-             unnest(@tos::bigint[]) AS last, unnest(@limits::integer[]) AS lim) AS k
+             unnest(@tos::bigint[]) AS last, unnest(@limits::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
     SELECT * FROM "outbox" p
-    WHERE (p.shard, p.seq) >= (k.shard, k.first) AND (p.shard, p.seq) <= (k.shard, k.last) AND p.key = k.key
-    ORDER BY p.shard, p.seq LIMIT k.lim
+    WHERE (p.shard, p.seq) >= (s.shard, s.first) AND (p.shard, p.seq) <= (s.shard, s.last) AND p.key = s.key
+    ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o;
 
 -- name: MarkSequence :one
@@ -426,13 +427,13 @@ SELECT (SELECT count(*) FROM seen) AS seen, (SELECT count(*) FROM due) AS moved;
 -- Returns a page of events in one state. It is planned on each call, so only that state's branches
 -- run, each scanning one index in page order. OFFSET 0 forces lookups by id to come first, whatever
 -- the statistics. Blocking dead letters are in the outbox table, indexed by shard.
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
        f.blocking::boolean AS blocking
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN @payloads::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= @max_payload::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
             e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking
      FROM "outbox_dead" e
@@ -444,7 +445,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN @payloads::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= @max_payload::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
             e.died_at, e.created_at, false, e.died_at, false
      FROM (SELECT * FROM "outbox_dead" d WHERE d.id = ANY ((@ids::text[])::uuid[]) OFFSET 0) AS e
@@ -456,7 +457,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN @payloads::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= @max_payload::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.died_at, e.created_at, false, e.died_at, true
      FROM "outbox" e
@@ -471,7 +472,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN @payloads::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= @max_payload::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false
      FROM "outbox" e
@@ -483,7 +484,7 @@ FROM (
      ORDER BY e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN @payloads::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= @max_payload::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false
      FROM (SELECT d.number AS seq, d.* FROM "outbox_delayed" d) AS e
      WHERE @state::text = 'delayed' AND (e.due_at, e.seq) > (@after_at::timestamptz, @after_seq::bigint)
@@ -727,14 +728,14 @@ FROM (SELECT e.topic FROM "outbox_delayed" e ORDER BY e.due_at, e.number LIMIT @
 
 -- name: ListEnqueued :many
 -- Lists the transaction's own events among the newest in the outbox, for tests.
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, octet_length(o.payload)::bigint AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - @newest::bigint AND o.xid = pg_current_xact_id_if_assigned()
 ORDER BY o.seq;
 
 -- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, octet_length(d.payload)::bigint AS size, d.content_type, d.headers, d.causation_id,
        0::integer AS attempts, false::boolean AS interrupted, true::boolean AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - @newest::bigint AND d.xid = pg_current_xact_id_if_assigned()
@@ -926,7 +927,8 @@ ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = greatest(d.at
 -- Lists dead messages for operators. It is planned on each call, so unset filters do not prevent
 -- the use of an index.
 SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-       (CASE WHEN @payloads::boolean THEN d.payload ELSE '' END)::bytea AS payload, d.content_type, d.headers,
+       (CASE WHEN octet_length(d.payload) <= @max_payload::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.number > @after::bigint AND (@consumer::text = '' OR d.consumer = @consumer::text) AND (@ids::text[] IS NULL OR d.event_id = ANY ((@ids::text[])::uuid[]))
@@ -952,12 +954,20 @@ FROM (SELECT d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error 
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version;
 
 -- name: ListWaitingMessages :many
--- Lists the dead messages that await a replay or block their key.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+-- Lists the dead messages that await a replay, and those that block their key although their event has been handled.
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= @max_payload::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer::text AND d.number > @after::bigint AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.replaying OR EXISTS (SELECT FROM "inbox" i
+       WHERE i.consumer = d.consumer AND i.event_id = COALESCE(d.replay_id, d.event_id) OFFSET 0))
 ORDER BY d.consumer, d.number LIMIT @count::integer;
+
+-- name: ReadMessagePayloads :many
+-- Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+SELECT d.number, d.payload FROM "inbox_dead" d WHERE d.number = ANY (@numbers::bigint[]);
 
 -- name: CheckDeadMessages :many
 -- Reports for a page of dead messages whether another delivery has applied the event.
@@ -1044,7 +1054,9 @@ FROM "inbox_dead" d WHERE d.consumer = @consumer AND d.blocking;
 
 -- name: ListHeldByKey :many
 -- Only the index on keys has this order. IS TRUE keeps the planner from the others.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= @max_payload::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE (d.key, d.number) >= (@key::text, @head::bigint) AND d.key <= @key::text
@@ -1052,7 +1064,9 @@ WHERE (d.key, d.number) >= (@key::text, @head::bigint) AND d.key <= @key::text
 ORDER BY d.key, d.number LIMIT @count::integer;
 
 -- name: ListHeldByEvent :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= @max_payload::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer AND d.event_id = @event_id AND d.blocking ORDER BY d.version;
@@ -1111,7 +1125,9 @@ SELECT z.handled_at FROM "inbox_horizon" z WHERE z.consumer = @consumer;
 
 -- name: ListLoneMessages :many
 -- Returns those messages whose key, or event if they have no key, has no other. The order selects the index.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       (CASE WHEN octet_length(d.payload) <= @max_payload::bigint THEN d.payload ELSE '' END)::bytea AS payload,
+       octet_length(d.payload)::bigint AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.number = ANY (@numbers::bigint[]) AND CASE WHEN d.key = '' THEN (

@@ -87,6 +87,8 @@ type Job struct {
 	Result      string
 	Failure     string
 	LastError   string
+	ErrorClass  string
+	Strikes     int64
 }
 
 type JobControl struct {

@@ -337,21 +337,25 @@ WHERE seq IN (SELECT j.seq FROM "job" j
       AND (j.type || '@' || j.version) IN (SELECT v.value FROM json_each(CAST(?7 AS TEXT)) AS v)
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || CAST(?3 AS TEXT) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT ?8)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING CAST(CASE WHEN length(payload) <= CAST(?9 AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us
 `
 
 type ClaimJobsParams struct {
-	Fence    int64
-	LeaseUs  int64
-	Queue    string
-	Priority int64
-	AfterAt  int64
-	AfterSeq int64
-	Types    string
-	Count    int64
+	Fence      int64
+	LeaseUs    int64
+	Queue      string
+	Priority   int64
+	AfterAt    int64
+	AfterSeq   int64
+	Types      string
+	Count      int64
+	MaxPayload int64
 }
 
 type ClaimJobsRow struct {
+	Column1     []byte
+	Column2     int64
 	Seq         int64
 	Fence       int64
 	Key         string
@@ -360,10 +364,10 @@ type ClaimJobsRow struct {
 	Version     int64
 	Attempts    int64
 	Cancel      int64
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int64
 	DueAt       int64
 	AvailableAt int64
 	RetentionUs int64
@@ -379,6 +383,7 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 		arg.AfterSeq,
 		arg.Types,
 		arg.Count,
+		arg.MaxPayload,
 	)
 	if err != nil {
 		return nil, err
@@ -388,6 +393,8 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 	for rows.Next() {
 		var i ClaimJobsRow
 		if err := rows.Scan(
+			&i.Column1,
+			&i.Column2,
 			&i.Seq,
 			&i.Fence,
 			&i.Key,
@@ -396,10 +403,10 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
@@ -1375,14 +1382,15 @@ func (q *Queries) FailWaitingMessage(ctx context.Context, arg FailWaitingMessage
 }
 
 const findEvents = `-- name: FindEvents :many
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1394,9 +1402,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1408,9 +1417,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1422,9 +1432,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -1436,9 +1447,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
@@ -1450,9 +1462,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq -- pending events come by seq alone
@@ -1464,9 +1477,10 @@ FROM (
               AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
         ORDER BY e.seq LIMIT ?13) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(?1 AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
@@ -1482,19 +1496,19 @@ ORDER BY f.place, f.seq LIMIT ?13
 `
 
 type FindEventsParams struct {
-	Payloads int64
-	State    string
-	Ids      string
-	AfterAt  int64
-	AfterSeq int64
-	Since    int64
-	Before   int64
-	Type     string
-	Version  int64
-	Topic    string
-	Key      string
-	Error    string
-	Count    int64
+	MaxPayload int64
+	State      string
+	Ids        string
+	AfterAt    int64
+	AfterSeq   int64
+	Since      int64
+	Before     int64
+	Type       string
+	Version    int64
+	Topic      string
+	Key        string
+	Error      string
+	Count      int64
 }
 
 type FindEventsRow struct {
@@ -1506,6 +1520,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -1523,7 +1538,7 @@ type FindEventsRow struct {
 // branch per index, because an optional condition cannot use an index.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, findEvents,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.State,
 		arg.Ids,
 		arg.AfterAt,
@@ -1553,6 +1568,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -1580,7 +1596,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 
 const findJobHolder = `-- name: FindJobHolder :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.unique_key = ?1
 `
 
@@ -1600,6 +1616,7 @@ type FindJobHolderRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1630,6 +1647,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey []byte) ([]*FindJ
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1859,7 +1877,7 @@ func (q *Queries) FindPostponedJob(ctx context.Context, queue string) ([]*FindPo
 
 const findTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq IN (SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = CAST(?1 AS TEXT))
   AND j.state NOT IN ('ended', 'done', 'dead')
 `
@@ -1880,6 +1898,7 @@ type FindTrackedJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -1910,6 +1929,7 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*F
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -2030,7 +2050,8 @@ const getJobs = `-- name: GetJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j WHERE j.id IN (SELECT unhex(v.value) FROM json_each(CAST(?2 AS TEXT)) AS v)
 `
 
@@ -2059,6 +2080,7 @@ type GetJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow, error) {
@@ -2090,6 +2112,7 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -2106,7 +2129,7 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 
 const holdJob = `-- name: HoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = ?1
 `
 
@@ -2126,6 +2149,7 @@ type HoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -2156,6 +2180,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*HoldJobRow, error)
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -2501,7 +2526,7 @@ func (q *Queries) InsertShard(ctx context.Context, shard int64) error {
 
 const inspectJob = `-- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.id = ?1
 `
 
@@ -2521,6 +2546,7 @@ type InspectJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -2551,6 +2577,7 @@ func (q *Queries) InspectJob(ctx context.Context, id []byte) ([]*InspectJobRow, 
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -2744,12 +2771,14 @@ func (q *Queries) ListAttempts(ctx context.Context, arg ListAttemptsParams) ([]*
 }
 
 const listDeadMessages = `-- name: ListDeadMessages :many
-SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers,
+SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload,
+       CAST(f.size AS INTEGER) AS size, f.content_type, f.headers,
        f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id
 FROM (
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) <> '[]' AND d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -2761,9 +2790,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) <> '' AND d.key = CAST(?8 AS TEXT) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -2775,9 +2805,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
@@ -2790,9 +2821,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
@@ -2805,9 +2837,10 @@ FROM (
               AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
         ORDER BY d.number LIMIT ?13)
     UNION ALL
-    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
+    SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) = '' AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
@@ -2823,7 +2856,7 @@ ORDER BY f.number LIMIT ?13
 `
 
 type ListDeadMessagesParams struct {
-	Payloads     int64
+	MaxPayload   int64
 	Ids          string
 	After        int64
 	Consumer     string
@@ -2848,6 +2881,7 @@ type ListDeadMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -2864,7 +2898,7 @@ type ListDeadMessagesRow struct {
 // Lists dead messages for operators, with one branch per index, as in FindEvents.
 func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesParams) ([]*ListDeadMessagesRow, error) {
 	rows, err := q.db.QueryContext(ctx, listDeadMessages,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.Ids,
 		arg.After,
 		arg.Consumer,
@@ -2895,6 +2929,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3090,7 +3125,7 @@ func (q *Queries) ListEndedTrackedJobs(ctx context.Context, arg ListEndedTracked
 }
 
 const listEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - CAST(?1 AS INTEGER)
@@ -3106,6 +3141,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3135,6 +3171,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3158,7 +3195,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const listEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - CAST(?1 AS INTEGER)
@@ -3174,6 +3211,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3202,6 +3240,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3281,15 +3320,18 @@ func (q *Queries) ListExpiredJobs(ctx context.Context, arg ListExpiredJobsParams
 }
 
 const listHeldByEvent = `-- name: ListHeldByEvent :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = ?1 AND d.event_id = ?2 AND d.blocking ORDER BY d.version
+WHERE d.consumer = ?2 AND d.event_id = ?3 AND d.blocking ORDER BY d.version
 `
 
 type ListHeldByEventParams struct {
-	Consumer string
-	EventID  []byte
+	MaxPayload int64
+	Consumer   string
+	EventID    []byte
 }
 
 type ListHeldByEventRow struct {
@@ -3302,6 +3344,7 @@ type ListHeldByEventRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3316,7 +3359,7 @@ type ListHeldByEventRow struct {
 }
 
 func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams) ([]*ListHeldByEventRow, error) {
-	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.Consumer, arg.EventID)
+	rows, err := q.db.QueryContext(ctx, listHeldByEvent, arg.MaxPayload, arg.Consumer, arg.EventID)
 	if err != nil {
 		return nil, err
 	}
@@ -3334,6 +3377,7 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3360,20 +3404,23 @@ func (q *Queries) ListHeldByEvent(ctx context.Context, arg ListHeldByEventParams
 }
 
 const listHeldByKey = `-- name: ListHeldByKey :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.key = ?1 AND d.number >= ?2 AND CAST(d.consumer AS TEXT) = CAST(?3 AS TEXT) AND d.blocking
-  AND (CAST(?4 AS TEXT) = '' OR d.topic = CAST(?4 AS TEXT))
-ORDER BY d.number LIMIT ?5
+WHERE d.key = ?2 AND d.number >= ?3 AND CAST(d.consumer AS TEXT) = CAST(?4 AS TEXT) AND d.blocking
+  AND (CAST(?5 AS TEXT) = '' OR d.topic = CAST(?5 AS TEXT))
+ORDER BY d.number LIMIT ?6
 `
 
 type ListHeldByKeyParams struct {
-	Key      string
-	Head     int64
-	Consumer string
-	Topic    string
-	Count    int64
+	MaxPayload int64
+	Key        string
+	Head       int64
+	Consumer   string
+	Topic      string
+	Count      int64
 }
 
 type ListHeldByKeyRow struct {
@@ -3386,6 +3433,7 @@ type ListHeldByKeyRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3402,6 +3450,7 @@ type ListHeldByKeyRow struct {
 // The cast keeps the planner from the consumer's indexes.
 func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([]*ListHeldByKeyRow, error) {
 	rows, err := q.db.QueryContext(ctx, listHeldByKey,
+		arg.MaxPayload,
 		arg.Key,
 		arg.Head,
 		arg.Consumer,
@@ -3425,6 +3474,7 @@ func (q *Queries) ListHeldByKey(ctx context.Context, arg ListHeldByKeyParams) ([
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3745,7 +3795,8 @@ const listJobs = `-- name: ListJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.payload ELSE '' END AS BLOB) AS payload,
        CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.result ELSE '' END AS TEXT) AS result,
-       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure
+       CAST(CASE WHEN CAST(?1 AS INTEGER) THEN j.failure ELSE '' END AS TEXT) AS failure,
+       CAST(length(j.payload) + length(j.result) + length(j.failure) AS INTEGER) AS size
 FROM "job" j
 WHERE j.seq > CAST(?2 AS INTEGER) AND j.seq <= coalesce(nullif(CAST(?3 AS INTEGER), 0), 9223372036854775807)
   AND (CAST(?4 AS TEXT) = '' OR j.queue = CAST(?4 AS TEXT))
@@ -3800,6 +3851,7 @@ type ListJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobsRow, error) {
@@ -3848,6 +3900,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3956,15 +4009,22 @@ func (q *Queries) ListKeylessJobs(ctx context.Context, arg ListKeylessJobsParams
 }
 
 const listLoneMessages = `-- name: ListLoneMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (
+WHERE d.number IN (SELECT m.value FROM json_each(CAST(?2 AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (
     SELECT o.number FROM "inbox_dead" o INDEXED BY "inbox_dead_event"
     WHERE o.event_id = d.event_id AND o.consumer = d.consumer AND o.number <> d.number LIMIT 1) ELSE (
     SELECT o.number FROM "inbox_dead" o INDEXED BY "inbox_dead_key"
     WHERE o.key = d.key AND o.consumer = d.consumer AND o.number <> d.number LIMIT 1) END IS NULL
 `
+
+type ListLoneMessagesParams struct {
+	MaxPayload int64
+	Numbers    string
+}
 
 type ListLoneMessagesRow struct {
 	Consumer    string
@@ -3976,6 +4036,7 @@ type ListLoneMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -3990,8 +4051,8 @@ type ListLoneMessagesRow struct {
 }
 
 // Returns those messages whose key, or event if they have no key, has no other.
-func (q *Queries) ListLoneMessages(ctx context.Context, numbers string) ([]*ListLoneMessagesRow, error) {
-	rows, err := q.db.QueryContext(ctx, listLoneMessages, numbers)
+func (q *Queries) ListLoneMessages(ctx context.Context, arg ListLoneMessagesParams) ([]*ListLoneMessagesRow, error) {
+	rows, err := q.db.QueryContext(ctx, listLoneMessages, arg.MaxPayload, arg.Numbers)
 	if err != nil {
 		return nil, err
 	}
@@ -4009,6 +4070,7 @@ func (q *Queries) ListLoneMessages(ctx context.Context, numbers string) ([]*List
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4273,17 +4335,22 @@ func (q *Queries) ListUntrackedJobs(ctx context.Context, queue string) ([]int64,
 }
 
 const listWaitingMessages = `-- name: ListWaitingMessages :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(?1 AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
-WHERE d.consumer = ?1 AND d.number > ?2 AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
-ORDER BY d.number LIMIT ?3
+WHERE d.consumer = ?2 AND d.number > ?3 AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.replaying OR EXISTS (SELECT 1 FROM "inbox" i
+       WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)))
+ORDER BY d.number LIMIT ?4
 `
 
 type ListWaitingMessagesParams struct {
-	Consumer string
-	After    int64
-	Count    int64
+	MaxPayload int64
+	Consumer   string
+	After      int64
+	Count      int64
 }
 
 type ListWaitingMessagesRow struct {
@@ -4296,6 +4363,7 @@ type ListWaitingMessagesRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -4309,9 +4377,14 @@ type ListWaitingMessagesRow struct {
 	ReplayID    []byte
 }
 
-// Lists the dead messages that await a replay or block their key.
+// Lists the dead messages that await a replay, and those that block their key although their event has been handled.
 func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessagesParams) ([]*ListWaitingMessagesRow, error) {
-	rows, err := q.db.QueryContext(ctx, listWaitingMessages, arg.Consumer, arg.After, arg.Count)
+	rows, err := q.db.QueryContext(ctx, listWaitingMessages,
+		arg.MaxPayload,
+		arg.Consumer,
+		arg.After,
+		arg.Count,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -4329,6 +4402,7 @@ func (q *Queries) ListWaitingMessages(ctx context.Context, arg ListWaitingMessag
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4549,11 +4623,13 @@ UPDATE "job" SET state = CAST(?1 AS TEXT), outcome = CAST(?2 AS TEXT),
     unique_key = CASE WHEN unique_while = 'period' OR CAST(?6 AS INTEGER) THEN unique_key END,
     priority = coalesce(nullif(CAST(?7 AS INTEGER), 0), priority), cursor = coalesce(nullif(CAST(?8 AS TEXT), ''), cursor),
     result = coalesce(nullif(CAST(?9 AS TEXT), ''), result), failure = coalesce(nullif(CAST(?10 AS TEXT), ''), failure),
+    error_class = CASE WHEN CAST(?11 AS TEXT) = '' THEN error_class ELSE CAST(?12 AS TEXT) END,
+    strikes = CASE WHEN CAST(?4 AS INTEGER) THEN 0 WHEN CAST(?11 AS TEXT) = '' THEN strikes ELSE CAST(?13 AS INTEGER) END,
     last_error = coalesce(nullif(CAST(?11 AS TEXT), ''), last_error),
-    payload = CASE WHEN CAST(?12 AS INTEGER) THEN CAST('{}' AS BLOB) ELSE payload END
-WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?13 AS TEXT)) AS v)
-    AND j.state = CAST(?14 AS TEXT) AND j.fence IN (SELECT v.value FROM json_each(CAST(?15 AS TEXT)) AS v)
-    AND (CAST(?16 AS INTEGER) OR j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)))
+    payload = CASE WHEN CAST(?14 AS INTEGER) THEN CAST('{}' AS BLOB) ELSE payload END
+WHERE seq IN (SELECT j.seq FROM "job" j WHERE j.seq IN (SELECT v.value FROM json_each(CAST(?15 AS TEXT)) AS v)
+    AND j.state = CAST(?16 AS TEXT) AND j.fence IN (SELECT v.value FROM json_each(CAST(?17 AS TEXT)) AS v)
+    AND (CAST(?18 AS INTEGER) OR j.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)))
 RETURNING seq
 `
 
@@ -4569,6 +4645,8 @@ type MoveJobsParams struct {
 	Result     string
 	Failure    string
 	LastError  string
+	ErrorClass string
+	Strikes    int64
 	DropArgs   int64
 	Seqs       string
 	FromState  string
@@ -4590,6 +4668,8 @@ func (q *Queries) MoveJobs(ctx context.Context, arg MoveJobsParams) ([]int64, er
 		arg.Result,
 		arg.Failure,
 		arg.LastError,
+		arg.ErrorClass,
+		arg.Strikes,
 		arg.DropArgs,
 		arg.Seqs,
 		arg.FromState,
@@ -4867,7 +4947,7 @@ func (q *Queries) PurgeDead(ctx context.Context, arg PurgeDeadParams) (int64, er
 
 const rankJobs = `-- name: RankJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT) AND j.priority >= ?3 AND j.priority <= ?4
 ORDER BY j.priority, j.available_at LIMIT ?5
 `
@@ -4896,6 +4976,7 @@ type RankJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -4932,6 +5013,7 @@ func (q *Queries) RankJobs(ctx context.Context, arg RankJobsParams) ([]*RankJobs
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -5000,21 +5082,24 @@ func (q *Queries) ReadClock(ctx context.Context) (int64, error) {
 }
 
 const readDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.available_at >= CAST(?1 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
-  AND o.seq <= ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
-  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
-ORDER BY o.available_at LIMIT CAST(?5 AS INTEGER)
+WHERE o.available_at >= CAST(?2 AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
+  AND o.seq <= ?3 AND o.shard IN (SELECT s.value FROM json_each(CAST(?4 AS TEXT)) AS s)
+  AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(?5 AS TEXT)) AS k)
+ORDER BY o.available_at LIMIT CAST(?6 AS INTEGER)
 `
 
 type ReadDueParams struct {
-	Since  int64
-	UpTo   int64
-	Shards string
-	Known  string
-	Count  int64
+	MaxBytes int64
+	Since    int64
+	UpTo     int64
+	Shards   string
+	Known    string
+	Count    int64
 }
 
 type ReadDueRow struct {
@@ -5026,6 +5111,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -5038,6 +5124,7 @@ type ReadDueRow struct {
 
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	rows, err := q.db.QueryContext(ctx, readDue,
+		arg.MaxBytes,
 		arg.Since,
 		arg.UpTo,
 		arg.Shards,
@@ -5060,6 +5147,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -5084,8 +5172,8 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 
 const readEvents = `-- name: ReadEvents :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       CAST(CASE WHEN length(o.payload) <= CAST(?1 AS INTEGER) THEN o.payload END AS BLOB) AS payload,
-       o.content_type, o.headers, o.causation_id,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > ?2 AND o.shard IN (SELECT s.value FROM json_each(CAST(?3 AS TEXT)) AS s)
@@ -5110,6 +5198,7 @@ type ReadEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -5120,8 +5209,8 @@ type ReadEventsRow struct {
 	Policy      *string
 }
 
-// The four Read queries return the same columns. Shards at the same position are read together, by
-// seq. Payloads over their share of the byte limit are omitted and fetched separately. Frequent
+// The queries that read events return the same columns. Shards at the same position are read together, by
+// seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 // reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
 func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*ReadEventsRow, error) {
 	rows, err := q.db.QueryContext(ctx, readEvents,
@@ -5147,6 +5236,7 @@ func (q *Queries) ReadEvents(ctx context.Context, arg ReadEventsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -5338,18 +5428,21 @@ func (q *Queries) ReadKeyExpiry(ctx context.Context, id []byte) ([]*ReadKeyExpir
 }
 
 const readKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(?1 AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
-WHERE o.seq BETWEEN ?1 AND ?2 AND o.key IN (SELECT k.value FROM json_each(CAST(?3 AS TEXT)) AS k)
-ORDER BY o.seq LIMIT ?4
+WHERE o.seq BETWEEN ?2 AND ?3 AND o.key IN (SELECT k.value FROM json_each(CAST(?4 AS TEXT)) AS k)
+ORDER BY o.seq LIMIT ?5
 `
 
 type ReadKeysParams struct {
-	First int64
-	Last  int64
-	Keys  string
-	Count int64
+	MaxBytes int64
+	First    int64
+	Last     int64
+	Keys     string
+	Count    int64
 }
 
 type ReadKeysRow struct {
@@ -5361,6 +5454,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     *string
 	CausationID []byte
@@ -5373,6 +5467,7 @@ type ReadKeysRow struct {
 
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	rows, err := q.db.QueryContext(ctx, readKeys,
+		arg.MaxBytes,
 		arg.First,
 		arg.Last,
 		arg.Keys,
@@ -5394,6 +5489,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -5403,6 +5499,39 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.CreatedAt,
 			&i.Policy,
 		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
+}
+
+const readMessagePayloads = `-- name: ReadMessagePayloads :many
+SELECT d.number, d.payload FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(?1 AS TEXT)) AS m)
+`
+
+type ReadMessagePayloadsRow struct {
+	Number  int64
+	Payload []byte
+}
+
+// Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+func (q *Queries) ReadMessagePayloads(ctx context.Context, numbers string) ([]*ReadMessagePayloadsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readMessagePayloads, numbers)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadMessagePayloadsRow
+	for rows.Next() {
+		var i ReadMessagePayloadsRow
+		if err := rows.Scan(&i.Number, &i.Payload); err != nil {
 			return nil, err
 		}
 		items = append(items, &i)
@@ -5449,15 +5578,44 @@ func (q *Queries) ReadMessageStates(ctx context.Context, numbers string) ([]*Rea
 	return items, nil
 }
 
-const readPayload = `-- name: ReadPayload :one
-SELECT payload FROM "outbox" WHERE seq = ?1
+const readPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq IN (SELECT s.value FROM json_each(CAST(?1 AS TEXT)) AS s)
 `
 
-func (q *Queries) ReadPayload(ctx context.Context, seq int64) ([]byte, error) {
-	row := q.db.QueryRowContext(ctx, readPayload, seq)
-	var payload []byte
-	err := row.Scan(&payload)
-	return payload, err
+type ReadPayloadsRow struct {
+	Shard   int64
+	Seq     int64
+	ID      []byte
+	Payload []byte
+}
+
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs string) ([]*ReadPayloadsRow, error) {
+	rows, err := q.db.QueryContext(ctx, readPayloads, seqs)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	var items []*ReadPayloadsRow
+	for rows.Next() {
+		var i ReadPayloadsRow
+		if err := rows.Scan(
+			&i.Shard,
+			&i.Seq,
+			&i.ID,
+			&i.Payload,
+		); err != nil {
+			return nil, err
+		}
+		items = append(items, &i)
+	}
+	if err := rows.Close(); err != nil {
+		return nil, err
+	}
+	if err := rows.Err(); err != nil {
+		return nil, err
+	}
+	return items, nil
 }
 
 const readStoreList = `-- name: ReadStoreList :many
@@ -5675,8 +5833,8 @@ func (q *Queries) RetryEvent(ctx context.Context, arg RetryEventParams) (int64, 
 const saveJob = `-- name: SaveJob :exec
 UPDATE "job" SET state = ?1, outcome = ?2, cancel = ?3, priority = ?4,
     attempts = ?5, unique_key = ?6, unique_while = ?7, headers = ?8,
-    last_error = ?9, available_at = ?10, retention_us = ?11
-WHERE seq = ?12
+    error_class = ?9, last_error = ?10, available_at = ?11, retention_us = ?12
+WHERE seq = ?13
 `
 
 type SaveJobParams struct {
@@ -5688,6 +5846,7 @@ type SaveJobParams struct {
 	UniqueKey   []byte
 	UniqueWhile string
 	Headers     string
+	ErrorClass  string
 	LastError   string
 	AvailableAt int64
 	RetentionUs int64
@@ -5704,6 +5863,7 @@ func (q *Queries) SaveJob(ctx context.Context, arg SaveJobParams) error {
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Headers,
+		arg.ErrorClass,
 		arg.LastError,
 		arg.AvailableAt,
 		arg.RetentionUs,
@@ -5856,16 +6016,20 @@ UPDATE "job" SET state = 'running', attempts = attempts + 1, fence = CAST(?1 AS 
     available_at = CAST(unixepoch('subsec') * 1000000 AS INTEGER) + CAST(?2 AS INTEGER),
     unique_key = CASE WHEN unique_while <> 'pending' THEN unique_key END
 WHERE seq IN (SELECT v.value FROM json_each(CAST(?3 AS TEXT)) AS v)
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING CAST(CASE WHEN length(payload) <= CAST(?4 AS INTEGER) THEN payload ELSE x'' END AS BLOB), CAST(length(payload) AS INTEGER),
+    seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us
 `
 
 type StartJobsParams struct {
-	Fence   int64
-	LeaseUs int64
-	Seqs    string
+	Fence      int64
+	LeaseUs    int64
+	Seqs       string
+	MaxPayload int64
 }
 
 type StartJobsRow struct {
+	Column1     []byte
+	Column2     int64
 	Seq         int64
 	Fence       int64
 	Key         string
@@ -5874,17 +6038,22 @@ type StartJobsRow struct {
 	Version     int64
 	Attempts    int64
 	Cancel      int64
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int64
 	DueAt       int64
 	AvailableAt int64
 	RetentionUs int64
 }
 
 func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJobsRow, error) {
-	rows, err := q.db.QueryContext(ctx, startJobs, arg.Fence, arg.LeaseUs, arg.Seqs)
+	rows, err := q.db.QueryContext(ctx, startJobs,
+		arg.Fence,
+		arg.LeaseUs,
+		arg.Seqs,
+		arg.MaxPayload,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -5893,6 +6062,8 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 	for rows.Next() {
 		var i StartJobsRow
 		if err := rows.Scan(
+			&i.Column1,
+			&i.Column2,
 			&i.Seq,
 			&i.Fence,
 			&i.Key,
@@ -5901,10 +6072,10 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
@@ -5980,7 +6151,7 @@ func (q *Queries) TrackJobs(ctx context.Context, arg TrackJobsParams) error {
 
 const tryHoldJob = `-- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, CAST(unixepoch('subsec') * 1000000 AS INTEGER) AS read_at
 FROM "job" j WHERE j.seq = ?1
 `
 
@@ -6000,6 +6171,7 @@ type TryHoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt int64
 	RetentionUs int64
 	ReadAt      int64
@@ -6030,6 +6202,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*TryHoldJobRow, 
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,

@@ -366,6 +366,12 @@ CREATE TABLE "job_hold" (
 
 CREATE INDEX "job_hold_key" ON "job_hold" (queue, key);
 
+-- Describes the last error of each job. The class is own, server, connection or conflict, and is
+-- empty if an earlier release stored the error. The strikes count recent failures that looked like
+-- the database's although they spared other work.
+ALTER TABLE "job" ADD COLUMN error_class TEXT NOT NULL DEFAULT '';
+ALTER TABLE "job" ADD COLUMN strikes INTEGER NOT NULL DEFAULT 0;
+
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
 
 -- Creates the table in which endpoints store their responses. A request that repeats an idempotency

@@ -102,10 +102,13 @@ func (e erasure) Delete(
 	return n > 0, explain(err)
 }
 
-func (e erasure) Messages(ctx context.Context, after int64, limit int) ([]inbox.DeadMessage, error) {
+func (e erasure) Messages(
+	ctx context.Context, after int64, limit, maxPayload int,
+) ([]inbox.DeadMessage, error) {
 	found,
 		err := (&Store{search: e.search}).ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{
-		Filter: inbox.Filter{State: inbox.StateAny}, After: after, Limit: limit, Payloads: true,
+		Filter: inbox.Filter{State: inbox.StateAny}, After: after, Limit: limit,
+		Payloads: true, MaxPayload: maxPayload,
 	})
 	return found.Messages, err
 }

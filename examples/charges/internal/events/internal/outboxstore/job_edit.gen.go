@@ -64,6 +64,7 @@ func (q jobQueries) save(ctx context.Context, r *jobstore.Record) error {
 		Priority: toInt(r.Priority), Attempts: toInt(r.Attempts), UniqueKey: toNullID(r.Unique),
 		UniqueWhile: r.UniqueWhile, Headers: r.Headers, LastError: r.Error,
 		AvailableAt: toTime(r.AvailableAt), RetentionUs: r.Retention.Microseconds(),
+		ErrorClass: string(r.ErrorClass),
 	}))
 }
 
@@ -84,7 +85,7 @@ func jobRecord[R jobRecordRow](row *R) *jobstore.Record {
 		State: jobs.State(r.State), Priority: int(r.Priority), Attempts: int(r.Attempts),
 		Cancel: fromBool(r.Cancel), Unique: fromID(r.UniqueKey), UniqueWhile: r.UniqueWhile,
 		Headers: r.Headers, Error: r.LastError, AvailableAt: fromTime(r.AvailableAt),
-		Retention: fromMicros(r.RetentionUs),
+		Retention: fromMicros(r.RetentionUs), ErrorClass: jobstore.ErrorClass(r.ErrorClass),
 	}
 }
 

@@ -88,23 +88,26 @@ UPDATE "outbox_shard" SET relay = NULL WHERE relay = @relay;
 DELETE FROM "outbox_relay" WHERE relay = @relay;
 
 -- name: ReadEvents :many
--- The four Read queries return the same columns. Shards at the same position are read together, by
--- seq. Payloads over their share of the byte limit are omitted and fetched separately. Frequent
+-- The queries that read events return the same columns. Shards at the same position are read together, by
+-- seq. A payload is left out if it exceeds its share of the byte limit, or if its event is not due. Frequent
 -- reads cast their limit, because SQLite would compile them again for each value of a bare parameter.
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       CAST(CASE WHEN length(o.payload) <= CAST(@max_bytes AS INTEGER) THEN o.payload END AS BLOB) AS payload,
-       o.content_type, o.headers, o.causation_id,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > @after AND o.shard IN (SELECT s.value FROM json_each(CAST(@shards AS TEXT)) AS s)
   AND o.seq NOT IN (SELECT k.value FROM json_each(CAST(@known AS TEXT)) AS k)
 ORDER BY o.seq LIMIT CAST(@count AS INTEGER);
 
--- name: ReadPayload :one
-SELECT payload FROM "outbox" WHERE seq = @seq;
+-- name: ReadPayloads :many
+-- Fetches the payloads that the other reads have left out, for the events that are about to be published.
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq IN (SELECT s.value FROM json_each(CAST(@seqs AS TEXT)) AS s);
 
 -- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.available_at >= CAST(@since AS INTEGER) AND o.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)
@@ -113,7 +116,9 @@ WHERE o.available_at >= CAST(@since AS INTEGER) AND o.available_at <= CAST(unixe
 ORDER BY o.available_at LIMIT CAST(@count AS INTEGER);
 
 -- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       CAST(CASE WHEN length(o.payload) > CAST(@max_bytes AS INTEGER) OR o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN x'' ELSE o.payload END AS BLOB) AS payload,
+       CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq BETWEEN @first AND @last AND o.key IN (SELECT k.value FROM json_each(CAST(@keys AS TEXT)) AS k)
@@ -193,14 +198,15 @@ DELETE FROM "outbox_delayed" WHERE number IN (SELECT n.value FROM json_each(CAST
 -- name: FindEvents :many
 -- Returns a page of events in one state; SQLite skips the other branches. Dead letters have one
 -- branch per index, because an optional condition cannot use an index.
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, CAST(f.size AS INTEGER) AS size, f.content_type, f.headers, f.causation_id,
        CAST(f.attempts AS INTEGER) AS attempts, CAST(f.replays AS INTEGER) AS replays, CAST(f.last_error AS TEXT) AS last_error,
        CAST(f.at AS INTEGER) AS at, CAST(f.created_at AS INTEGER) AS created_at, CAST(f.next_at AS INTEGER) AS next_at,
        CAST(f.blocking AS INTEGER) AS blocking, CAST(f.outbox_seq AS INTEGER) AS outbox_seq
 FROM (
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -212,9 +218,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -226,9 +233,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -240,9 +248,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, e.last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox_dead" e
@@ -254,9 +263,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.died_at AS at, e.created_at,
                0 AS next_at, 1 AS blocking, e.died_at AS place, 0 AS outbox_seq
         FROM "outbox" e
@@ -268,9 +278,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, e.replays, coalesce(e.last_error, '') AS last_error, e.created_at AS at, e.created_at,
                CASE WHEN e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) THEN e.available_at ELSE 0 END AS next_at, 0 AS blocking,
                0 AS place, 0 AS outbox_seq -- pending events come by seq alone
@@ -282,9 +293,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, 0 AS attempts, 0 AS replays, '' AS last_error, e.due_at AS at, e.due_at AS created_at,
                e.due_at AS next_at, 0 AS blocking, e.due_at AS place, 0 AS outbox_seq
         FROM (SELECT d.number AS seq, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.due_at,
@@ -296,9 +308,10 @@ FROM (
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.due_at, e.seq LIMIT @count) AS p
     UNION ALL
-    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.content_type, p.headers, p.causation_id,
+    SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
-        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key, CASE WHEN CAST(@payloads AS INTEGER) THEN e.payload ELSE x'' END AS payload,
+        SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
+               CASE WHEN length(e.payload) <= CAST(@max_payload AS INTEGER) THEN e.payload ELSE x'' END AS payload, length(e.payload) AS size,
                e.content_type, e.headers, e.causation_id, e.attempts, 0 AS replays, '' AS last_error, e.sent_at AS at, e.created_at,
                0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq -- published events come by number alone
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
@@ -515,14 +528,14 @@ FROM (SELECT e.topic FROM "outbox_delayed" e LIMIT @most) AS w GROUP BY w.topic;
 
 -- name: ListEnqueued :many
 -- Lists the newest visible events, for tests. SQLite cannot tell which transaction wrote a row.
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, CAST(length(o.payload) AS INTEGER) AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, CAST(coalesce(o.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER), 0) AS INTEGER) AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - CAST(@newest AS INTEGER)
 ORDER BY o.seq;
 
 -- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers, d.causation_id,
        CAST(0 AS INTEGER) AS attempts, CAST(0 AS INTEGER) AS interrupted, CAST(1 AS INTEGER) AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - CAST(@newest AS INTEGER)
@@ -632,12 +645,14 @@ ON CONFLICT (consumer, event_id, version) DO UPDATE SET attempts = max(attempts,
 
 -- name: ListDeadMessages :many
 -- Lists dead messages for operators, with one branch per index, as in FindEvents.
-SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload, f.content_type, f.headers,
+SELECT f.consumer, f.number, f.event_id, f.type, f.version, f.source, f.topic, f.key, CAST(f.payload AS BLOB) AS payload,
+       CAST(f.size AS INTEGER) AS size, f.content_type, f.headers,
        f.causation_id, f.created_at, f.attempts, f.last_error, f.died_at, f.blocking, f.replaying, f.replays, f.replay_id
 FROM (
     SELECT * FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(@payloads AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(@ids AS TEXT) <> '[]' AND d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i) AND d.number > CAST(@after AS INTEGER) AND (CAST(@consumer AS TEXT) = '' OR d.consumer = CAST(@consumer AS TEXT))
@@ -651,7 +666,8 @@ FROM (
     UNION ALL
     SELECT * FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(@payloads AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) <> '' AND d.key = CAST(@key AS TEXT) AND d.number > CAST(@after AS INTEGER) AND (CAST(@consumer AS TEXT) = '' OR d.consumer = CAST(@consumer AS TEXT))
@@ -665,7 +681,8 @@ FROM (
     UNION ALL
     SELECT * FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(@payloads AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) = '' AND CAST(@consumer AS TEXT) <> '' AND d.consumer = CAST(@consumer AS TEXT)
@@ -680,7 +697,8 @@ FROM (
     UNION ALL
     SELECT * FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(@payloads AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) = '' AND CAST(@consumer AS TEXT) <> '' AND d.consumer = CAST(@consumer AS TEXT)
@@ -695,7 +713,8 @@ FROM (
     UNION ALL
     SELECT * FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
-               CASE WHEN CAST(@payloads AS INTEGER) THEN d.payload ELSE x'' END AS payload, d.content_type, d.headers,
+               CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS payload,
+               length(d.payload) AS size, d.content_type, d.headers,
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(@ids AS TEXT) = '[]' AND CAST(@key AS TEXT) = '' AND CAST(@consumer AS TEXT) = '' AND d.number > CAST(@after AS INTEGER) AND (CAST(@consumer AS TEXT) = '' OR d.consumer = CAST(@consumer AS TEXT))
@@ -737,12 +756,20 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version;
 
 -- name: ListWaitingMessages :many
--- Lists the dead messages that await a replay or block their key.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+-- Lists the dead messages that await a replay, and those that block their key although their event has been handled.
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer AND d.number > @after AND (d.replaying OR d.blocking) AND NOT (d.blocking AND d.replaying AND d.replays = 0)
+  AND (d.replaying OR EXISTS (SELECT 1 FROM "inbox" i
+       WHERE i.consumer = d.consumer AND i.event_id = coalesce(d.replay_id, d.event_id)))
 ORDER BY d.number LIMIT @count;
+
+-- name: ReadMessagePayloads :many
+-- Fetches the payloads that the lists have left out, for the messages that are about to be handled.
+SELECT d.number, d.payload FROM "inbox_dead" d WHERE d.number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m);
 
 -- name: CheckDeadMessages :many
 -- Reports for a page of dead messages whether another delivery has applied the event.
@@ -828,7 +855,9 @@ FROM "inbox_dead" d WHERE d.consumer = @consumer AND (d.replaying OR d.blocking)
 
 -- name: ListHeldByKey :many
 -- The cast keeps the planner from the consumer's indexes.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.key = @key AND d.number >= @head AND CAST(d.consumer AS TEXT) = CAST(@consumer AS TEXT) AND d.blocking
@@ -836,7 +865,9 @@ WHERE d.key = @key AND d.number >= @head AND CAST(d.consumer AS TEXT) = CAST(@co
 ORDER BY d.number LIMIT @count;
 
 -- name: ListHeldByEvent :many
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.consumer = @consumer AND d.event_id = @event_id AND d.blocking ORDER BY d.version;
@@ -891,7 +922,9 @@ SELECT z.handled_at FROM "inbox_horizon" z WHERE z.consumer = @consumer;
 
 -- name: ListLoneMessages :many
 -- Returns those messages whose key, or event if they have no key, has no other.
-SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key, d.payload, d.content_type, d.headers,
+SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
+       CAST(CASE WHEN length(d.payload) <= CAST(@max_payload AS INTEGER) THEN d.payload ELSE x'' END AS BLOB) AS payload,
+       CAST(length(d.payload) AS INTEGER) AS size, d.content_type, d.headers,
        d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
 FROM "inbox_dead" d
 WHERE d.number IN (SELECT m.value FROM json_each(CAST(@numbers AS TEXT)) AS m) AND CASE WHEN d.key = '' THEN (

@@ -100,6 +100,10 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) error {
 	if err != nil {
 		return err
 	}
+	if err := joined.LockEventKeys(ctx, rows); err != nil {
+		return err
+	}
+
 	db := &queries{Queries: outboxdb.New(joined)}
 	for _, r := range rows {
 		if err := insertOne(ctx, db, r); err != nil {

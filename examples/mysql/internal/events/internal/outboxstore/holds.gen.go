@@ -17,7 +17,7 @@ import (
 
 func unheldClaim(p inboxstore.ClaimParams) outboxdb.ClaimUnheldParams {
 	return outboxdb.ClaimUnheldParams{
-		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold), Service: service,
+		Consumer: p.Consumer, EventID: toID(p.Event), Hold: toID(p.Hold),
 	}
 }
 
@@ -65,13 +65,15 @@ func (s *Store) ReadHeld(
 ) (inboxstore.ReadHeldResult, error) {
 	db, h := queriesOn(tx), p.Hold
 	if p.Key == "" {
-		rows, err := db.ListHeldByEvent(ctx,
-			outboxdb.ListHeldByEventParams{Consumer: h.Consumer, EventID: toID(h.ID)})
+		rows, err := db.ListHeldByEvent(ctx, outboxdb.ListHeldByEventParams{
+			Consumer: h.Consumer, EventID: toID(h.ID), MaxPayload: int64(p.MaxPayload),
+		})
 		return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 			failed("inbox: read waiting messages", err)
 	}
 	rows, err := db.ListHeldByKey(ctx, outboxdb.ListHeldByKeyParams{
 		Consumer: h.Consumer, Topic: p.Topic, Key: p.Key, Head: h.Head, Count: toInt(p.Limit),
+		MaxPayload: int64(p.MaxPayload),
 	})
 	return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: read waiting messages", err)
@@ -119,7 +121,10 @@ func (s *Store) ChangeHeld(
 func (s *Store) ReadStates(
 	ctx context.Context, tx Tx, p inboxstore.WaitingMessagesParams,
 ) (inboxstore.ReadHeldResult, error) {
-	rows, err := s.readStates(ctx, queriesOn(tx), toList(p.Numbers))
+	rows, err := readAside(ctx, s, queriesOn(tx),
+		func(ctx context.Context, db *queries) ([]*outboxdb.ReadMessageStatesRow, error) {
+			return db.ReadMessageStates(ctx, toList(p.Numbers))
+		})
 	states := adapter.Map(rows, func(r *outboxdb.ReadMessageStatesRow) inbox.DeadMessage {
 		return inbox.DeadMessage{
 			Number: r.Number, Blocking: fromBool(r.Blocking), Replays: int32(r.Replays),

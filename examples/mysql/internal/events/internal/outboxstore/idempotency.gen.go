@@ -131,6 +131,12 @@ func (s *Store) claimKey(ctx context.Context, p keyParams) error {
 			return failed("lock the key", err)
 		}
 		key := keyQueries(ctx, db, p)
+		key.Read = func() (idempotency.Record, error) { // the handler follows if the key has expired
+			return readAside(ctx, s, db,
+				func(ctx context.Context, db *queries) (idempotency.Record, error) {
+					return keyRecord(db.ReadKey(ctx, p.ID))
+				})
+		}
 		key.Undo = func() error { return innodb.UndoHandler(ctx, tx) }
 		return key.Claim(tx, p)
 	}})

@@ -41,7 +41,7 @@ func (s *Store) Claim(
 		}
 	}
 	claim, err := s.claimEvent(ctx, db,
-		outboxdb.ClaimEventParams{Consumer: p.Consumer, EventID: toID(p.Event), Service: service})
+		outboxdb.ClaimEventParams{Consumer: p.Consumer, EventID: toID(p.Event)})
 	if keyed && claim == inboxstore.ClaimFresh {
 		claim = inboxstore.ClaimHeld
 	}
@@ -186,9 +186,12 @@ func (s *Store) advanceHorizon(ctx context.Context, q outboxdb.ForgetEventsParam
 func (s *Store) ReadHorizon(
 	ctx context.Context, tx Tx, p inboxstore.ReadHorizonParams,
 ) (inboxstore.ReadHorizonResult, error) {
-	rows, err := queriesOn(tx).ReadHorizon(ctx, p.Consumer)
-	return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
-		failed("inbox: look for forgotten events", err)
+	read := func(ctx context.Context, db *queries) (inboxstore.ReadHorizonResult, error) {
+		rows, err := db.ReadHorizon(ctx, p.Consumer)
+		return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
+			failed("inbox: look for forgotten events", err)
+	}
+	return readAside(ctx, s, queriesOn(tx), read)
 }
 
 // SetAttempts implements inbox.Store.
@@ -291,9 +294,9 @@ func (s *Store) BeginBatch(
 		r, err := s.Claim(ctx, tx, p)
 		return err == nil && r.Claim == inboxstore.ClaimFresh, err
 	}
-	err := s.checked.Do(func() error { return checkTables(ctx, queriesOn(tx)) })
+	err := s.checkBeforeClaim(ctx, queriesOn(tx))
 	if err == nil {
-		next, err = innodb.BeginBatch(ctx, tx, p, service, next)
+		next, err = innodb.BeginBatch(ctx, tx, p, next)
 	}
 	return inboxstore.BeginBatchResult{Next: next, Unlimited: true}, err
 }
@@ -304,7 +307,7 @@ const claimLock = "inbox %x %s"
 func (s *Store) claimEvent(
 	ctx context.Context, db *queries, q outboxdb.ClaimEventParams,
 ) (inboxstore.Claim, error) {
-	if err := s.checked.Do(func() error { return checkTables(ctx, db) }); err != nil {
+	if err := s.checkBeforeClaim(ctx, db); err != nil {
 		return 0, err
 	}
 	q.LockName = fmt.Sprintf(claimLock, q.EventID, q.Consumer)
@@ -314,21 +317,31 @@ func (s *Store) claimEvent(
 	case err != nil || n == 1:
 		return inboxstore.ClaimFresh, err
 	}
-	return inboxstore.ClaimInFlight,
-		checkTables(ctx, db) // another service's tables also yield no row
+	return inboxstore.ClaimInFlight, nil
+}
+
+// checkBeforeClaim checks the tables' versions and owner. The claim itself must not read the owner.
+// Above READ COMMITTED it would lock that row, which the relay updates, until the handler ends.
+func (s *Store) checkBeforeClaim(ctx context.Context, db *queries) error {
+	return s.checked.Do(func() error {
+		_, err := readAside(ctx, s, db, func(ctx context.Context, db *queries) (any, error) {
+			return nil, checkTables(ctx, db)
+		})
+		return err
+	})
 }
 
 func (s *Store) claimUnheld(
 	ctx context.Context, db *queries, p inboxstore.ClaimParams,
 ) (bool, error) {
-	if err := s.checked.Do(func() error { return checkTables(ctx, db) }); err != nil {
+	if err := s.checkBeforeClaim(ctx, db); err != nil {
 		return false, err
 	}
 	if held, known := s.isHeld(ctx, db, p); held {
 		return false, nil
 	} else if known {
 		claim, err := s.claimEvent(ctx, db, outboxdb.ClaimEventParams{
-			Consumer: p.Consumer, EventID: toID(p.Event), Service: service,
+			Consumer: p.Consumer, EventID: toID(p.Event),
 		})
 		return err == nil && claim == inboxstore.ClaimFresh, err
 	}
@@ -356,21 +369,6 @@ func (s *Store) isHeld(
 			return err
 		})
 	return held, known
-}
-
-// readStates reads on another connection if db is above READ COMMITTED, where the read would lock
-// the rows or start the handler's snapshot.
-func (s *Store) readStates(
-	ctx context.Context, db *queries, numbers []int64,
-) (rows []*outboxdb.ReadMessageStatesRow, err error) {
-	read := func(ctx context.Context, conn innodb.Querier) (err error) {
-		rows, err = queriesOn(conn).ReadMessageStates(ctx, numbers)
-		return err
-	}
-	if innodb.MayHaveSnapshot(db.conn.Querier) && s.server.Aside(ctx, read) {
-		return rows, nil
-	}
-	return db.ReadMessageStates(ctx, numbers)
 }
 
 func (s *Store) nextHandler(ctx context.Context, tx Tx) error {

@@ -102,7 +102,7 @@ func (s *Store) Join(ctx context.Context, p storage.JoinParams) (storage.JoinRes
 	}
 	s.flushes.Store(s.server.ShowsUnflushed())
 	err := s.write(ctx, func(db *queries) error { return join(ctx, db, p) })
-	return s.joined(ctx, s.server.Warnings(), err)
+	return s.joined(ctx, nil, err)
 }
 
 // Check implements storage.Store.

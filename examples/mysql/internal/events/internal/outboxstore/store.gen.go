@@ -25,7 +25,6 @@ const (
 	service       = "shop/demo"
 	shardCount    = 64
 	deadRetention = time.Duration(0)
-	joinByPool    = true
 )
 
 // schema lists the table versions that this code needs.
@@ -33,7 +32,7 @@ var schema = storage.Schema{
 	Service:    service,
 	Migrations: "db/migrations",
 	Features: []storage.FeatureVersion{
-		{Feature: "outbox", Version: 1},
+		{Feature: "outbox", Version: 2},
 		{Feature: "inbox", Version: 2},
 		{Feature: "retention", Version: 1},
 		{Feature: "idempotency", Version: 1},
@@ -69,11 +68,22 @@ func (s *Store) AtomicallyAt(
 		adapter.Control, innodb.LevelOf)
 }
 
+// Transact runs f in a new transaction, unless ctx has an open one.
+func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
+	if err := adapter.CheckBegin(ctx); err != nil {
+		return err
+	}
+	return s.transactAt(ctx, sql.LevelDefault, f)
+}
+
 // TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {
-	return adapter.TransactSeparately(ctx, &s.doorbell, f, s.Transact)
+	transact := func(ctx context.Context, f func(Tx) error) error {
+		return s.transactAt(ctx, sql.LevelDefault, f)
+	}
+	return adapter.TransactSeparately(ctx, &s.doorbell, f, transact)
 }
 
 // failed names the operation in err. It returns nil if err is nil.
@@ -129,7 +139,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 		},
 		Position: storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)},
 		Attempts: int32(r.Attempts), Interrupted: fromBool(r.Interrupted),
-		NotDue: fromBool(r.NotDue),
+		NotDue: fromBool(r.NotDue), Omitted: int(r.Size) - len(r.Payload),
 	}
 	adapter.Decode(&i, fromJSON(r.Headers), fromNullText(r.Policy))
 	return i
@@ -170,19 +180,32 @@ func queriesOn(conn outboxdb.DBTX) *queries {
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
+	adapter.SetEngine(&s.doorbell, "mysql")
 	adapter.NameWakeups(&s.doorbell)
-	adapter.SetPool(&s.doorbell, pool, service, joinByPool)
+	adapter.SetPool(&s.doorbell, pool, service)
 	s.pool, s.db, s.search = pool, queriesOn(pool), queriesOn(pool)
 	s.server = innodb.NewServer(pool, prefix)
 	s.server.ReportSwitchovers(&s.doorbell)
 	s.server.Share(Consumers + 1)
 }
 
-// Transact runs f in a transaction, and wakes the relay after the commit.
-func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
-	return s.transactAt(ctx, sql.LevelDefault, f)
+// readAside makes a read that precedes a handler in the transaction of db. Above READ COMMITTED, it
+// prefers another connection. The read would otherwise lock its rows, or start the snapshot before
+// the handler has taken its locks, so that the handler would miss what their holders commit.
+func readAside[R any](
+	ctx context.Context, s *Store, db *queries, read func(context.Context, *queries) (R, error),
+) (result R, err error) {
+	onAnother := func(ctx context.Context, conn innodb.Querier) error {
+		result, err = read(ctx, queriesOn(conn))
+		return err
+	}
+	if innodb.MayHaveSnapshot(db.conn.Querier) && s.server.Aside(ctx, onAnother) {
+		return result, nil
+	}
+	return read(ctx, db)
 }
 
+// transactAt runs f in a new transaction, and wakes the relay after the commit.
 func (s *Store) transactAt(ctx context.Context, level sql.IsolationLevel, f func(Tx) error) error {
 	return adapter.Transact(&s.doorbell, f,
 		func(f func(Tx) error) error { return s.server.TransactAt(ctx, level, f) })

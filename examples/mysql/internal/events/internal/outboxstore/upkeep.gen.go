@@ -96,8 +96,13 @@ func (s *Store) purge(ctx context.Context, p storage.PurgeParams) (int64, error)
 	return 0, storage.ErrUnsupported
 }
 
-// compact deletes the reports of slow inserts whose events have left the outbox.
+// compact deletes the rows that enqueues leave behind.
 func (s *Store) compact(ctx context.Context) error {
+	return errors.Join(s.deleteSlowReports(ctx), s.server.PruneKeyLocks(ctx))
+}
+
+// deleteSlowReports deletes the reports of slow inserts whose events have left the outbox.
+func (s *Store) deleteSlowReports(ctx context.Context) error {
 	return s.write(ctx, func(db *queries) error {
 		reports, err := db.ListSlowInserts(ctx)
 		var done []int64

@@ -86,7 +86,10 @@ func QueueVersions[E outbox.Event](
 	if err != nil {
 		return outbox.ID{}, err
 	}
-	queue(batch, rows)
+	for i := range rows {
+		statement, args := insertStatement(&rows[i], false)
+		pgxtx.Queue(ctx, batch, statement, args)
+	}
 	adapter.Enqueued(&s.doorbell, nil, rows)
 	return rows[0].ID, nil
 }
@@ -94,20 +97,20 @@ func QueueVersions[E outbox.Event](
 // deferredInsert implements pgxtx.Insert.
 type deferredInsert struct{}
 
-func (deferredInsert) Statement(rows []outbox.Row) (string, []any) {
+func (deferredInsert) Statement(rows []outbox.Row, placed bool) (string, []any) {
 	if len(rows) == 1 {
-		return insertStatement(&rows[0])
+		return insertStatement(&rows[0], placed)
 	}
 	q := insertColumns(rows)
 	return outboxdb.InsertEvents, []any{
 		q.Shards, q.Ids, q.Types, q.Versions, q.Topics, q.Keys,
-		q.Payloads, q.ContentTypes, q.Headers, q.Causes, q.Policies, q.Validated,
+		q.Payloads, q.ContentTypes, q.Headers, q.Causes, q.Policies, q.Validated, placed,
 	}
 }
 
 func queue(batch *pgx.Batch, rows []outbox.Row) {
 	for i := range rows {
-		statement, args := insertStatement(&rows[i])
+		statement, args := insertStatement(&rows[i], false)
 		batch.Queue(statement, args...)
 	}
 }
@@ -126,7 +129,7 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error
 	for err == nil && len(rows) > 0 {
 		n := adapter.Bulk(rows)
 		if n == 1 {
-			statement, args := insertStatement(&rows[0])
+			statement, args := insertStatement(&rows[0], false)
 			_, err = tx.Exec(ctx, statement, args...)
 		} else {
 			err = outboxdb.New(tx).InsertEvents(ctx, insertColumns(rows[:n]))
@@ -155,20 +158,22 @@ func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 	return q
 }
 
-func insertStatement(r *outbox.Row) (statement string, args []any) {
+// insertStatement returns the statement for one row. Unless placed is set, the server gives an
+// ordered event its position at the commit.
+func insertStatement(r *outbox.Row, placed bool) (statement string, args []any) {
 	args = []any{
 		r.Shard, toID(r.ID), r.Type, r.Version, r.Topic, r.Key,
 		r.Payload, r.ContentType, adapter.TimedHeaders(r), toNullID(r.CausationID),
 	}
 	if r.Plain() && !r.IsIDChosen {
-		return outboxdb.InsertEvent, append(args, isValid(r))
+		return outboxdb.InsertEvent, append(args, isValid(r), placed)
 	}
 	at := pgtype.Timestamptz{Time: r.Due.At, Valid: !r.Due.At.IsZero()}
 	args = append(args, toNullText(r.Policy), at, r.Due.After.Microseconds())
 	if r.Due.Delayed() && !r.Due.Holds {
 		return outboxdb.InsertDelayed, args
 	}
-	return outboxdb.InsertEventWithPolicy, append(args, isValid(r))
+	return outboxdb.InsertEventWithPolicy, append(args, isValid(r), placed || !adapter.IsOrdered(r))
 }
 
 // isValid reports whether an encoded row meets the table's rules, so that the server need not check

@@ -33,6 +33,9 @@ type Job struct {
 	Result      string
 	Failure     string
 	LastError   string
+	ErrorClass  string
+	Strikes     int32
+	Placed      bool
 }
 
 type JobControl struct {
@@ -83,6 +86,7 @@ type Outbox struct {
 	Policy      pgtype.Text
 	DiedAt      pgtype.Timestamptz
 	Validated   bool
+	Placed      bool
 }
 
 type OutboxAction struct {

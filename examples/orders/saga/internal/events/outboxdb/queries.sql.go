@@ -105,18 +105,20 @@ WHERE ctid = ANY (ARRAY(SELECT j.ctid FROM "job" j
       AND (j.type || '@' || j.version::text) = ANY ($7::text[])
       AND NOT EXISTS (SELECT 1 FROM "job_control" c WHERE c.name = 'queue:' || ($3::text) AND c.paused)
     ORDER BY j.available_at, j.seq LIMIT $8::integer FOR UPDATE OF j SKIP LOCKED))
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us,
+    (CASE WHEN octet_length(payload) <= ($9::bigint) THEN payload ELSE '' END)::bytea AS payload, octet_length(payload)::bigint AS size
 `
 
 type ClaimJobsParams struct {
-	Fence    int64
-	LeaseUs  int64
-	Queue    string
-	Priority int32
-	AfterAt  time.Time
-	AfterSeq int64
-	Types    []string
-	Count    int32
+	Fence      int64
+	LeaseUs    int64
+	Queue      string
+	Priority   int32
+	AfterAt    time.Time
+	AfterSeq   int64
+	Types      []string
+	Count      int32
+	MaxPayload int64
 }
 
 type ClaimJobsRow struct {
@@ -128,13 +130,15 @@ type ClaimJobsRow struct {
 	Version     int32
 	Attempts    int32
 	Cancel      bool
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int32
 	DueAt       time.Time
 	AvailableAt time.Time
 	RetentionUs int64
+	Payload     []byte
+	Size        int64
 }
 
 // Using ctid saves a second index search. A row that changes meanwhile is skipped, like a locked one.
@@ -148,6 +152,7 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 		arg.AfterSeq,
 		arg.Types,
 		arg.Count,
+		arg.MaxPayload,
 	)
 	if err != nil {
 		return nil, err
@@ -165,13 +170,15 @@ func (q *Queries) ClaimJobs(ctx context.Context, arg ClaimJobsParams) ([]*ClaimJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
+			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -815,13 +822,13 @@ func (q *Queries) ExpireRelays(ctx context.Context) error {
 }
 
 const FindEvents = `-- name: FindEvents :many
-SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.content_type, f.headers, f.causation_id,
+SELECT f.shard, f.seq, f.id, f.type, f.version, f.topic, f.key, f.payload, f.size::bigint AS size, f.content_type, f.headers, f.causation_id,
        f.attempts::integer AS attempts, f.replays::integer AS replays, f.last_error::text AS last_error,
        f.at::timestamptz AS at, f.created_at::timestamptz AS created_at, f.waits::boolean AS waits, f.next_at::timestamptz AS next_at,
        f.blocking::boolean AS blocking
 FROM (
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0) AS replays, e.last_error,
             e.died_at AS at, e.created_at, false AS waits, e.died_at AS next_at, false AS blocking
      FROM "outbox_dead" e
@@ -833,7 +840,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), e.last_error,
             e.died_at, e.created_at, false, e.died_at, false
      FROM (SELECT id, shard, seq, type, version, topic, key, payload, content_type, headers, causation_id, attempts, last_error, created_at, died_at, replays, policy FROM "outbox_dead" d WHERE d.id = ANY (($3::text[])::uuid[]) OFFSET 0) AS e
@@ -845,7 +852,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.died_at, e.created_at, false, e.died_at, true
      FROM "outbox" e
@@ -860,7 +867,7 @@ FROM (
      ORDER BY e.died_at, e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, e.attempts, COALESCE(e.replays, 0), COALESCE(e.last_error, ''),
             e.created_at, e.created_at, COALESCE(e.available_at > now(), false), COALESCE(e.available_at, e.created_at), false
      FROM "outbox" e
@@ -872,7 +879,7 @@ FROM (
      ORDER BY e.seq LIMIT $13::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
-            (CASE WHEN $1::boolean THEN e.payload ELSE '' END)::bytea AS payload,
+            (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
             e.content_type, e.headers, e.causation_id, 0, 0, '', e.due_at, e.due_at, true, e.due_at, false
      FROM (SELECT d.number AS seq, d.xid, d.number, d.due_at, d.shard, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id, d.policy FROM "outbox_delayed" d) AS e
      WHERE $2::text = 'delayed' AND (e.due_at, e.seq) > ($4::timestamptz, $5::bigint)
@@ -886,19 +893,19 @@ ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $13::integer
 `
 
 type FindEventsParams struct {
-	Payloads bool
-	State    string
-	Ids      []string
-	AfterAt  time.Time
-	AfterSeq int64
-	Since    time.Time
-	Before   time.Time
-	Error    string
-	Type     string
-	Version  int32
-	Topic    string
-	Key      string
-	Count    int32
+	MaxPayload int64
+	State      string
+	Ids        []string
+	AfterAt    time.Time
+	AfterSeq   int64
+	Since      time.Time
+	Before     time.Time
+	Error      string
+	Type       string
+	Version    int32
+	Topic      string
+	Key        string
+	Count      int32
 }
 
 type FindEventsRow struct {
@@ -910,6 +917,7 @@ type FindEventsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -928,7 +936,7 @@ type FindEventsRow struct {
 // the statistics. Blocking dead letters are in the outbox table, indexed by shard.
 func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*FindEventsRow, error) {
 	rows, err := q.db.Query(ctx, FindEvents,
-		arg.Payloads,
+		arg.MaxPayload,
 		arg.State,
 		arg.Ids,
 		arg.AfterAt,
@@ -958,6 +966,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -982,7 +991,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 
 const FindJobHolder = `-- name: FindJobHolder :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.unique_key = $1
 `
 
@@ -1002,6 +1011,7 @@ type FindJobHolderRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -1032,6 +1042,7 @@ func (q *Queries) FindJobHolder(ctx context.Context, uniqueKey pgtype.UUID) ([]*
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1303,7 +1314,7 @@ func (q *Queries) FindPostponedJob(ctx context.Context, queue string) ([]*FindPo
 
 const FindTrackedJobs = `-- name: FindTrackedJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.seq = ANY (ARRAY(SELECT t.seq FROM "job_tracked" t WHERE t.unique_value = ($1::text)))
   AND j.state NOT IN ('ended', 'done', 'dead')
 `
@@ -1324,6 +1335,7 @@ type FindTrackedJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -1354,6 +1366,7 @@ func (q *Queries) FindTrackedJobs(ctx context.Context, uniqueValue string) ([]*F
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1372,7 +1385,8 @@ const GetJobs = `-- name: GetJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN ($1::boolean) THEN j.payload ELSE '' END AS bytea) AS payload,
        CAST(CASE WHEN ($1::boolean) THEN j.result ELSE '' END AS text) AS result,
-       CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure
+       CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure,
+       (octet_length(j.payload) + octet_length(j.result) + octet_length(j.failure))::bigint AS size
 FROM "job" j WHERE j.id = ANY (($2::text[])::uuid[])
 `
 
@@ -1401,6 +1415,7 @@ type GetJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow, error) {
@@ -1432,6 +1447,7 @@ func (q *Queries) GetJobs(ctx context.Context, arg GetJobsParams) ([]*GetJobsRow
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -1463,7 +1479,7 @@ func (q *Queries) GuardJob(ctx context.Context, n int32) (*GuardJobRow, error) {
 
 const HoldJob = `-- name: HoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.seq = $1 FOR NO KEY UPDATE
 `
 
@@ -1483,6 +1499,7 @@ type HoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -1513,6 +1530,7 @@ func (q *Queries) HoldJob(ctx context.Context, seq int64) ([]*HoldJobRow, error)
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -1606,9 +1624,9 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 }
 
 const InsertEvent = `-- name: InsertEvent :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated, placed)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11)
+        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11, $12)
 `
 
 type InsertEventParams struct {
@@ -1623,9 +1641,11 @@ type InsertEventParams struct {
 	Headers     []byte
 	CausationID pgtype.UUID
 	Validated   bool
+	Placed      bool
 }
 
-// Enqueues an event in the caller's transaction. The server checks the row unless validated is true.
+// Enqueues an event in the caller's transaction. The server checks the row unless validated is true,
+// and gives an event with a key a new seq at the commit unless placed is true.
 func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error {
 	_, err := q.db.Exec(ctx, InsertEvent,
 		arg.Shard,
@@ -1639,15 +1659,16 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 		arg.Headers,
 		arg.CausationID,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
 
 const InsertEventWithPolicy = `-- name: InsertEventWithPolicy :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated, placed)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
         replace(convert_from(($9::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, $10, $11,
-        COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'), $14)
+        COALESCE(($12::timestamptz), clock_timestamp() + NULLIF(($13::bigint), 0) * interval '1 microsecond'), $14, $15)
 `
 
 type InsertEventWithPolicyParams struct {
@@ -1665,9 +1686,10 @@ type InsertEventWithPolicyParams struct {
 	DueAt       time.Time
 	DelayUs     int64
 	Validated   bool
+	Placed      bool
 }
 
-// Enqueues an event with a policy or a chosen id. A delayed event takes its position at once and blocks its key.
+// Enqueues an event with a policy or a chosen id. A delayed event takes its position like any other, and blocks its key.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.Exec(ctx, InsertEventWithPolicy,
 		arg.Shard,
@@ -1684,20 +1706,22 @@ func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWith
 		arg.DueAt,
 		arg.DelayUs,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
 
 const InsertEvents = `-- name: InsertEvents :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated, placed)
 SELECT e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type,
        replace(convert_from(NULLIF(e.headers, ''), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb,
-       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated
+       NULLIF(e.cause, '00000000-0000-0000-0000-000000000000'), NULLIF(e.policy, ''), e.validated,
+       e.placed OR 'unordered' = ANY (string_to_array(e.policy, ' '))
 FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::uuid[]) AS id, unnest($3::text[]) AS type,
              unnest($4::integer[]) AS version, unnest($5::text[]) AS topic, unnest($6::text[]) AS key,
              unnest($7::bytea[]) AS payload, unnest($8::text[]) AS content_type,
              unnest($9::bytea[]) AS headers, unnest($10::uuid[]) AS cause, unnest($11::text[]) AS policy,
-             ($12::boolean) AS validated) AS e
+             ($12::boolean) AS validated, ($13::boolean) AS placed) AS e
 `
 
 type InsertEventsParams struct {
@@ -1713,6 +1737,7 @@ type InsertEventsParams struct {
 	Causes       []pgtype.UUID
 	Policies     []string
 	Validated    bool
+	Placed       bool
 }
 
 // Enqueues many events in the order of the arrays. Unlike COPY, it works under row-level security.
@@ -1731,6 +1756,7 @@ func (q *Queries) InsertEvents(ctx context.Context, arg InsertEventsParams) erro
 		arg.Causes,
 		arg.Policies,
 		arg.Validated,
+		arg.Placed,
 	)
 	return err
 }
@@ -1933,7 +1959,7 @@ func (q *Queries) InspectDatabase(ctx context.Context) (*InspectDatabaseRow, err
 
 const InspectJob = `-- name: InspectJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.id = $1
 `
 
@@ -1953,6 +1979,7 @@ type InspectJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -1983,6 +2010,7 @@ func (q *Queries) InspectJob(ctx context.Context, id pgtype.UUID) ([]*InspectJob
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -2213,7 +2241,7 @@ func (q *Queries) ListEndedTrackedJobs(ctx context.Context, arg ListEndedTracked
 }
 
 const ListEnqueued = `-- name: ListEnqueued :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, octet_length(o.payload)::bigint AS size, o.content_type, o.headers, o.causation_id,
        o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM "outbox" o
 WHERE o.seq > (SELECT max(n.seq) FROM "outbox" n) - $1::bigint AND o.xid = pg_current_xact_id_if_assigned()
@@ -2229,6 +2257,7 @@ type ListEnqueuedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2258,6 +2287,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2278,7 +2308,7 @@ func (q *Queries) ListEnqueued(ctx context.Context, newest int64) ([]*ListEnqueu
 }
 
 const ListEnqueuedDelayed = `-- name: ListEnqueuedDelayed :many
-SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, d.content_type, d.headers, d.causation_id,
+SELECT d.shard, d.number AS seq, d.id, d.type, d.version, d.topic, d.key, d.payload, octet_length(d.payload)::bigint AS size, d.content_type, d.headers, d.causation_id,
        0::integer AS attempts, false::boolean AS interrupted, true::boolean AS not_due, d.due_at AS created_at, d.policy
 FROM "outbox_delayed" d
 WHERE d.number > (SELECT max(n.number) FROM "outbox_delayed" n) - $1::bigint AND d.xid = pg_current_xact_id_if_assigned()
@@ -2294,6 +2324,7 @@ type ListEnqueuedDelayedRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -2322,6 +2353,7 @@ func (q *Queries) ListEnqueuedDelayed(ctx context.Context, newest int64) ([]*Lis
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -2638,7 +2670,8 @@ const ListJobs = `-- name: ListJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.version, j.attempts, j.state, j.cancel, j.cursor, j.last_error, j.headers,
        j.created_at, j.available_at, CAST(CASE WHEN ($1::boolean) THEN j.payload ELSE '' END AS bytea) AS payload,
        CAST(CASE WHEN ($1::boolean) THEN j.result ELSE '' END AS text) AS result,
-       CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure
+       CAST(CASE WHEN ($1::boolean) THEN j.failure ELSE '' END AS text) AS failure,
+       (octet_length(j.payload) + octet_length(j.result) + octet_length(j.failure))::bigint AS size
 FROM "job" j
 WHERE j.seq > ($2::bigint) AND j.seq <= coalesce(nullif(($3::bigint), 0), 9223372036854775807)
   AND (($4::text) = '' OR j.queue = ($4::text))
@@ -2694,6 +2727,7 @@ type ListJobsRow struct {
 	Payload     []byte
 	Result      string
 	Failure     string
+	Size        int64
 }
 
 func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobsRow, error) {
@@ -2742,6 +2776,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 			&i.Payload,
 			&i.Result,
 			&i.Failure,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -3235,11 +3270,13 @@ UPDATE "job" SET state = ($1::text), outcome = ($2::text),
     unique_key = CASE WHEN unique_while = 'period' OR ($6::boolean) THEN unique_key END,
     priority = coalesce(nullif(($7::integer), 0), priority), cursor = coalesce(nullif(($8::text), ''), cursor),
     result = coalesce(nullif(($9::text), ''), result), failure = coalesce(nullif(($10::text), ''), failure),
+    error_class = CASE WHEN ($11::text) = '' THEN error_class ELSE ($12::text) END,
+    strikes = CASE WHEN ($4::boolean) THEN 0 WHEN ($11::text) = '' THEN strikes ELSE ($13::integer) END,
     last_error = coalesce(nullif(($11::text), ''), last_error),
-    payload = CASE WHEN ($12::boolean) THEN '{}'::bytea ELSE payload END
-WHERE ctid = ANY (ARRAY(SELECT j.ctid FROM "job" j WHERE j.seq = ANY ($13::bigint[])
-    AND (j.state = ($14::text) AND j.fence IN (SELECT unnest($15::bigint[]))) IS TRUE
-    AND (($16::boolean) OR j.available_at <= statement_timestamp()) FOR UPDATE SKIP LOCKED))
+    payload = CASE WHEN ($14::boolean) THEN '{}'::bytea ELSE payload END
+WHERE ctid = ANY (ARRAY(SELECT j.ctid FROM "job" j WHERE j.seq = ANY ($15::bigint[])
+    AND (j.state = ($16::text) AND j.fence IN (SELECT unnest($17::bigint[]))) IS TRUE
+    AND (($18::boolean) OR j.available_at <= statement_timestamp()) FOR UPDATE SKIP LOCKED))
 RETURNING seq
 `
 
@@ -3255,6 +3292,8 @@ type MoveJobsParams struct {
 	Result     string
 	Failure    string
 	LastError  string
+	ErrorClass string
+	Strikes    int32
 	DropArgs   bool
 	Seqs       []int64
 	FromState  string
@@ -3276,6 +3315,8 @@ func (q *Queries) MoveJobs(ctx context.Context, arg MoveJobsParams) ([]int64, er
 		arg.Result,
 		arg.Failure,
 		arg.LastError,
+		arg.ErrorClass,
+		arg.Strikes,
 		arg.DropArgs,
 		arg.Seqs,
 		arg.FromState,
@@ -3457,13 +3498,15 @@ func (q *Queries) PinJob(ctx context.Context, place string) (int64, error) {
 const PlanRead = `-- name: PlanRead :exec
 SELECT set_config('plan_cache_mode', 'force_generic_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
        set_config('enable_sort', 'off', true),
-       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true)
+       set_config('enable_bitmapscan', 'off', true), set_config('enable_seqscan', 'off', true), set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
 `
 
 // A Plan query accompanies each statement outside the caller's transactions, in the same
 // transaction and round trip. The outbox can grow from empty to millions of rows before the
 // statistics are updated, so these settings constrain the planner. Reads follow an index, with a
-// cached plan that suits any table size. The other settings fix the text formats that pgx parses.
+// cached plan that suits any table size. The other settings fix the text formats that pgx parses,
+// and make a commit durable.
 func (q *Queries) PlanRead(ctx context.Context) error {
 	_, err := q.db.Exec(ctx, PlanRead)
 	return err
@@ -3482,7 +3525,8 @@ func (q *Queries) PlanSettle(ctx context.Context) error {
 
 const PlanWrite = `-- name: PlanWrite :exec
 SELECT set_config('plan_cache_mode', 'force_custom_plan', true), set_config('bytea_output', 'hex', true), set_config('DateStyle', 'ISO', true),
-       set_config('jit', 'off', true)
+       set_config('jit', 'off', true),
+       CASE WHEN current_setting('synchronous_commit') IN ('off', 'local') THEN set_config('synchronous_commit', 'on', true) END
 `
 
 // Writes select events from a list and are planned on each call.
@@ -3590,7 +3634,7 @@ func (q *Queries) PurgeDead(ctx context.Context, arg PurgeDeadParams) (int64, er
 
 const RankJobs = `-- name: RankJobs :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.priority >= $3 AND j.priority <= $4
 ORDER BY j.priority, j.available_at LIMIT $5::integer
 `
@@ -3619,6 +3663,7 @@ type RankJobsRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -3655,6 +3700,7 @@ func (q *Queries) RankJobs(ctx context.Context, arg RankJobsParams) ([]*RankJobs
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,
@@ -3681,23 +3727,26 @@ func (q *Queries) ReadClock(ctx context.Context) (time.Time, error) {
 }
 
 const ReadDue = `-- name: ReadDue :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::bigint[]) AS after, unnest($3::integer[]) AS lim) AS s
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-    WHERE p.shard = s.shard AND p.available_at >= $4::timestamptz AND p.available_at <= now()
-      AND p.seq <= s.after AND p.seq NOT IN (SELECT unnest($5::bigint[]))
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
+    WHERE p.shard = s.shard AND p.available_at >= $5::timestamptz AND p.available_at <= now()
+      AND p.seq <= s.after AND p.seq NOT IN (SELECT unnest($6::bigint[]))
     ORDER BY p.available_at LIMIT s.lim
 ) AS o
 `
 
 type ReadDueParams struct {
-	Shards []int32
-	Afters []int64
-	Limits []int32
-	Since  time.Time
-	Known  []int64
+	MaxBytes int64
+	Shards   []int32
+	Afters   []int64
+	Limits   []int32
+	Since    time.Time
+	Known    []int64
 }
 
 type ReadDueRow struct {
@@ -3709,6 +3758,7 @@ type ReadDueRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -3721,6 +3771,7 @@ type ReadDueRow struct {
 
 func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow, error) {
 	rows, err := q.db.Query(ctx, ReadDue,
+		arg.MaxBytes,
 		arg.Shards,
 		arg.Afters,
 		arg.Limits,
@@ -3743,6 +3794,7 @@ func (q *Queries) ReadDue(ctx context.Context, arg ReadDueParams) ([]*ReadDueRow
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3803,23 +3855,26 @@ func (q *Queries) ReadJobNote(ctx context.Context, seq int64) ([]*ReadJobNoteRow
 }
 
 const ReadKeys = `-- name: ReadKeys :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::text[]) AS key, unnest($3::bigint[]) AS first,
-             unnest($4::bigint[]) AS last, unnest($5::integer[]) AS lim) AS k
+SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
+       o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
+FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::text[]) AS key, unnest($4::bigint[]) AS first,
+             unnest($5::bigint[]) AS last, unnest($6::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-    WHERE (p.shard, p.seq) >= (k.shard, k.first) AND (p.shard, p.seq) <= (k.shard, k.last) AND p.key = k.key
-    ORDER BY p.shard, p.seq LIMIT k.lim
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
+    WHERE (p.shard, p.seq) >= (s.shard, s.first) AND (p.shard, p.seq) <= (s.shard, s.last) AND p.key = s.key
+    ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
 `
 
 type ReadKeysParams struct {
-	Shards []int32
-	Keys   []string
-	Froms  []int64
-	Tos    []int64
-	Limits []int32
+	MaxBytes int64
+	Shards   []int32
+	Keys     []string
+	Froms    []int64
+	Tos      []int64
+	Limits   []int32
 }
 
 type ReadKeysRow struct {
@@ -3831,6 +3886,7 @@ type ReadKeysRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -3843,6 +3899,7 @@ type ReadKeysRow struct {
 
 func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeysRow, error) {
 	rows, err := q.db.Query(ctx, ReadKeys,
+		arg.MaxBytes,
 		arg.Shards,
 		arg.Keys,
 		arg.Froms,
@@ -3865,6 +3922,7 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -3884,80 +3942,32 @@ func (q *Queries) ReadKeys(ctx context.Context, arg ReadKeysParams) ([]*ReadKeys
 	return items, nil
 }
 
-const ReadLarge = `-- name: ReadLarge :many
-SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key, o.payload, o.content_type, o.headers, o.causation_id,
-       o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
-FROM (SELECT unnest($1::integer[]) AS shard, unnest($2::bigint[]) AS after, unnest($3::integer[]) AS lim) AS s
-CROSS JOIN LATERAL (
-    SELECT e.xid, e.seq, e.shard, e.id, e.type, e.version, e.topic, e.key, e.payload, e.content_type, e.headers, e.causation_id, e.attempts, e.interrupted, e.available_at, e.last_error, e.created_at, e.replays, e.policy, e.died_at, e.validated, sum(octet_length(e.payload)) OVER (ORDER BY e.shard, e.seq ROWS UNBOUNDED PRECEDING)
-                - octet_length(e.payload) AS bytes_before
-    FROM (SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
-          WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($4::bigint[]))
-          ORDER BY p.shard, p.seq LIMIT s.lim) AS e
-) AS o
-WHERE o.bytes_before < $5::bigint
+const ReadPayloads = `-- name: ReadPayloads :many
+SELECT o.shard, o.seq, o.id, o.payload FROM "outbox" o WHERE o.seq = ANY ($1::bigint[])
 `
 
-type ReadLargeParams struct {
-	Shards   []int32
-	Afters   []int64
-	Limits   []int32
-	Known    []int64
-	MaxBytes int64
+type ReadPayloadsRow struct {
+	Shard   int32
+	Seq     int64
+	ID      pgtype.UUID
+	Payload []byte
 }
 
-type ReadLargeRow struct {
-	Shard       int32
-	Seq         int64
-	ID          pgtype.UUID
-	Type        string
-	Version     int32
-	Topic       string
-	Key         string
-	Payload     []byte
-	ContentType string
-	Headers     []byte
-	CausationID pgtype.UUID
-	Attempts    int32
-	Interrupted bool
-	NotDue      bool
-	CreatedAt   time.Time
-	Policy      pgtype.Text
-}
-
-// Like ReadShards, but limited by total bytes. Summing is costly, so only large payloads use it.
-func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLargeRow, error) {
-	rows, err := q.db.Query(ctx, ReadLarge,
-		arg.Shards,
-		arg.Afters,
-		arg.Limits,
-		arg.Known,
-		arg.MaxBytes,
-	)
+// Fetches the payloads that the other reads have left out, for the events that are about to be published.
+func (q *Queries) ReadPayloads(ctx context.Context, seqs []int64) ([]*ReadPayloadsRow, error) {
+	rows, err := q.db.Query(ctx, ReadPayloads, seqs)
 	if err != nil {
 		return nil, err
 	}
 	defer rows.Close()
-	var items []*ReadLargeRow
+	var items []*ReadPayloadsRow
 	for rows.Next() {
-		var i ReadLargeRow
+		var i ReadPayloadsRow
 		if err := rows.Scan(
 			&i.Shard,
 			&i.Seq,
 			&i.ID,
-			&i.Type,
-			&i.Version,
-			&i.Topic,
-			&i.Key,
 			&i.Payload,
-			&i.ContentType,
-			&i.Headers,
-			&i.CausationID,
-			&i.Attempts,
-			&i.Interrupted,
-			&i.NotDue,
-			&i.CreatedAt,
-			&i.Policy,
 		); err != nil {
 			return nil, err
 		}
@@ -3971,11 +3981,12 @@ func (q *Queries) ReadLarge(ctx context.Context, arg ReadLargeParams) ([]*ReadLa
 
 const ReadShards = `-- name: ReadShards :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -3998,6 +4009,7 @@ type ReadShardsRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -4008,9 +4020,9 @@ type ReadShardsRow struct {
 	Policy      pgtype.Text
 }
 
-// The four Read queries take no locks and return the same columns. Comparing (shard, seq) as a pair
+// The queries that read events take no locks and return the same columns. Comparing (shard, seq) as a pair
 // forces the right index; with equality on shard, the planner would scan the index on seq once per
-// shard. Payloads over their share of the byte limit are omitted, and ReadLarge fetches them.
+// shard. A payload is left out if it exceeds its share of the byte limit, or if its event is not due.
 func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*ReadShardsRow, error) {
 	rows, err := q.db.Query(ctx, ReadShards,
 		arg.MaxBytes,
@@ -4035,6 +4047,7 @@ func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*Read
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4056,11 +4069,12 @@ func (q *Queries) ReadShards(ctx context.Context, arg ReadShardsParams) ([]*Read
 
 const ReadShardsWithStatus = `-- name: ReadShardsWithStatus :many
 SELECT o.shard, o.seq, o.id, o.type, o.version, o.topic, o.key,
-       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim THEN o.payload END)::bytea AS payload,
+       (CASE WHEN octet_length(o.payload) <= ($1::bigint) / s.lim AND (o.available_at > now()) IS NOT TRUE
+             THEN o.payload ELSE '' END)::bytea AS payload, octet_length(o.payload)::bigint AS size,
        o.content_type, o.headers, o.causation_id, o.attempts, o.interrupted, COALESCE(o.available_at > now(), false)::boolean AS not_due, o.created_at, o.policy
 FROM (SELECT unnest($2::integer[]) AS shard, unnest($3::bigint[]) AS after, unnest($4::integer[]) AS lim) AS s
 CROSS JOIN LATERAL (
-    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated FROM "outbox" p
+    SELECT xid, seq, shard, id, type, version, topic, key, payload, content_type, headers, causation_id, attempts, interrupted, available_at, last_error, created_at, replays, policy, died_at, validated, placed FROM "outbox" p
     WHERE (p.shard, p.seq) > (s.shard, s.after) AND p.shard <= s.shard AND p.seq NOT IN (SELECT unnest($5::bigint[]))
     ORDER BY p.shard, p.seq LIMIT s.lim
 ) AS o
@@ -4080,7 +4094,7 @@ SELECT -1, 0, $6::uuid, '', 0, '', concat_ws(' ',
            (SELECT d.due_at FROM "outbox_delayed" d
             WHERE d.due_at >= $9::timestamptz AND d.due_at <= now() ORDER BY d.due_at LIMIT 1) IS NOT NULL,
            pg_current_snapshot()),
-       ''::bytea, '', NULL, NULL, 0, false, false, now(), NULL
+       ''::bytea, 0, '', NULL, NULL, 0, false, false, now(), NULL
 FROM (SELECT pg_sequence_last_value('"outbox_seq"'::regclass) AS seq OFFSET 0) AS q
 `
 
@@ -4105,6 +4119,7 @@ type ReadShardsWithStatusRow struct {
 	Topic       string
 	Key         string
 	Payload     []byte
+	Size        int64
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
@@ -4145,6 +4160,7 @@ func (q *Queries) ReadShardsWithStatus(ctx context.Context, arg ReadShardsWithSt
 			&i.Topic,
 			&i.Key,
 			&i.Payload,
+			&i.Size,
 			&i.ContentType,
 			&i.Headers,
 			&i.CausationID,
@@ -4426,8 +4442,8 @@ func (q *Queries) RingDoorbell(ctx context.Context, arg RingDoorbellParams) erro
 const SaveJob = `-- name: SaveJob :exec
 UPDATE "job" SET state = $1, outcome = $2, cancel = $3, priority = $4,
     attempts = $5, unique_key = $6, unique_while = $7, headers = $8,
-    last_error = $9, available_at = $10, retention_us = $11
-WHERE seq = $12
+    error_class = $9, last_error = $10, available_at = $11, retention_us = $12
+WHERE seq = $13
 `
 
 type SaveJobParams struct {
@@ -4439,6 +4455,7 @@ type SaveJobParams struct {
 	UniqueKey   pgtype.UUID
 	UniqueWhile string
 	Headers     string
+	ErrorClass  string
 	LastError   string
 	AvailableAt time.Time
 	RetentionUs int64
@@ -4455,6 +4472,7 @@ func (q *Queries) SaveJob(ctx context.Context, arg SaveJobParams) error {
 		arg.UniqueKey,
 		arg.UniqueWhile,
 		arg.Headers,
+		arg.ErrorClass,
 		arg.LastError,
 		arg.AvailableAt,
 		arg.RetentionUs,
@@ -4623,13 +4641,15 @@ WHERE seq = ANY ($3::bigint[])
     OR NOT EXISTS (SELECT FROM "job" c WHERE c.key = "job".key AND c.key <> ''
         AND c.queue || ' ' || c.state IN ("job".queue || ' ready', "job".queue || ' blocked')
         AND c.seq + 0 > (SELECT i.last FROM issued i) AND c.created_at < "job".created_at))
-RETURNING seq, fence, key, id, type, version, attempts, cancel, payload, headers, cursor, last_error, due_at, available_at, retention_us
+RETURNING seq, fence, key, id, type, version, attempts, cancel, headers, cursor, last_error, strikes, due_at, available_at, retention_us,
+    (CASE WHEN octet_length(payload) <= ($4::bigint) THEN payload ELSE '' END)::bytea AS payload, octet_length(payload)::bigint AS size
 `
 
 type StartJobsParams struct {
-	Fence   int64
-	LeaseUs int64
-	Seqs    []int64
+	Fence      int64
+	LeaseUs    int64
+	Seqs       []int64
+	MaxPayload int64
 }
 
 type StartJobsRow struct {
@@ -4641,18 +4661,25 @@ type StartJobsRow struct {
 	Version     int32
 	Attempts    int32
 	Cancel      bool
-	Payload     []byte
 	Headers     string
 	Cursor      string
 	LastError   string
+	Strikes     int32
 	DueAt       time.Time
 	AvailableAt time.Time
 	RetentionUs int64
+	Payload     []byte
+	Size        int64
 }
 
 // Jobs above the sequence's value were copied from another server, so their keys' lower numbers may be newer and do not start.
 func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJobsRow, error) {
-	rows, err := q.db.Query(ctx, StartJobs, arg.Fence, arg.LeaseUs, arg.Seqs)
+	rows, err := q.db.Query(ctx, StartJobs,
+		arg.Fence,
+		arg.LeaseUs,
+		arg.Seqs,
+		arg.MaxPayload,
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -4669,13 +4696,15 @@ func (q *Queries) StartJobs(ctx context.Context, arg StartJobsParams) ([]*StartJ
 			&i.Version,
 			&i.Attempts,
 			&i.Cancel,
-			&i.Payload,
 			&i.Headers,
 			&i.Cursor,
 			&i.LastError,
+			&i.Strikes,
 			&i.DueAt,
 			&i.AvailableAt,
 			&i.RetentionUs,
+			&i.Payload,
+			&i.Size,
 		); err != nil {
 			return nil, err
 		}
@@ -4780,7 +4809,7 @@ func (q *Queries) TrackJobs(ctx context.Context, arg TrackJobsParams) error {
 
 const TryHoldJob = `-- name: TryHoldJob :many
 SELECT j.seq, j.fence, j.key, j.outcome, j.id, j.queue, j.type, j.state, j.priority, j.attempts, j.cancel, j.unique_key,
-       j.unique_while, j.headers, j.last_error, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
+       j.unique_while, j.headers, j.last_error, j.error_class, j.available_at, j.retention_us, statement_timestamp()::timestamptz AS read_at
 FROM "job" j WHERE j.seq = $1 FOR NO KEY UPDATE SKIP LOCKED
 `
 
@@ -4800,6 +4829,7 @@ type TryHoldJobRow struct {
 	UniqueWhile string
 	Headers     string
 	LastError   string
+	ErrorClass  string
 	AvailableAt time.Time
 	RetentionUs int64
 	ReadAt      time.Time
@@ -4830,6 +4860,7 @@ func (q *Queries) TryHoldJob(ctx context.Context, seq int64) ([]*TryHoldJobRow, 
 			&i.UniqueWhile,
 			&i.Headers,
 			&i.LastError,
+			&i.ErrorClass,
 			&i.AvailableAt,
 			&i.RetentionUs,
 			&i.ReadAt,

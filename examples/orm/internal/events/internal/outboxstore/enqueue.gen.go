@@ -81,7 +81,7 @@ func (s *Store) insert(ctx context.Context, tx Tx, rows []outbox.Row) (err error
 	for err == nil && len(rows) > 0 {
 		n := adapter.Bulk(rows)
 		if n == 1 {
-			statement, args := insertStatement(&rows[0])
+			statement, args := insertStatement(&rows[0], false)
 			_, err = inTx(tx).Exec(ctx, statement, args...)
 		} else {
 			err = outboxdb.New(inTx(tx)).InsertEvents(ctx, insertColumns(rows[:n]))
@@ -110,20 +110,22 @@ func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 	return q
 }
 
-func insertStatement(r *outbox.Row) (statement string, args []any) {
+// insertStatement returns the statement for one row. Unless placed is set, the server gives an
+// ordered event its position at the commit.
+func insertStatement(r *outbox.Row, placed bool) (statement string, args []any) {
 	args = []any{
 		r.Shard, toID(r.ID), r.Type, r.Version, r.Topic, r.Key,
 		r.Payload, r.ContentType, adapter.TimedHeaders(r), toNullID(r.CausationID),
 	}
 	if r.Plain() && !r.IsIDChosen {
-		return outboxdb.InsertEvent, append(args, isValid(r))
+		return outboxdb.InsertEvent, append(args, isValid(r), placed)
 	}
 	at := pgtype.Timestamptz{Time: r.Due.At, Valid: !r.Due.At.IsZero()}
 	args = append(args, toNullText(r.Policy), at, r.Due.After.Microseconds())
 	if r.Due.Delayed() && !r.Due.Holds {
 		return outboxdb.InsertDelayed, args
 	}
-	return outboxdb.InsertEventWithPolicy, append(args, isValid(r))
+	return outboxdb.InsertEventWithPolicy, append(args, isValid(r), placed || !adapter.IsOrdered(r))
 }
 
 // isValid reports whether an encoded row meets the table's rules, so that the server need not check

@@ -183,9 +183,12 @@ func (s *Store) advanceHorizon(ctx context.Context, q outboxdb.ForgetEventsParam
 func (s *Store) ReadHorizon(
 	ctx context.Context, tx Tx, p inboxstore.ReadHorizonParams,
 ) (inboxstore.ReadHorizonResult, error) {
-	rows, err := queriesOn(inTx(tx)).ReadHorizon(ctx, p.Consumer)
-	return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
-		failed("inbox: look for forgotten events", err)
+	read := func(ctx context.Context, db *queries) (inboxstore.ReadHorizonResult, error) {
+		rows, err := db.ReadHorizon(ctx, p.Consumer)
+		return inboxstore.ReadHorizonResult{HandledAt: cmp.Or(adapter.Map(rows, fromTime)...)},
+			failed("inbox: look for forgotten events", err)
+	}
+	return read(ctx, queriesOn(inTx(tx)))
 }
 
 // SetAttempts implements inbox.Store.

@@ -19,10 +19,10 @@ func (s *Store) FindEvents(
 	f := p.Filter
 	since, before := f.Times()
 	rows, err := findEvents(s.search, ctx, outboxdb.FindEventsParams{
-		Payloads: toBool(p.Payloads), State: string(p.State), AfterAt: toTime(p.After.At),
+		State: string(p.State), AfterAt: toTime(p.After.At),
 		AfterSeq: p.After.Seq, Since: toTime(since), Before: toTime(before), Error: f.Error,
 		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
-		Key: f.Key, Count: toInt(p.Limit),
+		Key: f.Key, Count: toInt(p.Limit), MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	events := adapter.Map(rows, func(r *outboxdb.FindEventsRow) storage.EventStatus {
 		i := itemOf(&eventRow{
@@ -34,6 +34,7 @@ func (s *Store) FindEvents(
 			Message: i.Message, Position: i.Position, State: p.State, At: fromTime(r.At),
 			Attempts: int32(r.Attempts), Error: r.LastError, Replays: int32(r.Replays),
 			Blocking: fromBool(r.Blocking), NextAt: nextAttempt(r),
+			Omitted: int(r.Size) - len(r.Payload),
 		}
 	})
 	return storage.FindEventsResult{Events: events}, failed("outbox: find events", err)
@@ -281,7 +282,7 @@ func (s *Store) SchemaTables() []string {
 // SchemaFunctions lists the functions of schema.sql, for the runtime's checks.
 func (s *Store) SchemaFunctions() []string {
 	return []string{
-		`"outbox_check_row"`, `"outbox_readable"`, `"outbox_text"`,
+		`"outbox_check_row"`, `"outbox_place"`, `"outbox_readable"`, `"outbox_text"`,
 	}
 }
 

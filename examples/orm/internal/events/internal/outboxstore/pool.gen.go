@@ -30,8 +30,9 @@ type engine struct {
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
+	adapter.SetEngine(&s.doorbell, "postgresql")
 	adapter.NameWakeups(&s.doorbell)
-	adapter.SetPool(&s.doorbell, pool, service, joinByPool)
+	adapter.SetPool(&s.doorbell, pool, service)
 	s.pool.DB = pgsql.New(pool, func(driverConn any) any {
 		if conn := native(driverConn); conn != nil {
 			return conn

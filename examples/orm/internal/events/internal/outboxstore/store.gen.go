@@ -28,7 +28,6 @@ const (
 	service       = "shop/orders"
 	shardCount    = 64
 	deadRetention = time.Duration(0)
-	joinByPool    = true
 )
 
 // schema lists the table versions that this code needs.
@@ -36,7 +35,7 @@ var schema = storage.Schema{
 	Service:    service,
 	Migrations: "",
 	Features: []storage.FeatureVersion{
-		{Feature: "outbox", Version: 5},
+		{Feature: "outbox", Version: 6},
 		{Feature: "inbox", Version: 3},
 	},
 }
@@ -69,11 +68,22 @@ func (s *Store) AtomicallyAt(
 		adapter.Control, pgsql.LevelOf)
 }
 
+// Transact runs f in a new transaction, unless ctx has an open one.
+func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
+	if err := adapter.CheckBegin(ctx); err != nil {
+		return err
+	}
+	return s.transactAt(ctx, sql.LevelDefault, f)
+}
+
 // TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {
-	return adapter.TransactSeparately(ctx, &s.doorbell, f, s.Transact)
+	transact := func(ctx context.Context, f func(Tx) error) error {
+		return s.transactAt(ctx, sql.LevelDefault, f)
+	}
+	return adapter.TransactSeparately(ctx, &s.doorbell, f, transact)
 }
 
 // failed names the operation in err. It returns nil if err is nil.
@@ -129,7 +139,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 		},
 		Position: storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)},
 		Attempts: int32(r.Attempts), Interrupted: fromBool(r.Interrupted),
-		NotDue: fromBool(r.NotDue),
+		NotDue: fromBool(r.NotDue), Omitted: int(r.Size) - len(r.Payload),
 	}
 	adapter.Decode(&i, fromJSON(r.Headers), fromNullText(r.Policy))
 	return i
@@ -137,11 +147,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 
 func fromMicros(n int64) time.Duration { return time.Duration(n) * time.Microsecond }
 
-// Transact runs f in a transaction, and wakes the relay after the commit.
-func (s *Store) Transact(ctx context.Context, f func(tx *sql.Tx) error) error {
-	return s.transactAt(ctx, sql.LevelDefault, f)
-}
-
+// transactAt runs f in a new transaction, and wakes the relay after the commit.
 func (s *Store) transactAt(ctx context.Context, level sql.IsolationLevel, f func(Tx) error) error {
 	return adapter.Transact(&s.doorbell, f, func(f func(Tx) error) error {
 		return s.pool.TransactAt(ctx, level, f)

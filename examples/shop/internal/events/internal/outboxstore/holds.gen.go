@@ -65,13 +65,15 @@ func (s *Store) ReadHeld(
 ) (inboxstore.ReadHeldResult, error) {
 	db, h := queriesOn(tx), p.Hold
 	if p.Key == "" {
-		rows, err := db.ListHeldByEvent(ctx,
-			outboxdb.ListHeldByEventParams{Consumer: h.Consumer, EventID: toID(h.ID)})
+		rows, err := db.ListHeldByEvent(ctx, outboxdb.ListHeldByEventParams{
+			Consumer: h.Consumer, EventID: toID(h.ID), MaxPayload: int64(p.MaxPayload),
+		})
 		return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 			failed("inbox: read waiting messages", err)
 	}
 	rows, err := db.ListHeldByKey(ctx, outboxdb.ListHeldByKeyParams{
 		Consumer: h.Consumer, Topic: p.Topic, Key: p.Key, Head: h.Head, Count: toInt(p.Limit),
+		MaxPayload: int64(p.MaxPayload),
 	})
 	return inboxstore.ReadHeldResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: read waiting messages", err)

@@ -4,14 +4,28 @@ package outboxstore
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"math"
 	"slices"
 
 	"github.com/outboxgen/outboxgen/examples/shop/internal/events/outboxdb"
+	"github.com/outboxgen/outboxgen/runtime/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
+
+// ReadPayloads implements storage.Store.
+func (s *Store) ReadPayloads(
+	ctx context.Context, p storage.ReadPayloadsParams,
+) (storage.ReadPayloadsResult, error) {
+	seqs := adapter.Map(p.At, func(at storage.Position) int64 { return at.Seq })
+	rows, err := s.db.ReadPayloads(ctx, toList(seqs))
+
+	payloads := make(map[storage.Position][]byte, len(rows))
+	for _, r := range rows {
+		at := storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)}
+		payloads[at] = r.Payload
+	}
+	return storage.ReadPayloadsResult{Payloads: payloads}, failed("outbox: read payloads", err)
+}
 
 // Read implements storage.Store. Shards at the same position are read together.
 func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
@@ -52,37 +66,28 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 	return result, nil
 }
 
-// readTogether reads shards from the same position, until it reaches the sum of their limits or one
-// shard's payloads reach maxBytes.
+// readTogether reads shards from the same position, up to the sum of their limits.
 func readTogether(
 	ctx context.Context, db *queries, shards []storage.ShardRead, known []int64, maxBytes int,
 ) (items []storage.Item, end storage.ReadEnd, err error) {
 	numbers, limit := shardColumns(shards)
 	rows, err := db.ReadEvents(ctx, outboxdb.ReadEventsParams{
 		After: shards[0].After, Shards: toList(numbers), Known: toList(known), Count: limit,
-		MaxBytes: int64(maxBytes) * int64(len(shards)) / limit,
+		MaxBytes: largestPayload(maxBytes, len(shards), limit),
 	})
 	if err != nil {
 		return nil, end, err
 	}
 	end = storage.ReadEnd{Seq: shards[0].After, More: int64(len(rows)) == limit}
-	bytes := map[int64]int{}
-	for _, r := range rows {
-		if len(r.Payload) == 0 { // too large for the first query
-			if r.Payload, err = db.ReadPayload(ctx, r.Seq); errors.Is(err, sql.ErrNoRows) {
-				continue
-			} else if err != nil {
-				return nil, end, err
-			}
-		}
-		items = append(items, itemOf(r))
-		end.Seq = r.Seq
-		if bytes[r.Shard] += len(r.Payload); bytes[r.Shard] >= maxBytes {
-			end.More = true
-			break
-		}
+	if len(rows) > 0 {
+		end.Seq = rows[len(rows)-1].Seq
 	}
-	return items, end, nil
+	return adapter.Map(rows, itemOf), end, nil
+}
+
+// largestPayload returns each row's share of the bytes of several shards or keys.
+func largestPayload(bytesOfEach, n int, rows int64) int64 {
+	return int64(bytesOfEach) * int64(n) / max(1, rows)
 }
 
 // ReadDue implements storage.Store.
@@ -98,7 +103,7 @@ func (s *Store) ReadDue(
 	rows, err := readDurable(ctx, s, func(db *queries) ([]*outboxdb.ReadDueRow, error) {
 		return db.ReadDue(ctx, outboxdb.ReadDueParams{
 			UpTo: upTo, Shards: toList(numbers), Known: toList(p.Known), Count: limit,
-			Since: toTime(p.Since),
+			Since: toTime(p.Since), MaxBytes: largestPayload(p.MaxBytes, len(p.Shards), limit),
 		})
 	})
 	if err != nil {
@@ -122,7 +127,7 @@ func (s *Store) ReadKeys(
 	found := make([][]storage.Item, len(p.Keys))
 	for from, more := int64(0), true; more; {
 		var err error
-		if from, more, err = s.readKeysFrom(ctx, from, p.Keys, found); err != nil {
+		if from, more, err = s.readKeysFrom(ctx, from, p, found); err != nil {
 			return storage.ReadKeysResult{}, failed("outbox: read keys", err)
 		}
 	}
@@ -132,12 +137,13 @@ func (s *Store) ReadKeys(
 // readKeysFrom appends each key's events to found, starting at a seq, up to the key's limit. If
 // there may be more, it returns the seq at which to continue.
 func (s *Store) readKeysFrom(
-	ctx context.Context, from int64, keys []storage.KeyRead, found [][]storage.Item,
+	ctx context.Context, from int64, p storage.ReadKeysParams, found [][]storage.Item,
 ) (next int64, more bool, err error) {
 	type place struct {
 		shard int64
 		key   string
 	}
+	keys := p.Keys
 	var names []string
 	wanted, params := map[place]int{}, outboxdb.ReadKeysParams{First: math.MaxInt64}
 	for i, k := range keys {
@@ -148,6 +154,7 @@ func (s *Store) readKeysFrom(
 		}
 	}
 	params.First, params.Keys = max(params.First, from), toList(names)
+	params.MaxBytes = largestPayload(p.MaxBytes, len(names), params.Count)
 	rows, err := readDurable(ctx, s, func(db *queries) ([]*outboxdb.ReadKeysRow, error) {
 		return db.ReadKeys(ctx, params)
 	})
@@ -179,7 +186,13 @@ func (s *Store) Watermark(
 
 func (s *Store) endOfOutbox(ctx context.Context) (int64, error) { return s.lastSeq(ctx) }
 
-// readDurable only calls read, since SQLite flushes a commit before it becomes visible.
-func readDurable[R any](_ context.Context, s *Store, read func(*queries) (R, error)) (R, error) {
-	return read(s.db)
+// readDurable calls read, and makes sure that a power cut cannot undo the rows that it returns.
+func readDurable[R any](
+	ctx context.Context, s *Store, read func(*queries) ([]R, error),
+) ([]R, error) {
+	rows, err := read(s.db)
+	if err == nil && len(rows) > 0 {
+		err = s.file.Flush(ctx)
+	}
+	return rows, err
 }

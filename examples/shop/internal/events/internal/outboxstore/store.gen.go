@@ -23,7 +23,6 @@ const (
 	service       = "shop"
 	shardCount    = 64
 	deadRetention = time.Duration(0)
-	joinByPool    = false
 )
 
 // schema lists the table versions that this code needs.
@@ -60,14 +59,29 @@ func (s *Store) Atomically(ctx context.Context, f func(ctx context.Context, tx T
 func (s *Store) AtomicallyAt(
 	ctx context.Context, level sql.IsolationLevel, f func(ctx context.Context, tx Tx) error,
 ) error {
-	return adapter.AtomicallyAt(ctx, &s.doorbell, level, f, s.Transact, adapter.ControlSQLite, nil)
+	transact := func(ctx context.Context, f func(Tx) error) error {
+		return s.transactAt(ctx, level, f)
+	}
+	return adapter.AtomicallyAt(ctx, &s.doorbell, level, f, transact,
+		adapter.ControlSQLite, nil)
+}
+
+// Transact runs f in a new transaction, unless ctx has an open one.
+func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
+	if err := adapter.CheckBegin(ctx); err != nil {
+		return err
+	}
+	return s.transactAt(ctx, sql.LevelDefault, f)
 }
 
 // TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {
-	return adapter.TransactSeparately(ctx, &s.doorbell, f, s.Transact)
+	transact := func(ctx context.Context, f func(Tx) error) error {
+		return s.transactAt(ctx, sql.LevelDefault, f)
+	}
+	return adapter.TransactSeparately(ctx, &s.doorbell, f, transact)
 }
 
 // failed names the operation in err. It returns nil if err is nil.
@@ -123,7 +137,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 		},
 		Position: storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)},
 		Attempts: int32(r.Attempts), Interrupted: fromBool(r.Interrupted),
-		NotDue: fromBool(r.NotDue),
+		NotDue: fromBool(r.NotDue), Omitted: int(r.Size) - len(r.Payload),
 	}
 	adapter.Decode(&i, fromJSON(r.Headers), fromNullText(r.Policy))
 	return i
@@ -147,16 +161,18 @@ type engine struct {
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
+	adapter.SetEngine(&s.doorbell, "sqlite")
 	adapter.NameWakeups(&s.doorbell)
-	adapter.SetPool(&s.doorbell, pool, service, joinByPool)
+	adapter.SetPool(&s.doorbell, pool, service)
 	s.file = adapter.NewSQLite(pool, schema, func(ctx context.Context, tx Tx) error {
 		return queriesOn(tx).TakeLock(ctx)
 	})
 	s.pool, s.db, s.search = pool, outboxdb.New(s.file.PreparedReads()), outboxdb.New(pool)
 }
 
-// Transact runs f in a write transaction, and wakes the relay after the commit.
-func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
+// transactAt runs f in a new transaction, and wakes the relay after the commit.
+// Every transaction is serialisable.
+func (s *Store) transactAt(ctx context.Context, _ sql.IsolationLevel, f func(Tx) error) error {
 	return adapter.Transact(&s.doorbell, f,
 		func(f func(Tx) error) error { return s.file.Transact(ctx, f) })
 }

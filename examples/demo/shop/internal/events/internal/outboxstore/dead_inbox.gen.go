@@ -50,6 +50,7 @@ func deadMessageOf[R deadRows](row *R) inbox.DeadMessage {
 		Number: r.Number, Consumer: r.Consumer, Attempts: int32(r.Attempts), Error: r.LastError,
 		DiedAt: fromTime(r.DiedAt), Blocking: fromBool(r.Blocking),
 		Replaying: fromBool(r.Replaying), Replays: int32(r.Replays),
+		Omitted: int(r.Size) - len(r.Payload),
 	}
 	d.Restore()
 	return d
@@ -65,7 +66,8 @@ func (s *Store) ListDeadMessages(
 		Consumer: f.Consumer, Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version),
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Since: toTime(since), Before: toTime(before),
 		MessageState: toInt(int(f.State)),
-		After:        p.After, Count: toInt(p.Limit), Payloads: toBool(p.Payloads),
+		After:        p.After, Count: toInt(p.Limit),
+		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	return inboxstore.ListDeadMessagesResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: list dead messages", err)
@@ -118,6 +120,19 @@ func (s *Store) ReadWaiting(
 	})
 	return inboxstore.ReadWaitingResult{Messages: adapter.Map(rows, deadMessageOf)},
 		failed("inbox: read blocking and replayed messages", err)
+}
+
+// ReadMessagePayloads implements inbox.Store.
+func (s *Store) ReadMessagePayloads(
+	ctx context.Context, p inboxstore.WaitingMessagesParams,
+) (inboxstore.ReadMessagePayloadsResult, error) {
+	rows, err := s.db.ReadMessagePayloads(ctx, toList(p.Numbers))
+	payloads := make(map[int64][]byte, len(rows))
+	for _, r := range rows {
+		payloads[r.Number] = r.Payload
+	}
+	return inboxstore.ReadMessagePayloadsResult{Payloads: payloads},
+		failed("inbox: read the payloads of stored messages", err)
 }
 
 // ReplayDeadMessages implements inbox.Operator.

@@ -92,6 +92,7 @@ func (q jobQueries) Claim(ctx context.Context, c jobstore.Claim) ([]jobstore.Cla
 		Queue: c.Queue, Priority: toInt(c.Priority), Types: toList(c.Types), Count: toInt(c.Limit),
 		AfterAt: toTime(c.After.At), AfterSeq: c.After.Seq,
 		Fence: c.Fence, LeaseUs: c.Lease.Microseconds(),
+		MaxPayload: int64(c.MaxPayload),
 	})
 	return adapter.Map(rows, claimedJob), failed("jobs: claim", err)
 }
@@ -116,18 +117,20 @@ func (q jobQueries) Start(
 ) ([]jobstore.Claimed, error) {
 	rows, err := changeJobs(ctx, q, (*queries).StartJobs, outboxdb.StartJobsParams{
 		Seqs: toList(seqs), Fence: c.Fence, LeaseUs: c.Lease.Microseconds(),
+		MaxPayload: int64(c.MaxPayload),
 	})
 	return adapter.Map(rows, claimedJob), failed("jobs: claim", err)
 }
 
 func claimedJob[R outboxdb.ClaimJobsRow | outboxdb.StartJobsRow](row *R) jobstore.Claimed {
 	r := outboxdb.ClaimJobsRow(*row)
+	payload, size := r.Payload, r.Size
 	return jobstore.Claimed{
 		Ref: jobstore.Ref{Seq: r.Seq, Fence: r.Fence, Key: r.Key}, ID: fromID(r.ID),
 		Type: storage.TypeName(r.Type, int(r.Version)), Attempts: int(r.Attempts),
-		Cancel: fromBool(r.Cancel), Payload: r.Payload, Headers: r.Headers, Cursor: r.Cursor,
+		Cancel: fromBool(r.Cancel), Payload: payload, Headers: r.Headers, Cursor: r.Cursor,
 		Error: r.LastError, DueAt: fromTime(r.DueAt), LeaseEnd: fromTime(r.AvailableAt),
-		Retained: r.RetentionUs > 0,
+		Retained: r.RetentionUs > 0, Omitted: int(size) - len(payload), Strikes: int(r.Strikes),
 	}
 }
 
@@ -217,6 +220,7 @@ func (q jobQueries) Move(
 		Afresh: toBool(m.Reset), Refund: toBool(m.Refund), Unfinished: toBool(m.To.Unfinished()),
 		Priority: toInt(m.Priority), Progress: m.Cursor, Result: m.Result, Failure: m.Failure,
 		LastError: m.Error, DropArgs: toBool(m.DropArgs),
+		ErrorClass: string(cmp.Or(m.ErrorClass, jobstore.ErrorOwn)), Strikes: toInt(m.Strikes),
 	})
 	return seqs, failed("jobs: update", err)
 }
@@ -278,6 +282,7 @@ func storedJob[R outboxdb.GetJobsRow | outboxdb.ListJobsRow](row *R) jobstore.Jo
 		Attempts: int(r.Attempts), State: jobs.State(r.State), Cancel: fromBool(r.Cancel),
 		Cursor: r.Cursor, Error: r.LastError, Headers: r.Headers,
 		Payload: r.Payload, Result: []byte(r.Result), Failure: []byte(r.Failure),
+		Size:      int(r.Size),
 		CreatedAt: fromTime(r.CreatedAt), AvailableAt: fromTime(r.AvailableAt),
 	}
 }

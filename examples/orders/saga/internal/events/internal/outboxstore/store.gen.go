@@ -32,7 +32,6 @@ const (
 	service       = "shop/checkout"
 	shardCount    = 64
 	deadRetention = time.Duration(0)
-	joinByPool    = true
 )
 
 // schema lists the table versions that this code needs.
@@ -40,7 +39,7 @@ var schema = storage.Schema{
 	Service:    service,
 	Migrations: "migrations",
 	Features: []storage.FeatureVersion{
-		{Feature: "outbox", Version: 5},
+		{Feature: "outbox", Version: 6},
 		{Feature: "jobs", Version: 3},
 	},
 }
@@ -74,11 +73,22 @@ func (s *Store) AtomicallyAt(
 		pgxtx.Control, pgxtx.LevelOf)
 }
 
+// Transact runs f in a new transaction, unless ctx has an open one.
+func (s *Store) Transact(ctx context.Context, f func(Tx) error) error {
+	if err := adapter.CheckBegin(ctx); err != nil {
+		return err
+	}
+	return s.transactAt(ctx, sql.LevelDefault, f)
+}
+
 // TransactSeparately runs f in a new transaction.
 func (s *Store) TransactSeparately(
 	ctx context.Context, f func(ctx context.Context, tx Tx) error,
 ) error {
-	return adapter.TransactSeparately(ctx, &s.doorbell, f, s.Transact)
+	transact := func(ctx context.Context, f func(Tx) error) error {
+		return s.transactAt(ctx, sql.LevelDefault, f)
+	}
+	return adapter.TransactSeparately(ctx, &s.doorbell, f, transact)
 }
 
 // failed names the operation in err. It returns nil if err is nil.
@@ -134,7 +144,7 @@ func itemOf[R eventRows](row *R) storage.Item {
 		},
 		Position: storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)},
 		Attempts: int32(r.Attempts), Interrupted: fromBool(r.Interrupted),
-		NotDue: fromBool(r.NotDue),
+		NotDue: fromBool(r.NotDue), Omitted: int(r.Size) - len(r.Payload),
 	}
 	adapter.Decode(&i, fromJSON(r.Headers), fromNullText(r.Policy))
 	return i
@@ -151,8 +161,9 @@ type engine struct {
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *pgxpool.Pool) {
+	adapter.SetEngine(&s.doorbell, "postgresql")
 	adapter.NameWakeups(&s.doorbell)
-	adapter.SetPool(&s.doorbell, pool, service, joinByPool)
+	adapter.SetPool(&s.doorbell, pool, service)
 	pgxtx.SetBarrier(&s.doorbell, pool)
 	s.pool = pool
 	s.db = outboxdb.New(planned{pool, outboxdb.PlanRead})
@@ -161,11 +172,7 @@ func Init(s *Store, pool *pgxpool.Pool) {
 	s.handlers = pgxtx.New(pool, 1)
 }
 
-// Transact runs f in a transaction, and wakes the relay after the commit.
-func (s *Store) Transact(ctx context.Context, f func(tx pgx.Tx) error) error {
-	return s.transactAt(ctx, sql.LevelDefault, f)
-}
-
+// transactAt runs f in a new transaction, and wakes the relay after the commit.
 func (s *Store) transactAt(ctx context.Context, level sql.IsolationLevel, f func(Tx) error) error {
 	return adapter.Transact(&s.doorbell, f, func(f func(Tx) error) error {
 		return s.transactions().TransactAt(ctx, level, f)

@@ -82,6 +82,7 @@ type Outbox struct {
 	Policy      pgtype.Text
 	DiedAt      pgtype.Timestamptz
 	Validated   bool
+	Placed      bool
 }
 
 type OutboxAction struct {

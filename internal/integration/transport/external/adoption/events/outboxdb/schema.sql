@@ -321,6 +321,114 @@ ALTER TABLE "outbox" DROP CONSTRAINT "outbox_is_readable";
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
 
+-- Orders the events of a key by the commits of their transactions. A trigger gives each event a new
+-- seq at the commit, when the transaction holds all its row locks. Of two transactions that change
+-- the same row, the one that commits later therefore has the higher seq.
+
+-- Whether the seq of the event is final. The generated code sets the column if it sends the event
+-- together with COMMIT, or if the event has no order. The trigger then has nothing to do.
+ALTER TABLE "outbox" ADD COLUMN placed boolean NOT NULL DEFAULT false;
+
+-- Gives an event its final seq. The function runs with the rights of its owner, because a role that
+-- enqueues needs only INSERT.
+CREATE FUNCTION "outbox_place"() RETURNS trigger
+    LANGUAGE plpgsql SECURITY DEFINER
+    SET search_path = pg_catalog, pg_temp
+    SET enable_seqscan = off
+AS $place$
+BEGIN
+    -- An event that is restored from a dump has the id of another transaction, and keeps its seq.
+    IF NEW.xid <> pg_current_xact_id() THEN
+        RETURN NULL;
+    END IF;
+
+    -- Debezium publishes in the order of the commits by itself. It reports the seq of the INSERT,
+    -- by which the published event is then found and deleted.
+    IF current_setting('wal_level') = 'logical' THEN
+        IF EXISTS (SELECT FROM pg_replication_slots s
+                   WHERE s.database = current_database() AND starts_with(s.slot_name, 'outbox_capture_')) THEN
+            RETURN NULL;
+        END IF;
+    END IF;
+
+    -- If the schema has been renamed or copied, the table is in the schema of this function.
+    IF TG_RELID IS DISTINCT FROM to_regclass('"outbox"') THEN
+        PERFORM set_config('search_path', format('pg_catalog, %s, pg_temp', p.pronamespace::regnamespace), true)
+        FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid WHERE t.tgrelid = TG_RELID AND t.tgname = TG_NAME;
+    END IF;
+
+    -- A search by seq would make SERIALIZABLE transactions conflict, so it is used only if the
+    -- transaction has updated the row, which changes its ctid.
+    UPDATE "outbox" SET seq = DEFAULT, placed = true WHERE ctid = NEW.ctid AND NOT placed;
+    IF NOT FOUND THEN
+        UPDATE "outbox" SET seq = DEFAULT, placed = true WHERE seq = NEW.seq AND NOT placed;
+    END IF;
+    RETURN NULL;
+END
+$place$;
+
+-- Only enqueues set validated, so replays keep their seq. The workers of logical replication have
+-- no current query, so a subscriber keeps the numbers of its publisher.
+CREATE CONSTRAINT TRIGGER outbox_place AFTER INSERT ON "outbox"
+    DEFERRABLE INITIALLY DEFERRED FOR EACH ROW
+    WHEN (NOT NEW.placed AND NEW.validated AND NEW.key <> '' AND pg_catalog.current_query() IS NOT NULL)
+    EXECUTE FUNCTION "outbox_place"();
+
+-- A new seq comes from the sequence, and needs no check.
+DROP TRIGGER outbox_check_update ON "outbox";
+CREATE TRIGGER outbox_check_update AFTER UPDATE OF shard, type, version, topic, key, headers, attempts, created_at ON "outbox"
+    FOR EACH ROW EXECUTE FUNCTION "outbox_check_row"();
+
+-- The triggers also apply to sessions that set session_replication_role, as bulk loads often do.
+ALTER TABLE "outbox" ENABLE ALWAYS TRIGGER outbox_place, ENABLE ALWAYS TRIGGER outbox_check_update;
+
+-- Gives the function the owner and the schema of its table, so that it depends neither on the login
+-- that runs this migration nor on the search path of a session. Only the trigger runs the function,
+-- so no role keeps a grant on it, whatever the default privileges are.
+DO $owner$
+DECLARE
+    place CONSTANT regprocedure := '"outbox_place"'::regproc;
+    t     record;
+    r     record;
+BEGIN
+    SELECT c.relowner::regrole AS owner, c.relnamespace::regnamespace AS namespace INTO t
+    FROM pg_catalog.pg_class c WHERE c.oid = '"outbox"'::regclass;
+    EXECUTE pg_catalog.format('ALTER FUNCTION %s SET search_path = pg_catalog, %s, pg_temp', place, t.namespace);
+
+    FOR r IN
+        SELECT DISTINCT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_proc p CROSS JOIN LATERAL pg_catalog.aclexplode(coalesce(p.proacl, pg_catalog.acldefault('f', p.proowner))) AS a
+        WHERE p.oid = place AND a.grantee <> p.proowner
+    LOOP
+        EXECUTE pg_catalog.format('REVOKE ALL ON FUNCTION %s FROM %s', place, r.grantee);
+    END LOOP;
+
+    BEGIN
+        EXECUTE pg_catalog.format('ALTER FUNCTION %s OWNER TO %s', place, t.owner);
+    EXCEPTION WHEN insufficient_privilege THEN
+        NULL; -- the owner may not create objects in the schema, so this login keeps the function
+    END;
+END
+$owner$;
+
+
+-- Lets the roles that have INSERT on single columns, and so can enqueue, also set the new column.
+DO $rights$
+DECLARE
+    r record;
+BEGIN
+    FOR r IN
+        SELECT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
+        FROM pg_catalog.pg_attribute c CROSS JOIN LATERAL pg_catalog.aclexplode(c.attacl) AS a
+        WHERE c.attrelid = '"outbox"'::regclass AND c.attname = 'payload' AND a.privilege_type = 'INSERT'
+    LOOP
+        EXECUTE pg_catalog.format('GRANT INSERT (placed) ON %s TO %s', '"outbox"', r.grantee);
+    END LOOP;
+END
+$rights$;
+
+UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
+
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 

@@ -42,7 +42,7 @@ func toIDFilter(ids []outbox.ID) []string { return append([]string(nil), toIDs(i
 type (
 	eventRow  = outboxdb.ReadShardsRow
 	eventRows interface {
-		eventRow | outboxdb.ReadLargeRow | outboxdb.ReadDueRow | outboxdb.ReadKeysRow |
+		eventRow | outboxdb.ReadDueRow | outboxdb.ReadKeysRow |
 			outboxdb.ReadShardsWithStatusRow | outboxdb.ListEnqueuedRow |
 			outboxdb.ListEnqueuedDelayedRow
 	}

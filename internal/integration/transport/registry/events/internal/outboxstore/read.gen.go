@@ -4,7 +4,6 @@ package outboxstore
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/events/outboxdb"
@@ -12,6 +11,21 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
 )
+
+// ReadPayloads implements storage.Store.
+func (s *Store) ReadPayloads(
+	ctx context.Context, p storage.ReadPayloadsParams,
+) (storage.ReadPayloadsResult, error) {
+	seqs := adapter.Map(p.At, func(at storage.Position) int64 { return at.Seq })
+	rows, err := s.db.ReadPayloads(ctx, toList(seqs))
+
+	payloads := make(map[storage.Position][]byte, len(rows))
+	for _, r := range rows {
+		at := storage.Position{Shard: int32(r.Shard), Seq: r.Seq, Event: fromID(r.ID)}
+		payloads[at] = r.Payload
+	}
+	return storage.ReadPayloadsResult{Payloads: payloads}, failed("outbox: read payloads", err)
+}
 
 // Read implements storage.Store.
 func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadResult, error) {
@@ -21,15 +35,7 @@ func (s *Store) Read(ctx context.Context, p storage.ReadParams) (storage.ReadRes
 		Known: p.Known, MaxBytes: int64(p.MaxBytes),
 	}
 	result, err := s.readShards(ctx, q, p.Status)
-	tooLarge := func(i storage.Item) bool { return i.Payload == nil }
-	if err != nil || !slices.ContainsFunc(result.Items, tooLarge) {
-		return result, failed("outbox: read", err)
-	}
-	large, err := s.db.ReadLarge(ctx, outboxdb.ReadLargeParams{
-		Shards: shards, Afters: afters, Limits: limits, Known: q.Known, MaxBytes: q.MaxBytes,
-	})
-	return adapter.Reread(result, adapter.Map(large, itemOf)),
-		failed("outbox: read large events", err)
+	return result, failed("outbox: read", err)
 }
 
 func (s *Store) readShards(
@@ -57,6 +63,7 @@ func (s *Store) ReadDue(
 	shards, afters, limits := readColumns(p.Shards)
 	rows, err := s.db.ReadDue(ctx, outboxdb.ReadDueParams{
 		Shards: shards, Afters: afters, Limits: limits, Known: p.Known, Since: toTime(p.Since),
+		MaxBytes: int64(p.MaxBytes),
 	})
 	return storage.ReadDueResult{Items: adapter.Map(rows, itemOf)},
 		failed("outbox: read due events", err)
@@ -77,7 +84,7 @@ func (s *Store) FindOldestDue(
 func (s *Store) ReadKeys(
 	ctx context.Context, p storage.ReadKeysParams,
 ) (storage.ReadKeysResult, error) {
-	var q outboxdb.ReadKeysParams
+	q := outboxdb.ReadKeysParams{MaxBytes: int64(p.MaxBytes)}
 	for _, k := range p.Keys {
 		q.Shards = append(q.Shards, k.Shard)
 		q.Keys = append(q.Keys, k.Key)

@@ -15,9 +15,10 @@ import (
 
 // ReadLoneMessages is for package inbox, which retries and replays many keys together.
 func (s *Store) ReadLoneMessages(
-	ctx context.Context, tx Tx, numbers []int64,
+	ctx context.Context, tx Tx, numbers []int64, maxPayload int,
 ) ([]inbox.DeadMessage, error) {
-	rows, err := queriesOn(tx).ListLoneMessages(ctx, toList(numbers))
+	rows, err := queriesOn(tx).ListLoneMessages(ctx,
+		outboxdb.ListLoneMessagesParams{Numbers: toList(numbers), MaxPayload: int64(maxPayload)})
 	return adapter.Map(rows, deadMessageOf), failed("inbox: read stored messages", err)
 }
 
