@@ -21,8 +21,8 @@ events:
   user.joined@1:
     doc: A user joined.
     topic: users
-    external: {key: body.email}
-    payload: {email: {type: string, pii: true}}
+    external: {key: body.id}
+    payload: {id: string}
 consumers:
   greeter: {doc: Greets users., handles: [user.joined@1]}
 jobs:

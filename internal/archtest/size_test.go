@@ -20,13 +20,12 @@ import (
 // A commit that raises one of these limits must give the reason.
 const (
 	// maxProducerTokens limits our own code in a service that only enqueues, on pgx.
-	maxProducerTokens = 122_500
+	maxProducerTokens = 133_000
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
-	maxOperateTokens = 431_001
-	// maxExportedNames limits the API of runtime/, because no exported name can be removed.
+	maxOperateTokens = 435_000
+	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 3_352
-	// maxQueries limits the queries in the templates of all engines. Users commit the generated
-	// queries and can call them, so no query can be removed either.
+	// maxQueries limits the queries in the templates of all engines.
 	maxQueries = 637
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.

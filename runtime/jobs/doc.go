@@ -48,7 +48,7 @@ package jobs
 //     all in handlertx.Runner.Run. On pgx, the move and the commit usually share a round trip.
 //     With transaction: false, only the handler's Complete and Checkpoint run such a transaction.
 //  4. If the handler or that commit fails, Attempt.chooseVerdict decides whether the job runs again
-//     or dies, and Attempt.isDatabaseFault whether the failure costs no attempt. If the commit took
+//     or dies, and Attempt.charge whether the failure costs an attempt. If the commit took
 //     effect despite its error, the job is no longer running, so the verdict changes nothing.
 //  5. keeper.storeRound stores the verdict on its own connection, and is repeated if it fails. A
 //     death with a handler is instead committed with that handler's writes, in hookAndFence.

@@ -74,7 +74,8 @@ func TestUnreadableCustomValueIsRefused(t *testing.T) {
 		struct{ Stars ownLevel }{},
 		struct{ Stars *Nullable[ownLevel] }{Value(ownLevel(0))},
 	} {
-		if _, err := Marshal(v); err == nil || !strings.Contains(err.Error(), "Stars: not a valid") {
+		_, err := Marshal(v)
+		if err == nil || !strings.Contains(err.Error(), "Stars: not a valid") {
 			t.Errorf("%T: got %v, want an error that names the field", v, err)
 		}
 	}

@@ -55,7 +55,9 @@ func StartPrivate(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	i := &instance{installation: in, cfg: cfg, dir: dir}
-	s := &Server{Flavour: cfg.Flavour, admin: newAdmin("admin"), instance: i, isDurable: cfg.Durable}
+	s := &Server{
+		Flavour: cfg.Flavour, admin: newAdmin("admin"), instance: i, isDurable: cfg.Durable,
+	}
 	s.release = sync.OnceValue(func() error {
 		return errors.Join(i.stop(os.Kill), dir.Remove(), i.watchdog.Release())
 	})

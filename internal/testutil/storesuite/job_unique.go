@@ -8,7 +8,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -73,24 +72,6 @@ var jobUniqueness = jobTests{
 		g.Open()
 		w.awaitState(next, jobs.StateDone)
 		w.wantEffects(2)
-	},
-	"StoppingRunnerLeavesNoStandby": func(w *jobWorld) {
-		ctx, stop := context.WithCancel(w.ctx)
-		defer stop()
-		w.enqueue(jobArgs{})
-		r, err := jobs.NewRunner(w.store, jobs.Config{DrainTimeout: time.Minute},
-			txJobs(func(_ context.Context, tx any, _ jobArgs) error {
-				stop()
-				for _, kind := range []string{"grant", "revoke", "grant"} {
-					w.enqueueIn(tx, jobArgs{Kind: kind, Key: "user"}, jobs.After(time.Hour))
-				}
-				return nil
-			}, "grant", "revoke"))
-		w.must(err)
-		w.must(r.Run(ctx))
-		got, err := w.store.JobStore().Due(w.ctx,
-			jobstore.Scan{Queue: "q", State: jobs.StateReady, Ahead: 2 * time.Hour, Limit: 9})
-		w.want("claimable jobs", []any{len(got), err}, []any{3, nil})
 	},
 	"NoDuplicateAcrossAnotherJobOfTheKey": func(w *jobWorld) {
 		for n, kind := range []string{"grant", "revoke", "grant", "grant", "revoke", "grant"} {

@@ -32,7 +32,7 @@ func testAttributes(w *world) {
 	w.enqueueIn(tx, outboxtest.Event{N: 8})
 	w.must(tx.Commit(w.Context()))
 	messages := w.all()
-	if messages[0].Seq > messages[1].Seq {
+	if messages[0].Key == "" {
 		messages[0], messages[1] = messages[1], messages[0]
 	}
 	m := messages[0]

@@ -142,10 +142,10 @@ func TestBlameDoesNotDependOnTheTimeout(t *testing.T) {
 		newPeer    func() *peer
 		silentFrom time.Duration // the least timeout at which the handler must not be blamed
 	}{
-		"the server has changed":  {func() *peer { return &peer{isMissing: true} }, 5 * time.Second},
-		"a gateway has forgotten": {func() *peer { return &peer{} }, 5 * time.Second},
-		"no server answers":       {func() *peer { return &peer{connect: hang} }, 7 * time.Second},
-		"no server listens":       {func() *peer { return &peer{connect: refuse} }, 7 * time.Second},
+		"another server": {func() *peer { return &peer{isMissing: true} }, 5 * time.Second},
+		"forgotten":      {func() *peer { return &peer{} }, 5 * time.Second},
+		"no answer":      {func() *peer { return &peer{connect: hang} }, 7 * time.Second},
+		"no listener":    {func() *peer { return &peer{connect: refuse} }, 7 * time.Second},
 
 		"a slow statement": {func() *peer { return &peer{busyFor: never} }, never},
 		"a slow link":      {func() *peer { return &peer{movesFor: never} }, never},

@@ -19,7 +19,7 @@ func TestOnlyHandlerFailuresCostTheSenderAnAttempt(t *testing.T) {
 	for failure, want := range map[*inbox.HandlerError]string{
 		{Err: io.EOF, Called: true}:                  "refused",
 		{Err: io.EOF}:                                "unreachable",
-		{Err: inbox.ErrConnectionLost, Called: true}: "unreachable",
+		{Err: inbox.ErrConnectionLost, Called: true}: "held",
 		{Err: inbox.ErrInFlight}:                     "held",
 		{Err: delivery.ErrDelayed}:                   "held",
 		{Err: inbox.ErrUnknownEvent}:                 "held",

@@ -1,11 +1,14 @@
 package mysql_test
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/uuid"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
@@ -99,9 +102,22 @@ func TestHandlerErrorsOmitColumnValues(t *testing.T) {
 		"INSERT INTO account (name) VALUES ('it''s secret'), ('it''s secret')": "PRIMARY",
 		"UPDATE account SET n = 'secret'":                                      "column",
 	} {
-		err := w.handle(func(tx *sql.Tx) error { _, err := tx.Exec(statement); return err })
-		w.fails(err, name)
-		w.equal(err.Error()+" has the value", strings.Contains(err.Error(), "secret"), false)
+		for _, language := range []string{"en_US", "de_DE", "ja_JP"} {
+			m := &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1}
+			run := func(_ context.Context, tx *sql.Tx, _ *outbox.Message) error {
+				_, err := tx.Exec(statement)
+				return err
+			}
+			store := w.with("lc_messages='" + language + "'").store
+			books := inbox.New("books", store, map[string]inbox.Route[*sql.Tx]{m.TypeName(): run})
+
+			_, err := books.Handle(t.Context(), m)
+			w.fails(err, "Error 1")
+			if language == "en_US" {
+				w.fails(err, name)
+			}
+			w.equal(err.Error()+" has the value", strings.Contains(err.Error(), "secret"), false)
+		}
 	}
 }
 

@@ -54,7 +54,8 @@ func mixedEvents() (events []outbox.Event) {
 	return events
 }
 
-// checkPending checks that the outbox has exactly the events, in order and with their ids.
+// checkPending checks that the outbox has exactly the events with their ids, and that those of
+// each key are in order.
 func checkPending(t *testing.T, s storesuite.Store, events []outbox.Event, ids []outbox.ID) {
 	want, err := outbox.Encode(t.Context(), storesuite.Shards, events)
 	must(t, err)
@@ -65,10 +66,17 @@ func checkPending(t *testing.T, s storesuite.Store, events []outbox.Event, ids [
 		t.Fatalf("got %d rows and %d ids, want %d", len(found.Events), len(ids), len(events))
 	}
 
-	slices.SortFunc(found.Events,
-		func(a, b storage.EventStatus) int { return cmp.Compare(a.Seq, b.Seq) })
+	slices.SortFunc(found.Events, func(a, b storage.EventStatus) int {
+		return cmp.Compare(slices.Index(ids, a.ID), slices.Index(ids, b.ID))
+	})
 	const format = "%s %s in shard %d with the key %q: %s"
+	lastSeq := map[string]int64{}
 	for i, row := range found.Events {
+		if row.Seq <= lastSeq[row.Key] {
+			t.Errorf("event %d stands before an earlier event of its key", i)
+		}
+		lastSeq[row.Key] = row.Seq
+
 		w := want[i]
 		if w.Key == "" { // the fixtures give it a type of its own, and its shard is random
 			w.Type, w.Shard = "stray.happened", row.Shard

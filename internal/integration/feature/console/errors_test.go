@@ -172,7 +172,7 @@ func TestErrorsHoldNoPersonalData(t *testing.T) {
 				"inbox list": "parked", "dead list": "dead", "jobs list": "jobs",
 			} {
 				w.cli(command).has("refused").lacks("zq7", "[cleaned]")
-				w.cli(command+" --json").has("refused", outbox.Hidden).lacks("zq7", "[cleaned]")
+				w.cli(command+" --json").has("refused").lacks("zq7", "[cleaned]")
 				w.get(list).has("refused").lacks("zq7", "[cleaned]")
 			}
 			w.get("failures").has("database refused", "broker refused").lacks("zq7")

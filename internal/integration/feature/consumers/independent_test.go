@@ -27,6 +27,7 @@ import (
 type relayStore interface {
 	service.Store
 	InsertRows(context.Context, []outbox.Row) error
+	CopyEvent(context.Context, *storage.Item, []outbox.Row) error
 }
 
 // forgetful records no results, like a relay that is killed after publishing.
@@ -184,6 +185,7 @@ func (f publisherFunc) Publish(ctx context.Context, m *outbox.Message) error { r
 func (s *suite[Tx]) testDeletedEventIsNotCopied() {
 	m := s.modules()
 	m.enqueue(1, "erased", "", 1)
+	seq := column(s.T, m.db, "SELECT seq FROM outbox")[0]
 	m.enqueue(2, "kept", "", 1)
 	local := outboxlocal.NewPublisher(outboxlocal.PublisherConfig{Independent: true}, m.handlers...)
 	var isCopied atomic.Bool
@@ -191,7 +193,7 @@ func (s *suite[Tx]) testDeletedEventIsNotCopied() {
 		if e.Key != "erased" {
 			return local.Publish(ctx, e)
 		}
-		_, err := m.db.ExecContext(ctx, "DELETE FROM outbox WHERE seq = 1")
+		_, err := m.db.ExecContext(ctx, fmt.Sprint("DELETE FROM outbox WHERE seq = ", seq))
 		if err == nil {
 			err = local.Publish(ctx, e)
 		}

@@ -69,7 +69,7 @@ func TestMySQLStrictHandlerDoesNotBlockANewHold(t *testing.T) {
 	store := events.NewStore(mysqlenv.Migrated(t, fixtures.Schema("mysql/plain")).Open(t))
 	spy := &claimSpy{Store: store}
 	addHold := func(ctx context.Context, _ *sql.Tx, m *outbox.Message) error {
-		return store.Transact(ctx, func(other *sql.Tx) error {
+		return store.TransactSeparately(ctx, func(ctx context.Context, other *sql.Tx) error {
 			h := inboxstore.Hold{Consumer: "books", ID: spy.hold, Key: m.Key}
 			_, err := store.LockHold(ctx, other, h)
 			return err

@@ -41,6 +41,7 @@ func TestInterruptedErasureIsFinishedByTheNext(t *testing.T) {
 			}
 			return err
 		}))
+		annsFirst := w.rows("SELECT seq FROM outbox ORDER BY seq")[99]
 		ctx, cancel := context.WithCancel(w.Context())
 		defer cancel()
 		r, err := erase.Run(ctx, w.store, erase.Options{
@@ -54,7 +55,7 @@ func TestInterruptedErasureIsFinishedByTheNext(t *testing.T) {
 		w.equal("cancelled", errors.Is(err, context.Canceled), true)
 		w.equal("rows of the first page", r.Total(), 4)
 		// Her first event is kept until last, since it may hold back her others.
-		w.equal("Ann's first event", w.count("outbox WHERE seq = 100"), 1)
+		w.equal("Ann's first event", w.count("outbox WHERE seq = "+annsFirst), 1)
 		w.equal("rows of the second run", w.erase(erase.Options{Discard: true}).Total(), 2)
 		w.equal("Bob's rows", w.search(".marker@"), map[string]int{"outbox": 594})
 
@@ -179,7 +180,7 @@ func TestHolderOfAKeyIsDiscardedLast(t *testing.T) {
 			left[p.Table] = w.rows(query)
 		}
 	}})
-	w.equal("rows", left, map[string][]string{"inbox_dead": {"1"}, "job": {"ready"}})
+	w.equal("rows", left, map[string][]string{"inbox_dead": {"1"}, "job": {"dead", "ready"}})
 	w.equal("Ann's rows", w.search(ann.email), map[string]int{})
 }
 

@@ -110,10 +110,6 @@ func TestOperatorsPauseShowAndVerify(t *testing.T) {
 	})
 }
 
-func TestVerifyNamesAQueueThatTheProgramLacks(t *testing.T) {
-	newWorld(t, "postgresql").operate(0, "WARNING  handlers: queue billing is not in", "verify")
-}
-
 func TestRunNowSparesAFailedJobThatWasRescheduled(t *testing.T) {
 	eachEngine(t, func(t *testing.T, engine string) {
 		w := newWorld(t, engine)

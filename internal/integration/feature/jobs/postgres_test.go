@@ -72,7 +72,7 @@ func TestLostConnectionIsChargedOnlyIfItRepeats(t *testing.T) {
 			return execIn(ctx, tx, "SELECT pg_terminate_backend(pg_backend_pid())")
 		}))
 	w.await("SELECT attempts FROM job WHERE state = 'dead'", 1)
-	w.want("uncharged attempts", r.Stats().Released, 1)
+	w.want("uncharged attempts", r.Stats().Released, 2)
 }
 
 func TestSwallowedStatementErrorFailsTheJob(t *testing.T) {
@@ -149,8 +149,9 @@ func TestDatabaseCrashLeavesEachEffectOnce(t *testing.T) {
 // The job table grows from nothing in seconds, long before its statistics follow.
 func TestStatementsReadFewPagesWhateverTheStatistics(t *testing.T) {
 	t.Parallel()
-	const fill = `INSERT INTO job (id, queue, type, version, state, key, payload, available_at)
-		SELECT gen_random_uuid(), 'q', 't', 1, (ARRAY['ready', 'blocked', 'done'])[n % 3 + 1],
+	const fill = `INSERT INTO job
+			(id, queue, type, version, placed, state, key, payload, available_at)
+		SELECT gen_random_uuid(), 'q', 't', 1, true, (ARRAY['ready', 'blocked', 'done'])[n % 3 + 1],
 			'k' || n % 2, '', now() + (n - 30) * interval '1 hour' FROM generate_series(1, 30000) n`
 	for _, steps := range [][]string{{fill}, {"VACUUM ANALYZE job", fill}, {fill, "ANALYZE job"}} {
 		w := newWorld(t, "postgresql")

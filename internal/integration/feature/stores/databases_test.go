@@ -58,7 +58,7 @@ func TestVerifyComparesTheBudgetWithTheLimitsOfRolesAndDatabases(t *testing.T) {
 				if w.schemas {
 					l.URL += "&password=test&user=" + role
 				} else {
-					l.URL = role + ":test" + l.URL[strings.LastIndex(l.URL, "@"):]
+					l.URL = role + ":test" + l.URL[strings.Index(l.URL, "@"):]
 				}
 				w.relist(l)
 			}

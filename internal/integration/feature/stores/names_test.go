@@ -84,7 +84,7 @@ func TestSecondNameForADatabaseIsRefused(t *testing.T) {
 		r := w.start()
 		r.expectWork("a")
 		alias.Name, alias.URL = "b", alias.URL+map[string]string{
-			"pgx": "&application_name=b", "mysql": "?timeout=9s", "sqlite": "&_time_format=sqlite",
+			"pgx": "&application_name=b", "mysql": "&timeout=9s", "sqlite": "&_time_format=sqlite",
 		}[w.driver]
 		w.relist(alias)
 		r.awaitStores("refused", 1)

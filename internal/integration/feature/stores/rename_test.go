@@ -30,7 +30,7 @@ func TestStoreIsRenamedOnlyIfNoWorkWouldRepeat(t *testing.T) {
 		expect(storage.Identity{Name: "a", Scoped: true})
 
 		l.Name, l.URL = "b", l.URL+map[string]string{
-			"pgx": "&application_name=b", "mysql": "?timeout=9m", "sqlite": "&_time_format=sqlite",
+			"pgx": "&application_name=b", "mysql": "&timeout=9m", "sqlite": "&_time_format=sqlite",
 		}[w.driver]
 		w.relist(l)
 		w.command(2, rename).has(`not a copy`)

@@ -104,7 +104,8 @@ func TestBulkEnqueueKeepsOrderAndText(t *testing.T) {
 		}))
 		w.expect(`SELECT count(*) FROM outbox
 			WHERE key = convert_from(payload, 'UTF8')::json->>'entity'`, 12)
-		w.expect("SELECT seq FROM outbox WHERE policy = 'strict' ORDER BY seq", 2, 4, 6, 8, 10, 12)
+		w.expect(`SELECT n FROM (SELECT policy, row_number() OVER (ORDER BY seq) AS n FROM outbox
+			WHERE key <> '') AS keyed WHERE policy = 'strict' ORDER BY n`, 2, 4, 6, 8, 10, 12)
 	}, direct, pooled, bun)
 }
 

@@ -121,13 +121,13 @@ func TestServiceEnqueuesUnderTheRoleOfAPublicAPI(t *testing.T) {
 		})
 	}
 	must(t, enqueue(ctx, ""))
-	must(t, enqueue(ctx, "")) // the job is a duplicate
+	must(t, enqueue(ctx, "")) // the job is a duplicate, which leaves a standby
 	if enqueue(ctx, "SET LOCAL request.method = 'POST'") == nil {
 		t.Error("a request of the API can add rows")
 	}
 
 	for statement, rows := range map[string]int64{
-		"SELECT FROM job": 1, "UPDATE job SET priority = 0": 1, "DELETE FROM job": 1,
+		"SELECT FROM job": 2, "UPDATE job SET priority = 0": 2, "DELETE FROM job": 2,
 		"SELECT FROM outbox": 2, "SELECT FROM outbox_status": 2, "DELETE FROM outbox": 2,
 	} {
 		api, other := rowsAs(t, db, "anon", statement), rowsAs(t, db, "pg_monitor", statement)
