@@ -38,7 +38,7 @@ type Option func(*options)
 type options struct {
 	job             jobstore.NewJob
 	headers         headers
-	ofContext       map[string]string // the context's headers, of which a job takes Type.Propagate
+	ofContext       propagation.Headers // of which a job takes Type.Propagate
 	retain          time.Duration
 	parent          outbox.ID // the job whose handler is running
 	timed, chosenID bool
@@ -47,7 +47,7 @@ type options struct {
 func optionsOf(ctx context.Context, opts []Option) options {
 	o := options{headers: headers{Traceparent: outbox.Traceparent(ctx)}}
 	o.headers.Cause = enclosing.HandlerOf(ctx).Cause
-	o.ofContext = propagation.From(ctx)
+	o.ofContext = propagation.Of(ctx)
 	o.parent, _ = ctx.Value(runningKey{}).(outbox.ID)
 	for _, opt := range opts {
 		opt(&o)
@@ -191,7 +191,7 @@ type draft struct {
 func (o options) draft(args Args) (_ *draft, err error) {
 	d := &draft{o, args.OutboxJob()}
 	d.headers.Direct = !d.headers.Request && len(d.spec.Type.Answers) > 0
-	if names := d.spec.Type.Propagate; names != nil && o.ofContext != nil {
+	if names := d.spec.Type.Propagate; names != nil {
 		d.headers.Values, err = propagation.Add(o.headers.Values, o.ofContext, names)
 	}
 	if err == nil {

@@ -37,11 +37,7 @@ func withContextHeaders(
 	if t.Propagate == "" {
 		return given, nil
 	}
-	ofContext := propagation.From(ctx)
-	if ofContext == nil {
-		return given, nil
-	}
-	return propagation.Add(given, ofContext, strings.Fields(t.Propagate))
+	return propagation.Add(given, propagation.Of(ctx), strings.Fields(t.Propagate))
 }
 
 // nameLargest adds the largest header to an error about the size of headers. It does so only if ctx

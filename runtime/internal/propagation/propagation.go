@@ -17,18 +17,27 @@ import (
 
 type key struct{}
 
-// From returns the headers of ctx. The caller must not modify them.
-func From(ctx context.Context) map[string]string {
-	headers, _ := enclosing.Value(ctx, key{}).(map[string]string)
+// Headers are the headers of a context.
+type Headers struct {
+	values    map[string]string
+	inherited map[string]string // those of the event or job that is being handled
+}
+
+// Of returns the headers of ctx.
+func Of(ctx context.Context) Headers {
+	headers, _ := enclosing.Value(ctx, key{}).(Headers)
 	return headers
 }
 
+// From returns the headers of ctx by name. The caller must not modify them.
+func From(ctx context.Context) map[string]string { return Of(ctx).values }
+
 // With returns a context that has one more header than ctx, or another value for it.
 func With(ctx context.Context, name, value string) context.Context {
-	headers := map[string]string{}
-	maps.Copy(headers, From(ctx))
-	headers[name] = value
-	return context.WithValue(ctx, key{}, headers)
+	before, values := Of(ctx), map[string]string{}
+	maps.Copy(values, before.values)
+	values[name] = value
+	return context.WithValue(ctx, key{}, Headers{values, before.inherited})
 }
 
 // Only returns a context that has the named headers of a message, and no others.
@@ -45,7 +54,7 @@ func Only(ctx context.Context, names []string, ofMessage map[string]string) cont
 	if headers == nil && From(ctx) == nil {
 		return ctx
 	}
-	return context.WithValue(ctx, key{}, headers)
+	return context.WithValue(ctx, key{}, Headers{headers, headers})
 }
 
 // Without returns a context that has no headers, for work that serves several messages.
@@ -55,23 +64,33 @@ func Without(ctx context.Context) context.Context { return Only(ctx, nil, nil) }
 const maxValueBytes = 1024
 
 // Add returns the headers of a new event or job: those given as options, and any further named ones
-// of a context. It modifies neither map. Its error names a header, but not its value.
-func Add(given, ofContext map[string]string, names []string) (map[string]string, error) {
-	all := map[string]string{}
+// of a context. It does not modify given. Its error names a header, but not its value.
+//
+// The limit on a value's size applies where the value is first enqueued. An inherited value is
+// passed on as it is, because refusing it would fail every run of the handler.
+func Add(given map[string]string, ofContext Headers, names []string) (map[string]string, error) {
+	all := given
 	for _, name := range names {
-		value := ofContext[name]
-		if _, isGiven := given[name]; isGiven || value == "" {
+		value, isGiven := given[name]
+		if !isGiven {
+			value = ofContext.values[name]
+		}
+		if len(value) > maxValueBytes && value != ofContext.inherited[name] {
+			return nil, fmt.Errorf("header %q: the value exceeds %d bytes", name, maxValueBytes)
+		}
+		if isGiven || value == "" {
 			continue
 		}
 		if err := CheckValue(name, value); err != nil {
 			return nil, err
 		}
-		if len(value) > maxValueBytes {
-			return nil, fmt.Errorf("header %q: the value exceeds %d bytes", name, maxValueBytes)
+
+		if len(all) == len(given) {
+			all = map[string]string{}
+			maps.Copy(all, given)
 		}
 		all[name] = value
 	}
-	maps.Copy(all, given)
 	return all, nil
 }
 
