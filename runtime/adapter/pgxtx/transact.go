@@ -73,8 +73,8 @@ func (t *tx) commitBusiness(ctx context.Context) error {
 	} else if t.err == nil && t.status() == statusAborted {
 		return pgx.ErrTxCommitRollback
 	}
-	t.queue(replication.RaiseIfWeak) // the setting may have changed since it was read
 	t.placeHeld()
+	t.queue(replication.RaiseIfWeak) // the setting may have changed since it was read
 	t.add("COMMIT").Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {
 			return pgx.ErrTxCommitRollback
