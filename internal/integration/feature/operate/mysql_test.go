@@ -15,9 +15,9 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 )
 
-// forMySQL translates the scripts' statements. Version 1 is MySQL's current schema.
+// forMySQL translates the scripts' statements.
 var forMySQL = strings.NewReplacer("INDEX outbox_dead_order",
-	"INDEX outbox_dead_order ON outbox_dead", "SET version = 1 ", "SET version = 0 ")
+	"INDEX outbox_dead_order ON outbox_dead")
 
 func onMySQL(t *testing.T) *service {
 	t.Helper()

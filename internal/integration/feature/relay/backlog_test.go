@@ -56,7 +56,7 @@ func (s *watched) Read(ctx context.Context, p storage.ReadParams) (storage.ReadR
 	s.last = p
 	for i := range r.Items {
 		at, size := r.Items[i].Position, int64(len(r.Items[i].Payload))
-		if s.sizes[at] == 0 {
+		if _, isKnown := s.sizes[at]; !isKnown {
 			s.sizes[at] = size
 			s.mostEvents = max(s.mostEvents, s.events.Add(1))
 			s.mostBytes = max(s.mostBytes, s.bytes.Add(size))

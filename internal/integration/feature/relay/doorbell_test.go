@@ -22,11 +22,10 @@ import (
 
 // TestCommitsOfProducersWaitForNoNotify holds the lock that NOTIFY takes when its transaction
 // commits. There is one such lock in the server: a session that has sent a notification holds it
-// while its commit waits for a standby that does not exist.
+// while its commit waits for a paused standby to apply it.
 func TestCommitsOfProducersWaitForNoNotify(t *testing.T) {
 	t.Parallel()
-	w := ownServer(t, map[string]string{"synchronous_standby_names": "nobody"})
-	w.exec(`CHECKPOINT`) // commits wait for a standby only once the checkpointer has started
+	w := withPausedStandby(t)
 	release := w.holdNotifyLock()
 	defer release()
 
@@ -52,15 +51,25 @@ func TestCommitsOfProducersWaitForNoNotify(t *testing.T) {
 	w.published(recording, 50)
 }
 
-// ownServer is a database on a private server with the given settings.
-func ownServer(t *testing.T, settings map[string]string) *world {
+// withPausedStandby is a database whose synchronous standby stores commits, but applies none.
+func withPausedStandby(t *testing.T) *world {
 	t.Helper()
-	server := postgresenv.StartPrivate(t, postgresenv.Config{Settings: settings})
+	server := postgresenv.StartPrivate(t, postgresenv.Config{})
+	standby, err := server.StartStandby(t.Context(), true)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = standby.Stop() })
 	db, err := server.CreateDatabase(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return worldAt(t, db.URL)
+
+	w := worldAt(t, db.URL)
+	admin := connect(t, standby.URLOf(postgresenv.Database{Name: "postgres"}))
+	_, err = admin.Exec(t.Context(), `SELECT pg_wal_replay_pause()`)
+	w.must(err)
+	return w
 }
 
 // holdNotifyLock returns once a session holds the lock and cannot complete its commit.
@@ -72,7 +81,8 @@ func (w *world) holdNotifyLock() (release func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_, _ = conn.Exec(ctx, `SET synchronous_commit = on; CREATE TABLE wal (); NOTIFY outbox`)
+		_, _ = conn.Exec(ctx,
+			`SET synchronous_commit = remote_apply; CREATE TABLE wal (); NOTIFY outbox`)
 	}()
 	eventually.True(w, "the lock is held", func() bool {
 		return query[bool](w, `SELECT EXISTS (SELECT FROM pg_locks

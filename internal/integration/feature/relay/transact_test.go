@@ -49,7 +49,7 @@ func TestTransactSendsEventsWithTheCommit(t *testing.T) {
 		w.equal("events", w.takeNumbers(), []int{1, 2, 3})
 	}
 	w.equal("round trips", sent.trips.Load(), 2)
-	w.equal("statements", sent.total(), 4)
+	w.equal("statements", sent.total(), 5) // one of them makes the commit durable
 }
 
 func TestTransactKeepsTheMeaningOfATransaction(t *testing.T) {

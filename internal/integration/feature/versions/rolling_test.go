@@ -47,7 +47,9 @@ func TestADeployStrandsNoMessage(t *testing.T) {
 
 	first := oldReader()
 	s.place(orders, s.writeOld)
-	eventually.True(s, "some were given up on", func() bool { return first.Stats().Parked > 0 })
+	eventually.True(s, "some were given up on", func() bool {
+		return query[int](s, `SELECT count(*) FROM inbox_dead WHERE blocking`) > 0
+	})
 	forward := newReader() // beside the old one
 	s.place(orders, s.writeOld, s.writeNew)
 	first.stop()
