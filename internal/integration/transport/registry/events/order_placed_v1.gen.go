@@ -12,7 +12,8 @@ import (
 
 // OrderPlacedV1 is the payload of order.placed@1.
 //
-// An order was accepted. Events with the same OrderID are published in order.
+// An order was accepted. Events with the same OrderID are published in order. Later events pass a dead
+// letter.
 type OrderPlacedV1 struct {
 	OrderID uuid.UUID `json:"order_id"` // ordering key
 	Total   int64     `json:"total"`
@@ -20,7 +21,7 @@ type OrderPlacedV1 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 1, Topic: "orders.placed", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{Name: "order.placed", Version: 1, Topic: "orders.placed", Ordering: outbox.OrderingKey}
 }
 
 // EventKey implements outbox.Event.

@@ -12,7 +12,8 @@ import (
 
 // OrderPlacedV2 is the payload of order.placed@2.
 //
-// An order was accepted. Events with the same OrderID are published in order.
+// An order was accepted. Events with the same OrderID are published in order. Later events pass a dead
+// letter.
 type OrderPlacedV2 struct {
 	OrderID  uuid.UUID `json:"order_id"` // ordering key
 	Total    int64     `json:"total"`
@@ -21,7 +22,7 @@ type OrderPlacedV2 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "orders.placed", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "orders.placed", Ordering: outbox.OrderingKey}
 }
 
 // EventKey implements outbox.Event.
