@@ -64,7 +64,8 @@ func (w *world) endsContext(reason error, request int, at moment) (hasEnded bool
 	return hasEnded
 }
 
-// replayAll replays the parked messages and the dead jobs, and ends the leases of running jobs.
+// replayAll replays the parked messages and the dead jobs, ends the leases of running jobs,
+// and makes the retries due.
 func (w *world) replayAll() {
 	ctx := w.Context()
 	parked, err := w.dead.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{Limit: 9})
@@ -76,7 +77,7 @@ func (w *world) replayAll() {
 		must(w.T, w.upkeep(ctx))
 	}
 
-	w.exec("UPDATE job SET available_at = created_at WHERE state = 'running'")
+	w.exec("UPDATE job SET available_at = created_at WHERE state IN ('running', 'ready')")
 	dead, err := w.jobs.JobStore().List(ctx, jobstore.Page{State: jobs.StateDead, Limit: 9})
 	must(w.T, err)
 	for _, job := range dead {

@@ -47,11 +47,16 @@ func (d *deployment) expectInOrder(key string, events int) {
 func (d *deployment) checkRefusedRecordKeepsOrder() {
 	d.limitTopic("100000")
 	d.must(pgx.BeginFunc(d.Context(), d.pool, func(tx pgx.Tx) error {
-		_, err := d.store.Enqueue(d.Context(), tx,
+		for _, e := range []events.Event{
 			events.ThingHappenedV1{Entity: "large", N: 0},
 			events.ThingHappenedV2{Entity: "large", N: 1, Note: strings.Repeat("x", 200_000)},
-			events.ThingHappenedV1{Entity: "large", N: 2})
-		return err
+			events.ThingHappenedV1{Entity: "large", N: 2},
+		} {
+			if _, err := d.store.Enqueue(d.Context(), tx, e); err != nil {
+				return err
+			}
+		}
+		return nil
 	}))
 	failed := func() bool { return strings.Contains(d.status(), "FAILED") }
 	eventually.True(d, "a refusal", func() bool { // the task's status can take a minute longer

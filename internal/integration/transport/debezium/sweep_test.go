@@ -23,6 +23,14 @@ import (
 
 var thing = []events.Event{events.ThingHappenedV1{Entity: "a"}}
 
+// withoutConnector is a world whose events keep their first seq, as they do once Debezium's slot
+// exists.
+func withoutConnector(t *testing.T) *world {
+	w := newWorld(t, postgresenv.Open(t))
+	w.exec("ALTER TABLE shop.app_outbox DISABLE TRIGGER outbox_place")
+	return w
+}
+
 func (w *world) sweep(seen ...storage.Sighting) storage.SweepEventsResult {
 	r, err := w.store.SweepEvents(w.Context(), storage.SweepEventsParams{Seen: seen})
 	w.must(err)
@@ -31,7 +39,7 @@ func (w *world) sweep(seen ...storage.Sighting) storage.SweepEventsResult {
 
 func TestSweepSettlesOnlyRowsThatMatchBothSeqAndID(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	a, b, c := w.enqueue(thing), w.enqueue(thing), w.enqueue(thing)
 	r := w.sweep(storage.Sighting{Seq: 1, ID: b}, storage.Sighting{Seq: 2, ID: a},
 		storage.Sighting{Seq: 3, ID: c}, storage.Sighting{Seq: 3, ID: c},
@@ -63,7 +71,7 @@ func (w *world) watch() outbox.WatchParams {
 
 func TestSweeperWaitsForARowThatIsNotVisibleYet(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	p, settled := w.watch(), make(chan error, 1)
 	marker := storage.Sighting{Seq: 1, ID: w.enqueue(thing)}
 	w.must(pgx.BeginFunc(t.Context(), w.pool, func(tx pgx.Tx) error {
@@ -82,7 +90,7 @@ func TestSweeperWaitsForARowThatIsNotVisibleYet(t *testing.T) {
 
 func TestSweeperReportsAnOvertakenEvent(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	w.enqueue([]events.Event{events.ThingHappenedV1{Entity: "another key"}})
 	skipped, later := w.enqueue(thing), w.enqueue(thing)
 	w.enqueue(thing)
@@ -96,7 +104,7 @@ func TestSweeperReportsAnOvertakenEvent(t *testing.T) {
 
 func TestResendInsertsRowsAgainExceptThoseThatARelayHoldsBack(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	w.enqueue(thing, outbox.WithHeader("a", "b"))
 	w.enqueue(thing)
 	w.exec(`UPDATE shop.app_outbox SET available_at = 'tomorrow' WHERE seq = 2;
@@ -110,7 +118,7 @@ func TestResendInsertsRowsAgainExceptThoseThatARelayHoldsBack(t *testing.T) {
 
 func TestSweeperReadsTheTopicsOfOtherReleases(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	w.enqueue(thing)
 	w.exec("UPDATE shop.app_outbox SET topic = 'former'")
 	eventually.Equal(t, "topics", w.watch().Topics, []string{"former", "stray-things.v1", "things"})
@@ -142,7 +150,7 @@ func TestHoldingKeyIsRefusedBeforeTheDatabase(t *testing.T) {
 
 func TestVerifyReportsMissingPrerequisites(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, postgresenv.Open(t))
+	w := withoutConnector(t)
 	w.enqueue(thing)
 	w.exec(`UPDATE shop.app_outbox SET available_at = 'tomorrow', created_at = 'yesterday';
 		ALTER PUBLICATION shop__app_outbox_capture SET (publish = 'delete');

@@ -16,16 +16,19 @@ events:
     topic: acme.orders
     wire_type: com.acme.OrderChanged
     key: order_id
+    ordering: key
     payload: {order_id: string, revision: int64}
   invoice.changed@1:
     topic: acme.invoices
     wire_type: com.acme.InvoiceChanged
     key: order_id
+    ordering: key
     payload: {order_id: string, revision: int64}
   basket.changed@1:
     topic: acme.baskets
     wire_type: com.acme.BasketChanged
     key: order_id
+    ordering: key
     payload: {order_id: string, revision: int64}
 
   charge.succeeded@1:

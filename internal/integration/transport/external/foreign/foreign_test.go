@@ -102,7 +102,7 @@ func consume[Tx any](t *testing.T, b broker, store inbox.Store[Tx]) {
 			}
 			return nil
 		},
-	}).Configure(inbox.Config{Batch: 4})
+	}).Configure(inbox.Config{Batch: 4, OnFailure: inbox.PolicyPark})
 	handle := func(id, former outbox.ID, payload string) {
 		_, err := in.Handle(t.Context(), &outbox.Message{
 			ID: id, FormerID: former, Type: "parcel.lost", Version: 1, Payload: []byte(payload),
