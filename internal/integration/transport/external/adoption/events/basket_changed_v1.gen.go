@@ -11,7 +11,7 @@ import (
 
 // BasketChangedV1 is the payload of basket.changed@1.
 //
-// Events with the same OrderID are published in order.
+// Events with the same OrderID are published in order. Later events pass a dead letter.
 type BasketChangedV1 struct {
 	OrderID  string `json:"order_id"` // ordering key
 	Revision int64  `json:"revision"`
@@ -20,7 +20,7 @@ type BasketChangedV1 struct {
 // EventType implements outbox.Event.
 func (BasketChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "basket.changed", Version: 1, Topic: "acme.baskets", Ordering: outbox.OrderingStrict,
+		Name: "basket.changed", Version: 1, Topic: "acme.baskets", Ordering: outbox.OrderingKey,
 		Wire: outbox.Wire{
 			Type: "com.acme.BasketChanged",
 		},

@@ -11,7 +11,7 @@ import (
 
 // InvoiceChangedV1 is the payload of invoice.changed@1.
 //
-// Events with the same OrderID are published in order.
+// Events with the same OrderID are published in order. Later events pass a dead letter.
 type InvoiceChangedV1 struct {
 	OrderID  string `json:"order_id"` // ordering key
 	Revision int64  `json:"revision"`
@@ -20,7 +20,7 @@ type InvoiceChangedV1 struct {
 // EventType implements outbox.Event.
 func (InvoiceChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "invoice.changed", Version: 1, Topic: "acme.invoices", Ordering: outbox.OrderingStrict,
+		Name: "invoice.changed", Version: 1, Topic: "acme.invoices", Ordering: outbox.OrderingKey,
 		Wire: outbox.Wire{
 			Type:     "com.acme.InvoiceChanged",
 			Envelope: "structured",

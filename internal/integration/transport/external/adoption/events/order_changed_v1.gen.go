@@ -11,7 +11,7 @@ import (
 
 // OrderChangedV1 is the payload of order.changed@1.
 //
-// Events with the same OrderID are published in order.
+// Events with the same OrderID are published in order. Later events pass a dead letter.
 type OrderChangedV1 struct {
 	OrderID  string `json:"order_id"` // ordering key
 	Revision int64  `json:"revision"`
@@ -20,7 +20,7 @@ type OrderChangedV1 struct {
 // EventType implements outbox.Event.
 func (OrderChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
-		Name: "order.changed", Version: 1, Topic: "acme.orders", Ordering: outbox.OrderingStrict,
+		Name: "order.changed", Version: 1, Topic: "acme.orders", Ordering: outbox.OrderingKey,
 		Wire: outbox.Wire{
 			Type:       "com.acme.OrderChanged",
 			Envelope:   "plain",
