@@ -4,6 +4,7 @@ package handlers_test
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -40,12 +41,20 @@ func randomWriters(w *world) {
 	}
 	all.Wait()
 
-	eventually.Equal(w.T, "unfinished work", func() int {
+	eventually.Equal(w.T, "unfinished work", func() (left string) {
 		l.catchUp()
 		l.replay()
-		return w.count("outbox") + w.count("outbox_dead") + w.count("inbox_dead") +
-			w.count("job WHERE state <> 'done' AND queue = '"+l.setter.Queue+"'")
-	}, 0)
+		job := "job WHERE queue = '" + l.setter.Queue + "' AND state = "
+		for _, rows := range []string{
+			"outbox", "outbox_dead", "inbox_dead",
+			job + "'ready'", job + "'blocked'", job + "'running'", job + "'dead'",
+		} {
+			if n := w.count(rows); n > 0 {
+				left += fmt.Sprintf("%d in %s; ", n, rows)
+			}
+		}
+		return left
+	}, "")
 	w.want("the parties that gave up on work", len(l.failures), len(divisors))
 	l.check(1)
 	l.check(2)

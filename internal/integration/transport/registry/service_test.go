@@ -82,8 +82,9 @@ func TestBadInputIsParkedAndCanBeReplayed(t *testing.T) {
 	w.produce(&kgo.Record{Topic: good.Topic, Value: good.Value[:len(good.Value)-1]},
 		&kgo.Record{Topic: good.Topic, Value: []byte("s3cret")}, gift(later, given[1]), good)
 	w.wantHandled(given[0])
+	const deadLetters = "outbox WHERE available_at = 'infinity'" // they hold their keys
 	eventually.True(t, "dead events",
-		func() bool { return w.count("inbox_dead") == 3 && w.count("outbox_dead") == 1 })
+		func() bool { return w.count("inbox_dead") == 3 && w.count(deadLetters) == 1 })
 	operator := func(command string) string {
 		return servicetest.Command(t, operate.Config{Service: w.config(&r)}, command)
 	}
