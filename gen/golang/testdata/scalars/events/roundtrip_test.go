@@ -121,7 +121,7 @@ func TestKeysAreText(t *testing.T) {
 		if got := e.EventKey(); got != want {
 			t.Errorf("%s: got key %q, want %q", e.EventType(), got, want)
 		}
-		if ordered := e.EventType().Ordering == outbox.OrderingKey; ordered != (want != "") {
+		if ordered := e.EventType().Ordering == outbox.OrderingStrict; ordered != (want != "") {
 			t.Errorf("%s: ordered by key is %t", e.EventType(), ordered)
 		}
 	}
