@@ -25,6 +25,7 @@ var silentOnServers = []silentCall{
 		"if a kept connection cannot begin, one from the pool does"},
 	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a chained transaction starts again"},
 	{`innodb\.(Server\.prepareClaims|claimStatement\.exec) `, "the claim runs unprepared"},
+	{`innodb\.Server\.Aside `, "the read is made in the handler's transaction"},
 	{`jobs\.caller\.aside `, "the search uses the caller's transaction, or a further connection"},
 
 	// The call only saves time, or gives advice.
@@ -56,6 +57,8 @@ var unsweptOnServers = map[string]string{
 	"CopyEvents": notByStore,
 
 	"FindDuplicateJob": "only a unique job whose id is already stored makes it",
+
+	"ClaimUnheld": "on MySQL, only a handler at READ COMMITTED makes it",
 
 	"CountJobGuards": withRivals, "LimitJobLockWait": withRivals, "ProbeUniqueKey": withRivals,
 	"LockJobID": withRivals,

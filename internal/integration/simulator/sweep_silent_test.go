@@ -45,6 +45,7 @@ var silentCalls = []silentCall{
 	// The runtime takes the safe answer, and asks again later.
 	{`waiting\.Store\.IsReserved`, "the key counts as reserved"},
 	{`survey\.(isReserved|firstError|firstDeadError)`, "status leaves out a detail of a problem"},
+	{`operation\.ClearReleased`, "the message still counts as blocking its key"},
 	{`jobs\.Runner\.call jobs\.queue\.hookOne`, "the death handler's next failure is stored"},
 	{`^CountSent@.*events\.go|operate\.replay\.warnOfParked`, "a command leaves out its advice"},
 	{`waiting\.Store\.otherVersion`, "the message's next attempt repeats the search"},
