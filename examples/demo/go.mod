@@ -8,9 +8,9 @@ require (
 	github.com/google/uuid v1.6.0
 	github.com/nats-io/nats.go v1.53.1
 	github.com/ncruces/go-sqlite3 v0.37.0
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270105085723-df988e2103e8
 )
 
 require (
@@ -26,7 +26,7 @@ require (
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/ncruces/go-sqlite3-wasm/v6 v6.5.35401 // indirect
 	github.com/ncruces/julianday v1.0.0 // indirect
-	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270105085723-df988e2103e8
 	github.com/santhosh-tekuri/jsonschema/v6 v6.0.3 // indirect
 	golang.org/x/crypto v0.58.0 // indirect
 	golang.org/x/mod v0.42.0 // indirect

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/examples/metrics
 go 1.26.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
 	github.com/prometheus/client_golang v1.25.0
 	go.opentelemetry.io/otel v1.44.0
 	go.opentelemetry.io/otel/metric v1.44.0

@@ -30,7 +30,7 @@ require (
 	github.com/olekukonko/errors v1.1.0 // indirect
 	github.com/olekukonko/ll v0.1.4-0.20260115111900-9e59c2286df0 // indirect
 	github.com/olekukonko/tablewriter v1.1.3 // indirect
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc // indirect
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105085723-df988e2103e8 // indirect
 	github.com/puzpuzpuz/xsync/v3 v3.5.1 // indirect
 	github.com/spf13/cobra v1.7.0 // indirect
 	github.com/spf13/pflag v1.0.5 // indirect
@@ -112,8 +112,8 @@ tool (
 require (
 	entgo.io/ent v0.14.6
 	github.com/jmoiron/sqlx v1.4.0
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/outboxtest/postgrestest v0.0.0-20270105085723-df988e2103e8
 	github.com/uptrace/bun v1.3.0
 	github.com/uptrace/bun/dialect/pgdialect v1.3.0
 	gorm.io/driver/postgres v1.6.3

@@ -10,10 +10,10 @@ require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/nats-io/nats.go v1.53.1
 	github.com/ncruces/go-sqlite3 v0.37.0
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/kafka v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/nats v0.0.0-20270105085723-df988e2103e8
 	github.com/pressly/goose/v3 v3.26.0
 	github.com/rogpeppe/go-internal v1.14.1
 	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
@@ -210,24 +210,24 @@ require (
 	github.com/ncruces/julianday v1.0.0 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
-	github.com/outboxgen/outboxgen/examples v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/connectv2 v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/echov5 v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270104215141-f808b511bdbc // indirect
-	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/pubsub v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/redis v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/publish/sqs v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/runtime/registry v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen/examples v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/examples/demo v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/internal/fixtures v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/internal/integration/brokerenv v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/connect v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/connectv2 v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/echo v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/echov5 v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/gin v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/idempotency/grpc v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270105085723-df988e2103e8 // indirect
+	github.com/outboxgen/outboxgen/runtime/observe/otel v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/observe/prometheus v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/pubsub v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/rabbitmq v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/redis v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/publish/sqs v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/runtime/registry v0.0.0-20270105085723-df988e2103e8
 	github.com/pierrec/lz4/v4 v4.1.33 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
 	github.com/redis/go-redis/v9 v9.12.1

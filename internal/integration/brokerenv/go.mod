@@ -77,7 +77,7 @@ require (
 	github.com/nats-io/nuid v1.0.1 // indirect
 	github.com/opencontainers/go-digest v1.0.0 // indirect
 	github.com/opencontainers/image-spec v1.1.1 // indirect
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105085723-df988e2103e8
 	github.com/pierrec/lz4/v4 v4.1.33 // indirect
 	github.com/power-devops/perfstat v0.0.0-20240221224432-82ca36839d55 // indirect
 	github.com/shirou/gopsutil/v4 v4.26.6 // indirect

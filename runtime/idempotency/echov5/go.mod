@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/labstack/echo/v5 v5.3.1
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
 )
 
 require (

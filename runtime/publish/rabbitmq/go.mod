@@ -2,7 +2,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/rabbitmq
 
 go 1.25.0
 
-require github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
+require github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
 
 require (
 	github.com/google/uuid v1.6.0 // indirect

@@ -3,7 +3,7 @@ module github.com/outboxgen/outboxgen/runtime/publish/redis
 go 1.25.0
 
 require (
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
 	github.com/redis/go-redis/v9 v9.12.1
 	github.com/vmihailenco/msgpack/v5 v5.4.1
 )

@@ -9,8 +9,8 @@ require (
 	github.com/golang-migrate/migrate/v4 v4.20.1
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/jackc/tern/v2 v2.3.4
-	github.com/outboxgen/outboxgen v0.0.0-20270104215141-f808b511bdbc
-	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270104215141-f808b511bdbc
+	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
+	github.com/outboxgen/outboxgen/internal/testenv v0.0.0-20270105085723-df988e2103e8
 )
 
 require (
