@@ -22,9 +22,14 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	writeScaffolds(t, m, generator(t, checkout))
 
 	m.use(t, today)
-	checkCompilerSaysToRegenerate(t, m)
+	if m.command(t, "go", "build", "./internal/events").Run() == nil {
+		t.Error("the code that the previous release generated still compiles")
+	}
 
-	// If the changelog asks these programs for further steps, take them here.
+	// If the changelog asks these programs for further steps, take them here. A test of the shop
+	// expects a failed message to let its key continue.
+	m.write(t, "outbox.yaml", strings.Replace(m.read(t, "outbox.yaml"),
+		"  inventory:\n", "  inventory:\n    on_failure: park\n", 1))
 	m.run(t, "go", "generate", "./...")
 
 	m.checkCompiles(t, "./...")
@@ -32,20 +37,20 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	if strings.Count(out, "ok  \t") != 2 || strings.Contains(out, "no tests to run") {
 		t.Errorf("want the tests of the shop and of the example to pass, got:\n%s", out)
 	}
+	checkCompilerSaysToRegenerate(t, m)
 }
 
-// checkCompilerSaysToRegenerate compiles the stores that the previous release generated. The first
-// error in each of them must give the fix.
+// checkCompilerSaysToRegenerate makes the shop's generated code look like another release's. The
+// compiler must then report only the line whose comment gives the fix.
 func checkCompilerSaysToRegenerate(t *testing.T, m shell) {
-	out, _ := m.command(t, "go", "build", "./...").CombinedOutput()
-	firstErrors := regexp.MustCompile(`(?m)^# .*\n(.*)`).FindAllStringSubmatch(string(out), -1)
-	if len(firstErrors) == 0 {
-		t.Fatalf("want the old generated code not to compile, got:\n%s", out)
-	}
-	for _, found := range firstErrors {
-		if !strings.Contains(found[1], "regenerate") && !strings.Contains(found[1], "handshake") {
-			t.Errorf("the first error does not lead to the advice to regenerate:\n%s", found[0])
-		}
+	const handshake = "internal/events/internal/outboxstore/handshake/handshake.gen.go"
+	text := m.read(t, handshake)
+	m.write(t, handshake, strings.Replace(text, "SupportsGenerated", "SupportsGenerated0", 1))
+
+	out, _ := m.command(t, "go", "build", ".").CombinedOutput()
+	reported := regexp.MustCompile(`(?m)^\S+\.go:`).FindAllString(string(out), -1)
+	if !slices.Equal(reported, []string{handshake + ":"}) || !strings.Contains(text, "Regenerate") {
+		t.Errorf("want one error, at the advice to regenerate; got:\n%s", out)
 	}
 }
 
