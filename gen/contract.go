@@ -55,7 +55,9 @@ func contractBlocks(c *catalogue.Catalogue, m lock.Model) string {
 		}
 	}
 	if len(m.Propagate) > 0 {
-		block("# Headers", lock.Model{Propagate: m.Propagate})
+		block("# Headers", lock.Model{
+			Propagate: m.Propagate, Scope: m.Scope, FirstTenant: m.FirstTenant,
+		})
 	}
 	block("# Events", lock.Model{})
 	for _, e := range c.Events {

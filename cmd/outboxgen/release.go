@@ -105,7 +105,7 @@ func (p place) release(name string) (*release, error) {
 	if locked != nil {
 		r.model, r.migrations, r.lock = locked.model, locked.migrations, locked.lock
 	}
-	c, list := r.text.Parse()
+	c, list := r.text.ParseReleased()
 	switch {
 	case c != nil:
 		c.KeepRemoved(r.model.Definitions())

@@ -4,6 +4,7 @@ go: {package: events, dir: internal/events}
 database: {engine: sqlite}
 migrations: {dir: db/migrations, format: goose}
 propagate: [request-id, tenant]
+scope: none
 
 events:
   order.placed@1:

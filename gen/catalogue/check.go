@@ -51,6 +51,7 @@ var checks = []func(*checker){
 	(*checker).resolveKeys,
 	(*checker).assignWireFormats,
 	(*checker).checkPropagatedHeaders,
+	(*checker).resolveScope,
 	(*checker).applyDefaultPolicies,
 	(*checker).markCapturedEvents,
 	(*checker).checkMigrationTool,

@@ -27,6 +27,8 @@ type draft struct {
 	jobDrafts      []*jobDraft
 	endpointDrafts []*endpointDraft
 	refusedImports []string // the names of invalid imports, which have been reported
+
+	scopeWord, firstTenantWord word
 	// importedTypes are the types of the imports' copies, under their qualified names.
 	importedTypes []*typeDraft
 }

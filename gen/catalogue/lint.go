@@ -26,6 +26,7 @@ var lints = []func(*linter){
 	(*linter).lintConsumerLoops,
 	(*linter).lintNumberTypes,
 	(*linter).lintUniqueKeys,
+	(*linter).lintKeysOfTenants,
 	(*linter).lintHeaders,
 	(*linter).lintQueues,
 	(*linter).lintJobs,

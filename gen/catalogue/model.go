@@ -44,6 +44,10 @@ type Catalogue struct {
 	ExportPackage string
 	// Propagate lists the headers that pass from a context to events and jobs, and back.
 	Propagate []string
+	// Scope is the propagated header that names the tenant, or "" for none.
+	Scope string
+	// FirstTenant is the value of that header whose ids are the same as without a Scope, or "".
+	FirstTenant string
 	// LegacyDefaults is the value of legacy_defaults, or nil without that key. Package gen refuses
 	// true, but the catalogue of an earlier release must still parse, to be compared or imported.
 	LegacyDefaults *bool

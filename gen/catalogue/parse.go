@@ -22,6 +22,12 @@ func (t *Text) Parse() (*Catalogue, diag.List) {
 	return &draft.Catalogue, list
 }
 
+// ParseReleased is Parse for the catalogue of an earlier release, which may lack the key scope.
+func (t *Text) ParseReleased() (*Catalogue, diag.List) {
+	t.isReleased = true
+	return t.Parse()
+}
+
 func (t *Text) parse() (*draft, diag.List) {
 	d := &decoder{list: append(diag.List(nil), t.problems...), dropsUnknown: t.isListed}
 	draft := d.catalogue(t)
@@ -30,6 +36,9 @@ func (t *Text) parse() (*draft, diag.List) {
 	}
 
 	isWhole := !t.isCopy && !t.isListed
+	if !d.list.HasErrors() && isWhole && !t.isReleased {
+		draft.requireScope(&d.list)
+	}
 	if !d.list.HasErrors() && !t.isListed {
 		draft.deriveSchemas(&d.list, isWhole)
 		draft.checkPlainTopics(&d.list)

@@ -72,7 +72,8 @@ func (t *Text) ParseListed() (*Catalogue, diag.List) {
 	if t.root == nil {
 		return t.Parse()
 	}
-	t.root.Pairs = only(t.root.Pairs, append([]string{"consumers", "breaking"}, contractKeys...))
+	listedKeys := append([]string{"consumers", "propagate", "scope"}, contractKeys...)
+	t.root.Pairs = only(t.root.Pairs, append([]string{"breaking"}, listedKeys...))
 	reduce := func(entries []source.Pair, keys ...string) {
 		for _, p := range entries {
 			p.Value.Pairs = only(p.Value.Pairs, keys)
@@ -91,7 +92,7 @@ func (t *Text) ParseListed() (*Catalogue, diag.List) {
 		allowed := p.Value.Get("allow").Value
 		allowed.Items = slices.DeleteFunc(allowed.Items, hasLaterRule)
 		if len(allowed.Items) == 0 {
-			t.root.Pairs = only(t.root.Pairs, append([]string{"consumers"}, contractKeys...))
+			t.root.Pairs = only(t.root.Pairs, listedKeys)
 		}
 	}
 	return t.Parse()

@@ -26,6 +26,7 @@ type Text struct {
 	places     map[string]diag.Pos // of each declaration, by keys such as "types Money"
 	isCopy     bool                // it has only the part of a catalogue that importers need
 	isListed   bool                // see ParseListed
+	isReleased bool                // see ParseReleased
 
 	// A copy is parsed with these settings of the catalogue that imports it.
 	settings    Go

@@ -89,6 +89,7 @@ func Compare(old, next lock.Model) []Change {
 	c.consumerNames = c.renamedConsumers()
 
 	c.compareSettings()
+	c.compareScope()
 	c.compareTypes()
 	c.compareEvents()
 	c.compareSchemas()

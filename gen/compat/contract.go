@@ -16,6 +16,9 @@ func Contract(m lock.Model) []string {
 	for _, name := range m.Propagate {
 		lines = append(lines, "propagate: "+name)
 	}
+	if m.Scope != "" {
+		lines = append(lines, "scope: "+describeScope(m))
+	}
 	for _, name := range keys(m.Events, nil) {
 		e := m.Events[name]
 		about := []string{"on " + e.Topic}

@@ -147,6 +147,7 @@ const (
 	LintIntID            = "LINT_INT_ID"
 	LintFloatCount       = "LINT_FLOAT_COUNT"
 	LintKeyEventID       = "LINT_KEY_EVENT_ID"
+	LintKeyScope         = "LINT_KEY_SCOPE"
 	LintSubject          = "LINT_SUBJECT"
 	LintSchemaUnrecorded = "LINT_SCHEMA_UNRECORDED"
 	LintDefinitionField  = "LINT_DEFINITION_FIELD"
@@ -208,6 +209,7 @@ const (
 	OrderingSame                 = "ORDERING_SAME"
 	EventSameID                  = "EVENT_SAME_ID"
 	HeadersSame                  = "HEADERS_SAME"
+	ScopeSame                    = "SCOPE_SAME"
 	WireSame                     = "WIRE_SAME"
 	SchemaRegisterFirst          = "REGISTER_FIRST"
 	NumberSameName               = "NUMBER_SAME_NAME"
@@ -244,6 +246,7 @@ const (
 	ServiceUnlisted        = "SERVICE_UNLISTED"
 	ServiceEventMissing    = "SERVICE_EVENT_MISSING"
 	ServiceEventDeprecated = "SERVICE_EVENT_DEPRECATED"
+	ServiceScopeDropped    = "SERVICE_SCOPE_DROPPED"
 	ServicesAgree          = "SERVICES_AGREE"
 )
 
@@ -384,6 +387,7 @@ var rules = []Rule{
 	{LintFloatCount, CategoryLint, Warning, "a float64 that looks like a count"},
 	{LintKeyEventID, CategoryLint, Warning,
 		"a key that is unique to each event, and so orders nothing"},
+	{LintKeyScope, CategoryLint, Warning, "a key that two tenants may both use"},
 	{LintSubject, CategoryLint, Warning, "an event or job with personal data but no subject"},
 	{LintDefinitionField, CategoryLint, Warning,
 		"a field of a plain Protobuf event that its definition lacks"},
@@ -469,6 +473,8 @@ var rules = []Rule{
 	{KeySame, CategoryTopology, Error, "an event's key must not change, even between versions"},
 	{OrderingSame, CategoryTopology, Warning, "an event's ordering should not change"},
 	{EventSameID, CategoryTopology, Error, "a derived id must keep the same event name and fields"},
+	{ScopeSame, CategoryTopology, Error,
+		"the scope of derived ids and unique jobs must not change"},
 	{WireSame, CategoryTopology, Error,
 		"an event's wire type, envelope and external places must not change"},
 	{SchemaRegisterFirst, CategoryTopology, Warning,
@@ -528,6 +534,8 @@ var rules = []Rule{
 		"a handled event must exist in the service that the consumer expects it from"},
 	{ServiceEventDeprecated, CategoryServices, Warning,
 		"a consumer should stop handling an event that its producer has deprecated"},
+	{ServiceScopeDropped, CategoryServices, Error,
+		"a consumer's service must propagate the header that its producer has as its scope"},
 	{ServicesAgree, CategoryServices, Error,
 		"services must agree about the format of a topic and of the events that they share"},
 }

@@ -157,6 +157,7 @@ func (g *generator) configure(c *catalogue.Consumer) jen.Code {
 	add(c.Unknown != "", "Unknown", policy(c.Unknown))
 	propagated := g.catalogue.Propagate
 	add(len(propagated) > 0, "Propagate", func() jen.Code { return texts(propagated) })
+	add(g.catalogue.Scope != "" && c.Set > 0, "Scope", g.scope)
 	imported := importedNames(c)
 	add(imported != nil, "Imported", func() jen.Code { return imported })
 	add(len(c.Sources) > 0, "Sources", func() jen.Code { return texts(c.Sources) })

@@ -58,7 +58,7 @@ func (g *generator) eventPayload(e *catalogue.Event) ([]jen.Code, error) {
 		all = append(all, isEvent(e))
 	}
 	if len(e.ID) > 0 {
-		all = append(all, eventID(e))
+		all = append(all, g.eventID(e))
 	}
 	if len(e.Headers) > 0 {
 		all = append(all, eventHeaders(e))
@@ -158,6 +158,9 @@ func (g *generator) eventType(e *catalogue.Event) jen.Code {
 	if names := g.catalogue.Propagate; len(names) > 0 && isEnqueued(e) {
 		lines = append(lines, pair("Propagate", jen.Lit(strings.Join(names, " "))))
 	}
+	if g.catalogue.Scope != "" && len(e.ID) > 0 {
+		lines = append(lines, pair("Scope", g.scope()))
+	}
 	literal := outbox("EventType").Values(all)
 	if len(lines) > 1 {
 		literal = outbox("EventType").Add(valueLines(lines...))
@@ -165,6 +168,17 @@ func (g *generator) eventType(e *catalogue.Event) jen.Code {
 	return comment("EventType implements outbox.Event.").Line().
 		Func().Params(jen.Id(e.GoName)).Id("EventType").Params().Add(outbox("EventType")).
 		Block(jen.Return(literal))
+}
+
+// scope makes:
+//
+//	outbox.Scope{Header: "tenant", FirstTenant: "north"}
+func (g *generator) scope() jen.Code {
+	fields := []jen.Code{pair("Header", jen.Lit(g.catalogue.Scope))}
+	if first := g.catalogue.FirstTenant; first != "" {
+		fields = append(fields, pair("FirstTenant", jen.Lit(first)))
+	}
+	return outbox("Scope").Values(fields...)
 }
 
 var orderingNames = map[string]string{
@@ -230,15 +244,18 @@ func eventKey(e *catalogue.Event) (jen.Code, error) {
 //	func (e OrderPlacedV1) OutboxID() outbox.ID {
 //		return outbox.DerivedID(Service, "order.placed", e.OrderID.String())
 //	}
-func eventID(e *catalogue.Event) jen.Code {
+func (g *generator) eventID(e *catalogue.Event) jen.Code {
 	var names []string
 	values := []jen.Code{jen.Id("Service"), jen.Lit(e.Name)}
 	for _, path := range e.ID {
 		names = append(names, strings.Join(goNames(path), "."))
 		values = append(values, keyText(path[len(path)-1].Type, selector("e", goNames(path)...)))
 	}
-	return comment("OutboxID returns the event's id, which is derived " +
-		"from " + strings.Join(names, ", ") + ".").Line().
+	doc := "OutboxID returns the event's id, which is derived from " + strings.Join(names, ", ")
+	if g.catalogue.Scope != "" {
+		doc += ". An enqueue combines it with the header " + g.catalogue.Scope
+	}
+	return comment(doc + ".").Line().
 		Func().Params(jen.Id("e").Id(e.GoName)).Id("OutboxID").Params().Add(outbox("ID")).
 		Block(jen.Return(outbox("DerivedID").Call(values...)))
 }

@@ -173,6 +173,12 @@ func (l *Lock) Encode() ([]byte, error) {
 	if len(l.Model.Propagate) > 0 {
 		e.member("model.propagate", l.Model.Propagate)
 	}
+	if l.Model.Scope != "" {
+		e.member("model.scope", l.Model.Scope)
+	}
+	if l.Model.FirstTenant != "" {
+		e.member("model.first_tenant", l.Model.FirstTenant)
+	}
 	entries(e, "model.types", l.Model.Types)
 	events, schemas := shareSchemas(l.Model.Events, l.schemaNames)
 	entries(e, "model.events", events)

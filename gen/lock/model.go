@@ -25,6 +25,9 @@ type Model struct {
 
 	// Propagate lists the headers that follow the work, sorted.
 	Propagate []string `json:"propagate,omitempty"`
+	// Scope is the header that names the tenant. It is empty for "scope: none".
+	Scope       string `json:"scope,omitempty"`
+	FirstTenant string `json:"first_tenant,omitempty"`
 
 	// Exceptions are the entries of breaking.allow, as catalogue.Exception.String returns them.
 	Exceptions []string `json:"-"`
@@ -211,6 +214,7 @@ func Normalise(c *catalogue.Catalogue) Model {
 		Events:    map[string]Event{},
 		Consumers: map[string]Consumer{},
 		Propagate: slices.Sorted(slices.Values(c.Propagate)),
+		Scope:     c.Scope, FirstTenant: c.FirstTenant,
 	}
 	for name, t := range c.Go.Types {
 		if m.Go.Types == nil {

@@ -88,7 +88,7 @@ func (i *Inbox[Tx]) callRoute(
 		tx.Open(tx.raw)
 		defer func() { err = tx.Finish(ctx, err) }()
 	}
-	ctx = withSeat(i.handlerContext(ctx, tx, m.ID), s)
+	ctx = i.withSeat(i.handlerContext(ctx, tx, m.ID), s)
 	if deadline, ok := ctx.Deadline(); ok {
 		defer health.Watch(ctx, "consumer "+i.consumer, max(0, time.Until(deadline))).Done()
 	}

@@ -121,11 +121,15 @@ func (i *Inbox[Tx]) takePlace(ctx context.Context, m *outbox.Message) (*place, b
 		return p, true
 	}
 	first := p.run.members[0].message
-	return p, p.run.sets == i.sets && sameType(first, m) && i.acceptsSource(m) &&
+	return p, p.run.sets == i.sets && i.mayShareSet(first, m) && i.acceptsSource(m) &&
 		!i.isSuspect(ctx, m) && i.mayJoin(ctx, m)
 }
 
-func sameType(a, b *outbox.Message) bool { return a.Type == b.Type && a.Version == b.Version }
+// mayShareSet reports whether two messages have the same handler and the same tenant.
+func (i *Inbox[Tx]) mayShareSet(a, b *outbox.Message) bool {
+	tenant := i.config.Scope.Header
+	return a.Type == b.Type && a.Version == b.Version && a.Headers[tenant] == b.Headers[tenant]
+}
 
 // follows reports whether earlier messages of the run are pending.
 func (p *place) follows() bool { return p != nil && len(p.run.members) > 0 }

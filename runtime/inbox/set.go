@@ -140,6 +140,7 @@ const (
 type sets struct {
 	size        int
 	apply       func(members []*member, release func())
+	mayShare    func(a, b *outbox.Message) bool
 	slowTimeout slowTimeout
 	warning     sync.Once // that a slow set was split
 	*restrictions
@@ -224,13 +225,13 @@ func (s *sets) work(wait time.Duration) {
 	s.apply(members, release)
 }
 
-// take removes the oldest run, and the others of its type that fit.
+// take removes the oldest run, and the others of its type and tenant that fit.
 func (s *sets) take() (runs []*run, members []*member) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.waiting = slices.DeleteFunc(s.waiting, func(r *run) bool {
 		if len(members) > 0 && (len(members)+len(r.members) > s.size ||
-			!sameType(members[0].message, r.members[0].message)) {
+			!s.mayShare(members[0].message, r.members[0].message)) {
 			return false
 		}
 		runs, members = append(runs, r), append(members, r.members...)

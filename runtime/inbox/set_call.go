@@ -65,9 +65,9 @@ type seat struct {
 type seatKey struct{}
 
 // withSeat returns the context for a route. Without s, the event forms a set of its own.
-func withSeat(ctx context.Context, s *seat) context.Context {
+func (i *Inbox[Tx]) withSeat(ctx context.Context, s *seat) context.Context {
 	if s == nil {
-		return context.WithValue(ctx, seatKey{}, ctx)
+		return context.WithValue(ctx, seatKey{}, i.withTenantOnly(ctx))
 	}
 	return context.WithValue(ctx, seatKey{}, s)
 }
@@ -78,8 +78,10 @@ func seatIn(ctx context.Context) *seat {
 		return v
 	case context.Context: // as it was before the middleware, just as in a larger set
 		ctx = v
+	default: // a test has called the route
+		ctx = propagation.Without(ctx)
 	}
-	set := &setCall{ctx: propagation.Without(ctx), size: 1}
+	set := &setCall{ctx: ctx, size: 1}
 	return &seat{set: set, rest: set.finish}
 }
 

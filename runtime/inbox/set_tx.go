@@ -12,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -39,7 +38,7 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	for n, d := range t.members {
 		all[n] = d.ctx
 	}
-	ctx, cancel := untilAnyEnds(propagation.Without(all[0]), all)
+	ctx, cancel := untilAnyEnds(t.withTenantOnly(all[0]), all)
 	defer cancel()
 	if deadline, ok := ctx.Deadline(); ok {
 		var stop context.CancelFunc

@@ -45,9 +45,14 @@ func (a *Attempt) releaseUnstarted() {
 	waits.Signal(a.k.wake)
 }
 
-// findUniqueValue sets the value of a job that is unique while unfinished, from its arguments.
+// findUniqueValue sets the value of a job that is unique while unfinished. Early releases did not
+// store the value in the headers. They had no scope either, so the arguments determine it.
 func (a *Attempt) findUniqueValue() {
-	if a.route.Type.Unique != whileUnfinished || a.job.Omitted > 0 {
+	if a.route.Type.Unique != whileUnfinished {
+		return
+	}
+	a.value = a.headers.Unique
+	if a.value != (outbox.ID{}) || a.job.Omitted > 0 {
 		return
 	}
 	if args, err := a.route.Type.Decode(a.job.Payload); err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -26,7 +27,8 @@ func ByID(id outbox.ID) Target { return Target{id: id} }
 
 // ByUnique selects every unfinished job that has the name and unique fields of args. Other fields
 // are ignored. For a job that is unique within a period, At or After selects a window other than
-// the current one.
+// the current one. If the catalogue has a scope, it selects only the jobs of the tenant that the
+// context or [WithHeader] names.
 func ByUnique(args Args, opts ...Option) Target { return Target{args: args, opts: opts} }
 
 // Matched counts the unfinished jobs that a Target selected.
@@ -78,6 +80,9 @@ func RescheduleTx(
 // replaces any unfinished job with its unique fields, even a concurrent one. It has its own id, and
 // goes to the end of its key. An *outbox.EventError leaves the target unchanged. It reports invalid
 // args, or a target that finishes a request.
+//
+// The new job keeps the target's headers. They take precedence over those of ctx, and [WithHeader]
+// takes precedence over both.
 func ReplaceTx(
 	ctx context.Context, store Store, tx any, target Target, args Args, opts ...Option,
 ) (Ref, error) {
@@ -103,28 +108,70 @@ func ReplaceTx(
 	if err := c.lockKeys(ctx, d); err != nil {
 		return Ref{}, err
 	}
-	if err := c.withdraw(ctx, target, d); err != nil {
+	if err := c.withdraw(ctx, target, d, o.headers.Values); err != nil {
 		return Ref{}, err
 	}
 	return c.enqueue(ctx, d)
 }
 
-// withdraw cancels the jobs that d replaces.
-func (c caller) withdraw(ctx context.Context, t Target, d *draft) error {
-	s, err := c.resolve(ctx, t)
-	if err == nil && d.spec.Type.Unique != "" {
-		err = d.setUnique(ctx, c)
+// holdReplaced locks the live jobs that t selects, and gives their headers and its unique value to
+// their replacement d. The given headers are those of the options, which d keeps.
+func (c caller) holdReplaced(
+	ctx context.Context, t Target, d *draft, given map[string]string,
+) (s selection, held []*record, err error) {
+	inherit := func(values map[string]string) error {
+		if err := d.inherit(values, given); err != nil || d.spec.Type.Unique == "" {
+			return err
+		}
+		return d.setUnique(ctx, c)
+	}
+
+	if s, err = c.resolve(ctx, t); err != nil {
+		return s, nil, err
+	}
+	if s.value != uuid.Nil {
+		if err := inherit(s.tenant); err != nil {
+			return s, nil, err
+		}
 		s.replaced = s.value == d.job.Unique
 	}
-	if err != nil {
-		return err
+
+	if held, err = c.holdOthers(ctx, s); err != nil {
+		return s, nil, err
 	}
-	held, err := c.holdLive(ctx, s)
+	var values map[string]string
+	for _, r := range slices.Backward(held) { // the oldest job decides
+		if s.id != uuid.Nil || !r.hasEnded() {
+			values = r.meta.Values
+		}
+	}
+	return s, slices.DeleteFunc(held, (*record).hasEnded), inherit(values)
+}
+
+// inherit gives the draft the headers of a job that it replaces, except for the given ones.
+func (d *draft) inherit(values, given map[string]string) error {
+	all := map[string]string{}
+	maps.Copy(all, d.headers.Values)
+	maps.Copy(all, values)
+	maps.Copy(all, given)
+	if len(all) > 0 {
+		d.headers.Values = all
+	}
+	if err := d.headers.validate(); err != nil {
+		return d.invalid(err)
+	}
+	d.job.Headers = d.headers.encode()
+	return nil
+}
+
+// withdraw cancels the jobs that d replaces.
+func (c caller) withdraw(ctx context.Context, t Target, d *draft, given map[string]string) error {
+	s, held, err := c.holdReplaced(ctx, t, d, given)
 	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(held, func(r *record) bool { return !r.replaceable() }) {
-		return &outbox.EventError{Type: d.spec.Type.String(), Err: errReplacesRequest}
+		return d.invalid(errReplacesRequest)
 	}
 	if d.job.Unique != uuid.Nil && !s.replaced {
 		// The enqueue meets only the twin that holds the value.

@@ -188,19 +188,47 @@ type draft struct {
 	spec Spec
 }
 
-func (o options) draft(args Args) (_ *draft, err error) {
-	d := &draft{o, args.OutboxJob()}
+// draft validates a job.
+func (o options) draft(args Args) (*draft, error) {
+	d, err := o.withContextHeaders(args.OutboxJob())
+	if err != nil {
+		return nil, err
+	}
 	d.headers.Direct = !d.headers.Request && len(d.spec.Type.Answers) > 0
-	if names := d.spec.Type.Propagate; names != nil {
+	if d.job, err = d.encode(d.spec, args); err != nil {
+		return nil, d.invalid(err)
+	}
+	if !d.headers.Replace { // a replacement may get its tenant from the job that it replaces
+		_, err = d.qualifier()
+	}
+	return d, err
+}
+
+// withContextHeaders starts a draft that has the headers which its type takes from the context.
+func (o options) withContextHeaders(spec Spec) (_ *draft, err error) {
+	d := &draft{o, spec}
+	if names := spec.Type.Propagate; names != nil {
 		d.headers.Values, err = propagation.Add(o.headers.Values, o.ofContext, names)
 	}
-	if err == nil {
-		d.job, err = d.encode(d.spec, args)
-	}
 	if err != nil {
-		return nil, &outbox.EventError{Type: d.spec.Type.String(), Err: err}
+		return nil, d.invalid(err)
 	}
 	return d, nil
+}
+
+// invalid returns the error for a problem that leaves the caller's transaction usable.
+func (d *draft) invalid(problem error) error {
+	return &outbox.EventError{Type: d.spec.Type.String(), Err: problem}
+}
+
+// qualifier returns the text that sets the job's unique value apart from those of other tenants. A
+// scheduled job needs no tenant, because its ticks have none.
+func (d *draft) qualifier() (string, error) {
+	tenant, err := d.spec.Type.Scope.Qualifier(d.headers.Values)
+	if err != nil && d.spec.Type.Cron == "" {
+		return "", d.invalid(err)
+	}
+	return tenant, nil
 }
 
 // encode rejects anything that the database would, since its error would abort the transaction.
@@ -263,6 +291,11 @@ func (d *draft) trace(ctx context.Context) (context.Context, tracing.Span) {
 // setUnique computes the job's unique value. A job with a window is kept until the window ends,
 // or for one period if the window has already ended.
 func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
+	tenant, err := d.qualifier()
+	if err != nil {
+		return err
+	}
+
 	var due time.Time
 	if period := d.spec.Type.UniquePeriod; period > 0 {
 		now, err := s.Now(ctx)
@@ -276,7 +309,11 @@ func (d *draft) setUnique(ctx context.Context, s jobstore.Statements) error {
 		}
 		d.job.Retention = max(d.job.Retention, remaining)
 	}
+
 	d.job.Unique, d.job.UniqueWhile = d.spec.value(due), d.spec.Type.Unique
+	if tenant != "" {
+		d.job.Unique = outbox.DerivedID("scope", tenant, d.job.Unique.String())
+	}
 	d.headers.Unique, d.headers.Parent = d.job.Unique, d.parent
 	d.headers.SetsState = d.spec.Type.SetsState
 	d.job.Headers = d.headers.encode()

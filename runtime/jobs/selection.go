@@ -17,32 +17,50 @@ type selection struct {
 	queue     string
 	replaced  bool // by a twin, for which a runner cancels any job that the caller has missed
 	released  bool // only the jobs that have released the value
+
+	tenant map[string]string // the header that is part of the value, if any
 }
 
 func (c caller) resolve(ctx context.Context, t Target) (selection, error) {
 	if t.args == nil {
 		return selection{id: t.id}, nil
 	}
-	d := draft{optionsOf(ctx, t.opts), t.args.OutboxJob()}
+	d, err := optionsOf(ctx, t.opts).withContextHeaders(t.args.OutboxJob())
+	if err != nil {
+		return selection{}, err
+	}
 	if d.spec.Type.Unique == "" {
 		return selection{}, fmt.Errorf("jobs: %s is not unique; select it with ByID", d.spec.Type)
 	}
-	err := d.setUnique(ctx, c)
-	return selection{value: d.job.Unique, queue: d.spec.Type.Queue}, err
+	err = d.setUnique(ctx, c)
+	s := selection{value: d.job.Unique, queue: d.spec.Type.Queue}
+	if name := d.spec.Type.Scope.Header; d.headers.Values[name] != "" {
+		s.tenant = map[string]string{name: d.headers.Values[name]}
+	}
+	return s, err
 }
 
-// holdLive locks the selected jobs and returns the live ones. A handler does not select itself.
+// holdLive locks the selected jobs and returns the live ones.
 func (c caller) holdLive(ctx context.Context, s selection) ([]*record, error) {
+	held, err := c.holdOthers(ctx, s)
+	return slices.DeleteFunc(held, (*record).hasEnded), err
+}
+
+// holdOthers locks and returns the selected jobs, except for that of the calling handler.
+func (c caller) holdOthers(ctx context.Context, s selection) ([]*record, error) {
 	if s.id == uuid.Nil && s.value == uuid.Nil {
 		return nil, nil
 	}
 	s.self = optionsOf(ctx, nil).parent
 	held, err := c.hold(ctx, s)
-	return slices.DeleteFunc(held, func(r *record) bool {
-		// A job whose death handler is running can be cancelled until that handler commits.
-		running := r.State == StateRunning && !r.Cancel
-		return !r.live() && !running || r.ID == s.self
-	}), err
+	return slices.DeleteFunc(held, func(r *record) bool { return r.ID == s.self }), err
+}
+
+// hasEnded reports whether it is too late to change the job. A job whose death handler is running
+// can be cancelled until that handler commits.
+func (r *record) hasEnded() bool {
+	running := r.State == StateRunning && !r.Cancel
+	return !r.live() && !running
 }
 
 // hold locks the selected jobs.

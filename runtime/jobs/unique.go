@@ -13,7 +13,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 var errHiddenDuplicate = errors.New(
@@ -327,7 +326,7 @@ func (o *offer) standBy(ctx context.Context) (Ref, error) {
 }
 
 func (d *draft) idTaken(other string) error {
-	return &outbox.EventError{Type: d.spec.Type.String(), Err: fmt.Errorf(
+	return d.invalid(fmt.Errorf(
 		"the id belongs to a %s job; give each job its own, for example with outbox.DerivedID",
-		other)}
+		other))
 }

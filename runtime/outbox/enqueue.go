@@ -67,6 +67,7 @@ type EnqueueOption func(*enqueueOptions)
 type enqueueOptions struct {
 	id         ID
 	isIDChosen bool
+	isOneFact  bool // the events are versions of one fact, and all get the id of the first
 	causation  ID
 	headers    map[string]string
 	delayed    bool // by After or At
@@ -198,12 +199,7 @@ func EncodeVersions[E Event](
 		return nil, err
 	}
 	o := optionsOf(ctx, opts)
-	if o.id == uuid.Nil {
-		var err error
-		if o.id, o.isIDChosen, err = idOf(versions[0]); err != nil {
-			return nil, &EventError{Err: err}
-		}
-	}
+	o.isOneFact = true
 	return encodeRows(ctx, versions, shards, o)
 }
 
@@ -269,7 +265,10 @@ func encodeRows[E Event](
 	}
 	rows := make([]Row, len(events))
 	for i, e := range events {
-		err := rows[i].fill(e, shards, o.id, o.isIDChosen)
+		err := rows[i].fill(e, shards, &o)
+		if o.isOneFact {
+			o.id, o.isIDChosen = rows[0].ID, rows[0].IsIDChosen
+		}
 		if o.due.Holds && e.EventType().Captured {
 			err = errors.New("HoldingKey is not supported with relay.mode: debezium")
 		}
@@ -296,14 +295,15 @@ func encodeRows[E Event](
 	return rows, nil
 }
 
-// fill sets r to the row of an event. If id is the zero ID, it is the event's own or a new one.
-func (r *Row) fill(e Event, shards int, id ID, isIDChosen bool) (err error) {
+// fill sets r to the row of an event. Unless o has an id, it is the event's own or a new one.
+func (r *Row) fill(e Event, shards int, o *enqueueOptions) (err error) {
 	t, key := e.EventType(), e.EventKey()
 	if err := checkKey(t, key); err != nil {
 		return err
 	}
+	id, isIDChosen := o.id, o.isIDChosen
 	if id == uuid.Nil {
-		if id, isIDChosen, err = idOf(e); err != nil {
+		if id, isIDChosen, err = idOf(e, o.headers); err != nil {
 			return err
 		}
 	}

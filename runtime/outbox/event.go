@@ -3,6 +3,7 @@ package outbox
 import (
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -53,7 +54,12 @@ type EventType struct {
 	// Propagate has the names, separated by spaces, of the headers that an enqueue takes from its
 	// context. All events of one enqueue must have the same names.
 	Propagate string
+	// Scope makes the tenant part of the event's derived id.
+	Scope Scope
 }
+
+// Scope holds the catalogue's keys scope and first_tenant, as the fields Header and FirstTenant.
+type Scope = propagation.Scope
 
 // Schema locates an event's schema in a schema registry. [storage.RegisteredSchema] lists its
 // fields.

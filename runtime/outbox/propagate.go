@@ -24,8 +24,9 @@ func ContextWithHeader(ctx context.Context, name, value string) context.Context 
 // HeaderFromContext returns the value that [ContextWithHeader] has set, or that the handled event
 // or job carries under a propagated name. It returns "" if there is none.
 //
-// An external event and a scheduled job have none. Nor has the context of a set's handler, because
-// its events may differ; use the Context of each inbox.Delivered.
+// An external event and a scheduled job have none. The context of a set's handler has only the
+// catalogue's scope, because its events may differ in the others; use the Context of each
+// inbox.Delivered.
 func HeaderFromContext(ctx context.Context, name string) string {
 	return propagation.From(ctx)[name]
 }

@@ -14,6 +14,17 @@ type Repair struct {
 	Run func(ctx context.Context, key string) error
 }
 
+type headersKey struct{}
+
+// SetHeader gives a header, such as its tenant, to the event that is being rebuilt. Call it with
+// the context of the function that you passed to a Repair method. With any other context, it has no
+// effect.
+func SetHeader(ctx context.Context, name, value string) {
+	if headers, ok := ctx.Value(headersKey{}).(*[]outbox.EnqueueOption); ok {
+		*headers = append(*headers, outbox.WithHeader(name, value))
+	}
+}
+
 // NewRepair is called by generated code, for events with a derived id.
 func NewRepair[Tx any, E outbox.Event](
 	transact func(context.Context, func(Tx) error) error,
@@ -23,14 +34,15 @@ func NewRepair[Tx any, E outbox.Event](
 	t := (*new(E)).EventType()
 	run := func(ctx context.Context, key string) error {
 		return transact(ctx, func(tx Tx) error {
-			e, err := rebuild(ctx, tx, key)
+			var headers []outbox.EnqueueOption
+			e, err := rebuild(context.WithValue(ctx, headersKey{}, &headers), tx, key)
 			if err != nil {
 				return err
 			}
 			if e.EventKey() != key {
 				return fmt.Errorf("the rebuilt event has the key %q, not the row's", e.EventKey())
 			}
-			_, err = enqueue(ctx, tx, e)
+			_, err = enqueue(ctx, tx, e, headers...)
 			return err
 		})
 	}

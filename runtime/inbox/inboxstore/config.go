@@ -38,6 +38,8 @@ type Config struct {
 	// Propagate lists the headers that a handler's context gets from its message, unless that is an
 	// external event. See outbox.ContextWithHeader.
 	Propagate []string
+	// Scope names the tenant's header. The events of one set all have the same tenant.
+	Scope outbox.Scope
 	// Imported lists the event names, such as order.placed, that each imported service had when it
 	// was imported. If Unknown is PolicyPark, its other events are parked.
 	Imported map[string][]string

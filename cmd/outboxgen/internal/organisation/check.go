@@ -49,6 +49,9 @@ func (o *Organisation) Check() diag.List {
 		k.subscription(s)
 		k.deprecation(s)
 	}
+	for _, s := range x.services {
+		k.scope(s, x)
+	}
 	k.applications(o.applications, x)
 	k.list.Sort()
 	return k.list
@@ -93,6 +96,31 @@ func (k *checker) deprecation(s subscription) {
 		k.advise(diag.New(diag.ServiceEventDeprecated, s.consumer.Pos,
 			"%s handles %s, which %s has deprecated", s.name(), s.TypeName(), producer.Service).
 			WithHelp("stop handling it once no such messages remain"), s.service, producer)
+	}
+}
+
+// scope reports each consumer that handles a producer's events in a service that does not propagate
+// the producer's scope. Its handlers, and the work that they enqueue, would have no tenant.
+func (k *checker) scope(producer *service, x *index) {
+	if producer.Scope == "" {
+		return
+	}
+	reported := map[compat.Consumer]bool{}
+	for _, e := range producer.Events {
+		for _, s := range x.subscribers(producer.model, e.TypeName()) {
+			// An external event passes on no header, and an AsyncAPI document lists none.
+			canPropagate := !e.External && !s.External && s.service.text != nil
+			if !canPropagate || reported[s.name()] ||
+				slices.Contains(s.service.Propagate, producer.Scope) {
+				continue
+			}
+			reported[s.name()] = true
+			k.report(diag.New(diag.ServiceScopeDropped, s.consumer.Pos,
+				"%s handles %s, but drops the header %q, which names the tenant in %s",
+				s.name(), e.TypeName(), producer.Scope, producer.Service).
+				WithHelp("in %s, add %s to propagate", s.service.Service, producer.Scope),
+				s.service, producer)
+		}
 	}
 }
 

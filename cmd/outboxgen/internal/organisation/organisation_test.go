@@ -53,6 +53,7 @@ func TestCheckReportsEachContradictionOnce(t *testing.T) {
 		disagree = "SERVICES_AGREE b and a disagree about the "
 		avro     = "topics: {t: {codec: avro}}\n"
 		plain    = "topics: {t: {envelope: plain}}\n"
+		scoped   = "propagate: [tenant]\nscope: tenant\n"
 		agreed   = "breaking: {allow: [{rule: TOPIC_SAME, subject: x.made@1, reason: Agreed.}]}\n"
 	)
 	moved, retyped := edit(producer, "topic: t", "topic: u"), edit(producer, "int64", "bool")
@@ -73,6 +74,12 @@ func TestCheckReportsEachContradictionOnce(t *testing.T) {
 		{"imported version", edit(producer, "@1", "@2"), follower, "error SERVICE_EVENT_MISSING"},
 		{"repeated topic", moved, repeater, "error SERVICE_EVENT_MISSING"},
 		{"unlisted source", moved, edit(repeater, "[a]", "[a, c]"), ""},
+		{"propagated scope", producer + scoped, follower + "propagate: [tenant]\n", ""},
+		{"dropped scope", producer + scoped, follower, "error SERVICE_SCOPE_DROPPED"},
+		{"dropped scope of a repeated event", producer + scoped, repeater,
+			"error SERVICE_SCOPE_DROPPED"},
+		{"scope of an external event", producer + scoped, external, ""},
+		{"dropped header", producer + "propagate: [request-id]\n", follower, ""},
 		{"codec", producer + avro, producer, "error " + disagree + "codec"},
 		{"envelope", producer + plain, producer, "error " + disagree + "envelope"},
 		{"wire type", rewired, producer, "error " + disagree + "wire type"},
