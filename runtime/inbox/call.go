@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
+	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
@@ -149,7 +150,8 @@ func (i *Inbox[Tx]) abandon(ctx context.Context, m *outbox.Message, ended <-chan
 		case <-time.After(abandonAfter):
 		}
 	}
-	slog.Warn("inbox: a handler ignores the end of its context, so its transaction was "+
+	log := declared.Logger(slog.Default(), i, m)
+	log.WarnContext(ctx, "inbox: a handler ignores the end of its context, so its transaction was "+
 		"rolled back without waiting for it; pass the context to every call that can block",
 		"consumer", i.consumer, "handlers", n)
 	// The delivery ends now, but status must list the handler until it has returned.

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -42,8 +43,10 @@ func Logging(logger *slog.Logger) Middleware {
 	return func(ctx context.Context, m *outbox.Message, next func(context.Context) error) error {
 		began := time.Now()
 		err := next(ctx)
-		logger.DebugContext(ctx, "an event was handled", "event", m, "took", time.Since(began),
-			"error", err)
+		if logger.Enabled(ctx, slog.LevelDebug) {
+			logs.WithHeadersOf(ctx, logger).DebugContext(ctx, "an event was handled",
+				"event", m, "took", time.Since(began), "error", err)
+		}
 		return err
 	}
 }

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 )
 
@@ -48,4 +51,17 @@ func nameLargest(ctx context.Context, err error, headers map[string]string) erro
 		return err
 	}
 	return fmt.Errorf("%w; the largest is %q", err, propagation.Largest(headers))
+}
+
+// logOf returns the logger for the relay's lines about one event, with the event's trace and
+// propagated headers. Every event of a catalogue propagates the same names, so a row of an unknown
+// type has them too.
+func (c *Config) logOf(m *Message) *slog.Logger {
+	var names []string
+	propagates := func(t PayloadType) bool { return t.Propagate != "" }
+	if i := slices.IndexFunc(c.Types, propagates); i >= 0 {
+		names = strings.Fields(c.Types[i].Propagate)
+	}
+	log := c.Logger.With(logs.Origin("", m.Headers[HeaderTraceparent])...)
+	return logs.WithHeaders(log, names, m.Headers)
 }

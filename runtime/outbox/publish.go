@@ -79,7 +79,7 @@ func (w worker) chargeAndPublish(ctx context.Context, a *ledger.Attempt) []ledge
 	if a.Charge && w.mayPublish(ctx) {
 		e := a.Events[0]
 		if err := w.chargeInAdvance(ctx, e.Item); err != nil {
-			w.config.Logger.Warn("outbox: skipped an attempt that could not be recorded",
+			w.config.logOf(&e.Message).Warn("outbox: skipped an attempt that could not be recorded",
 				"id", e.ID, "error", err)
 			return a.NotTried()
 		}
@@ -210,7 +210,7 @@ func (w worker) publishOne(
 	defer func() {
 		if p := recover(); p != nil {
 			err := fmt.Errorf("the publisher panicked: %T", p) // its value may be the payload
-			w.config.Logger.Error("outbox: the publisher panicked",
+			w.config.logOf(&e.Message).Error("outbox: the publisher panicked",
 				"id", e.ID, "type", e.TypeName(), "stack", scrub.Stack())
 			o = ledger.Outcome{Result: ledger.Refused, Err: err}
 		}

@@ -128,7 +128,8 @@ func (p publication) hasOtherVersions() bool {
 // attempts, or for ever if the consumer knows only the other version.
 func (p publication) followAbandonedVersion(ctx context.Context, refusal error) error {
 	if p.discards.hasOtherVersion(p.item) {
-		p.config.Logger.WarnContext(ctx, "outbox: skipped a refused version of a discarded event",
+		log := p.config.logOf(&p.item.Message)
+		log.WarnContext(ctx, "outbox: skipped a refused version of a discarded event",
 			"id", p.item.ID, "type", p.item.TypeName())
 		return nil
 	}

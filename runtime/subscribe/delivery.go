@@ -3,6 +3,7 @@ package subscribe
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -97,7 +98,8 @@ type Delivery struct {
 	// Receipt answers the broker.
 	Receipt
 
-	isExcused bool // its last failure was excused; see lanes.isExcused
+	isExcused bool         // its last failure was excused; see lanes.isExcused
+	log       *slog.Logger // for the lines about its event; nil until it has failed
 
 	size    int // see budget.measure
 	route   route

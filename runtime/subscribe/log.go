@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -57,7 +58,8 @@ func (s *Subscriber) logIgnored(ctx context.Context, m *outbox.Message) {
 	}
 }
 
-// logOf returns a logger that names an event. That costs enough to be avoided when all goes well.
+// logOf returns a logger that names an event and its propagated headers. That costs enough to be
+// avoided when all goes well.
 func (s *Subscriber) logOf(m *outbox.Message) *slog.Logger {
-	return s.config.Logger.With("event", m.TypeName(), "id", m.ID)
+	return declared.Logger(s.config.Logger, s.handler, m)
 }

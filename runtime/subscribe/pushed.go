@@ -110,7 +110,7 @@ func (p *Pushed) Deliver(ctx context.Context, d *Delivery) (retry time.Duration,
 		return 0, nil
 	} else if err != nil {
 		if !errors.Is(err, relayed.ErrPaused) {
-			p.s.config.Logger.WarnContext(ctx, "an event was not applied", "error", err)
+			p.s.logOf(d.Message).WarnContext(ctx, "an event was not applied", "error", err)
 		}
 		return pausing.RetryDelay, err
 	}

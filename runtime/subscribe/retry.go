@@ -2,6 +2,7 @@ package subscribe
 
 import (
 	"context"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -15,6 +16,7 @@ type awaited struct {
 	sequence  uint64
 	topic     string
 	id        outbox.ID     // other versions of the same event do not wait for it
+	log       *slog.Logger  // names the event and its headers
 	times     relayed.Times // a delayed original of the event does wait
 	until     time.Time     // when it is overdue
 	size      int
@@ -30,8 +32,8 @@ func (l *lanes) noteResult(at *lane, delay time.Duration) {
 	if delay > 0 {
 		at.awaited = append(at.awaited, &awaited{
 			sequence: done.Sequence, topic: done.Topic, id: done.Message.ID, size: done.size,
-			until:     time.Now().Add(delay + l.ackWait),
-			isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
+			until: time.Now().Add(delay + l.ackWait),
+			log:   done.log, isExcused: done.isExcused, times: relayed.TimesOf(done.Message),
 		})
 		return
 	}
@@ -89,9 +91,13 @@ func (s *Subscriber) mayPass(ctx context.Context, source Source, a *awaited) boo
 		cause = "the broker removed it"
 		env.From(ctx).ReportLoss(a.topic, "the broker removed a message that was still failing")
 	}
-	s.config.Logger.ErrorContext(ctx, "a failed event was not redelivered, and its key continues "+
+	log := a.log
+	if log == nil { // the event could not be read
+		log = s.config.Logger.With("id", a.id)
+	}
+	log.ErrorContext(ctx, "a failed event was not redelivered, and its key continues "+
 		"without it; check the broker's retention limit (MaxAge)",
-		"id", a.id, "sequence", a.sequence, "cause", cause)
+		"sequence", a.sequence, "cause", cause)
 	return true
 }
 

@@ -95,8 +95,11 @@ func (s *Subscriber) store(
 	l.removeStored(d, next[:n-1])
 	s.counts.stored.Add(int64(n))
 	for _, stored := range slices.Insert(next[:n-1], 0, d) {
-		if !l.consumerGone.Load() {
-			logFailure(ctx, s.config.Logger, stored.Ack(ctx))
+		if l.consumerGone.Load() {
+			continue
+		}
+		if err := stored.Ack(ctx); err != nil {
+			logFailure(ctx, s.logOf(stored.Message), err)
 		}
 	}
 	return true

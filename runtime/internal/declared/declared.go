@@ -1,12 +1,16 @@
-// Package declared passes a consumer's failure policy from its inbox to the subscriber or sender
-// that retries its messages.
+// Package declared passes what a consumer has declared, such as its failure policy, from its inbox
+// to the subscriber or sender that retries its messages.
 package declared
 
 import (
 	"errors"
+	"log/slog"
+	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Limits returns a consumer's policy without its backoff. The backoff applies only if the message
@@ -17,14 +21,37 @@ func Limits(c *inboxstore.Config) relayed.Policy {
 	}
 }
 
+// configured is a handler that is or embeds an inbox.
+type configured interface{ Config() inboxstore.Config }
+
 // OfHandler returns the Limits of a handler that is or embeds an inbox, or else the zero policy.
 func OfHandler(handler any) relayed.Policy {
-	h, ok := handler.(interface{ Config() inboxstore.Config })
+	h, ok := handler.(configured)
 	if !ok {
 		return relayed.Policy{}
 	}
 	config := h.Config()
 	return Limits(&config)
+}
+
+// Propagated returns the names of the headers that a consumer takes from m. It takes none from an
+// external event, because its sender could name any tenant.
+func Propagated(c *inboxstore.Config, m *storage.Message) []string {
+	isExternal := func(f inboxstore.Format) bool { return f.External && f.Event == m.TypeName() }
+	if len(c.Propagate) == 0 || slices.ContainsFunc(c.Formats, isExternal) {
+		return nil
+	}
+	return c.Propagate
+}
+
+// Logger returns the logger for a handler's lines about m, which names the event and its headers.
+func Logger(log *slog.Logger, handler any, m *storage.Message) *slog.Logger {
+	var names []string
+	if h, ok := handler.(configured); ok {
+		config := h.Config()
+		names = Propagated(&config, m)
+	}
+	return logs.WithHeaders(log.With("event", m.TypeName(), "id", m.ID), names, m.Headers)
 }
 
 // Carrier holds the policy for one failure. An inbox's error embeds a Carrier under an unexported

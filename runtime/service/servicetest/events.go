@@ -118,12 +118,12 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 	case errors.Is(err, inbox.ErrBlocked) && !declared.OfFailure(c.Inbox, err).Blocks:
 		r.result.Dead++
 		r.broker.holding[at] = true
-		r.logParked(ctx, c.Name, &m)
+		r.logParked(ctx, c, &m)
 	case err != nil:
-		r.log.Warn("an event was not applied", "error", err)
+		declared.Logger(r.log, c.Inbox, &m).Warn("an event was not applied", "error", err)
 	case outcome == inbox.OutcomeParked:
 		r.result.Dead++
-		r.logParked(ctx, c.Name, &m)
+		r.logParked(ctx, c, &m)
 	case outcome == inbox.OutcomeApplied:
 		r.broker.recent = append(r.broker.recent, at)
 		r.broker.done[at] = !r.faults.strikes("a duplicate", c.Name)
@@ -132,10 +132,10 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 }
 
 // logParked reads the error from the dead inbox, because Handle does not return it.
-func (r *run[Tx]) logParked(ctx context.Context, consumer string, m *outbox.Message) {
+func (r *run[Tx]) logParked(ctx context.Context, c binding.Consumer, m *outbox.Message) {
 	p := inboxstore.ListDeadMessagesParams{Limit: 1}
-	p.Filter.Consumer, p.Filter.IDs = consumer, []outbox.ID{m.ID}
-	log := r.log.With("consumer", consumer, "event", m.TypeName(), "id", m.ID)
+	p.Filter.Consumer, p.Filter.IDs = c.Name, []outbox.ID{m.ID}
+	log := declared.Logger(r.log, c.Inbox, m).With("consumer", c.Name)
 	if store, ok := r.store.(inbox.Store[Tx]); ok {
 		if found, _ := store.ListDeadMessages(ctx, p); len(found.Messages) > 0 {
 			log = log.With("error", found.Messages[0].Error)
