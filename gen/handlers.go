@@ -14,6 +14,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/beside"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/dialect"
 	"github.com/outboxgen/outboxgen/gen/internal/canonical"
 	"github.com/outboxgen/outboxgen/gen/internal/embedded"
 	"github.com/outboxgen/outboxgen/gen/output"
@@ -28,6 +29,8 @@ type handlersView struct {
 	Routes            []*catalogue.Endpoint
 	Scoped            bool     // a route has "scope: caller"
 	Imported          []string // versioned names of events that only other services have
+	Tx                dialect.GoType
+	HasHandlers       bool // the catalogue has a consumer, a job or an endpoint
 	taken             takenNames
 }
 
@@ -55,6 +58,8 @@ func (taken takenNames) free(names ...string) string {
 // package's other files, and the view avoids the names that they declare.
 func newHandlersView(c *catalogue.Catalogue, others [][]byte) handlersView {
 	v := handlersView{Package: c.Go.Package, Imported: importedTypes(c), taken: takenNames{}}
+	v.Tx = dialect.Of(c.Database.Engine).Driver(c.Database.Driver).Tx
+	v.HasHandlers = len(c.Consumers)+len(c.Jobs)+len(c.Endpoints) > 0
 	for _, source := range others {
 		for _, name := range beside.Declared(source) {
 			v.taken[name] = true

@@ -7,6 +7,7 @@
 package binding
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,8 +15,10 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Set describes everything that a catalogue declares, whether or not this program handles it.
@@ -136,4 +139,15 @@ func (s Set) Check() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// Use is for generated code. It adds middleware to the store that has the doorbell.
+func Use[Tx any](
+	doorbell *storage.Doorbell,
+	middleware func(ctx context.Context, tx Tx, next func(context.Context) error) error,
+) {
+	(*wake.Bell)(doorbell).Use(
+		func(ctx context.Context, tx any, next func(context.Context) error) error {
+			return middleware(ctx, tx.(Tx), next)
+		})
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -89,7 +90,7 @@ func (i *Inbox[Tx]) callRoute(
 		tx.Open(tx.raw)
 		defer func() { err = tx.Finish(ctx, err) }()
 	}
-	ctx = i.withSeat(i.handlerContext(ctx, tx, m.ID), s)
+	ctx = i.handlerContext(ctx, tx, m.ID)
 	if deadline, ok := ctx.Deadline(); ok {
 		defer health.Watch(ctx, "consumer "+i.consumer, max(0, time.Until(deadline))).Done()
 	}
@@ -104,12 +105,22 @@ func (i *Inbox[Tx]) callRoute(
 		inner := next
 		next = func(ctx context.Context) error { return outer(ctx, m, watch.below(ctx, inner)) }
 	}
-	if err := next(ctx); err != nil {
+
+	if s != nil { // callSet calls the store's middleware, once for the whole set
+		err = next(i.withSeat(ctx, s))
+	} else {
+		err = i.bell().CallHandler(ctx, tx.raw, func(inner context.Context) error {
+			return watch.below(ctx, next)(i.withSeat(inner, nil))
+		})
+	}
+	if err != nil {
 		return err
 	}
 	// After the end of ctx, the commit would fail and look like a lost connection.
 	return explainTimeout(ctx, ctx.Err())
 }
+
+func (i *Inbox[Tx]) bell() *wake.Bell { return (*wake.Bell)(i.store.Doorbell()) }
 
 // handlerContext returns a context with which Store.Atomically joins tx on the consumer's behalf.
 func (i *Inbox[Tx]) handlerContext(

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -108,9 +109,11 @@ func (i *Inbox[Tx]) callSet(
 	ctx context.Context, tx joinableTx[Tx], members []*member, watch watcher,
 ) (err error) {
 	set := &setCall{size: len(members)}
-	set.ctx = i.handlerContext(ctx, tx, outbox.ID{})
 	tx.Open(tx.raw)
 	defer func() {
+		if value := recover(); value != nil { // of the store's middleware
+			err = &PanicError{Value: value, Stack: scrub.Stack()}
+		}
 		err = tx.Finish(ctx, err)
 		if tx.Failure() != nil {
 			err = cleanSet(members, err)
@@ -126,7 +129,13 @@ func (i *Inbox[Tx]) callSet(
 		}
 		return cleanSet(members, set.finish())
 	}
-	return cmp.Or(from(0), ctx.Err())
+
+	err = i.bell().CallHandler(i.handlerContext(ctx, tx, outbox.ID{}), tx.raw,
+		func(ctx context.Context) error {
+			set.ctx = ctx
+			return from(0)
+		})
+	return cmp.Or(err, ctx.Err())
 }
 
 // untilAnyEnds returns a child of parent that also ends with any of the others.

@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
+	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 )
 
 // Call describes a call of a handler or an OnDead hook to middleware.
@@ -53,11 +55,26 @@ func (q *queue) callWithMiddleware(
 		h.Emits = c.Type.DeadEmits
 	}
 	ctx = joinable.Context(ctx, h) // for Store.Atomically
-	if c.Tx != nil {
-		joinable.Open(c.Tx)
-		defer func() { err = withoutLostAnswer(joinable, joinable.Finish(ctx, err)) }()
+	ctx = context.WithValue(ctx, runningKey{}, c.ID)
+	if c.Tx == nil { // Attempt.lend calls the store's middleware
+		return next(ctx)
 	}
-	return next(context.WithValue(ctx, runningKey{}, c.ID))
+
+	joinable.Open(c.Tx)
+	defer func() { err = withoutLostAnswer(joinable, joinable.Finish(ctx, err)) }()
+	return (*wake.Bell)(q.r.store.Doorbell()).CallHandler(ctx, c.Tx, next)
+}
+
+// lend calls the function of Complete or Checkpoint inside the store's middleware. The context has
+// the job's headers, unless the handler has passed one that has its own.
+func (a *Attempt) lend(ctx context.Context, tx any, f func() error) error {
+	if propagation.From(ctx) == nil {
+		ctx = propagation.Only(ctx, a.route.Type.Propagate, a.headers.Values)
+	}
+	bell := (*wake.Bell)(a.q.r.store.Doorbell())
+	return a.joinable.Lend(tx, func() error {
+		return bell.CallHandler(ctx, tx, func(context.Context) error { return f() })
+	})
 }
 
 // withoutLostAnswer turns a Failure into an ordinary error if its transaction has failed, because a
