@@ -54,7 +54,8 @@ func (i *Inbox[Tx]) measure(
 		typeName = "other" // whoever publishes to the topic can choose any
 	}
 	o.Observe(metrics.Handled.With(1, i.consumer, typeName, outcomeLabel(outcome, err)))
-	if outcome == OutcomeParked || err != nil && !errors.Is(err, ErrInFlight) {
+	hasFailed := err != nil && !errors.Is(err, ErrInFlight) && !delivery.IsSnooze(err)
+	if outcome == OutcomeParked || hasFailed {
 		env.From(ctx).Failed(m.ID, "consumer "+i.consumer, outcomeLabel(outcome, err),
 			m.Headers[outbox.HeaderTraceparent])
 	}
@@ -80,6 +81,8 @@ func outcomeLabel(outcome Outcome, err error) string {
 	switch {
 	case errors.Is(err, ErrInFlight):
 		return "in flight"
+	case delivery.IsSnooze(err):
+		return "snoozed"
 	case errors.Is(err, ErrUnknownVersion):
 		return "unknown version"
 	default:

@@ -3,6 +3,8 @@ package jobs
 import (
 	"errors"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 )
 
 // The reasons, besides its timeout, for which a handler's context ends. See context.Cause.
@@ -30,8 +32,4 @@ type Failure interface {
 
 // Snooze returns an error with which a handler runs its job again after d, without using an
 // attempt. The handler's transaction is rolled back.
-func Snooze(d time.Duration) error { return snooze(max(0, d)) }
-
-type snooze time.Duration
-
-func (s snooze) Error() string { return "jobs: snoozed for " + time.Duration(s).String() }
+func Snooze(d time.Duration) error { return delivery.Snooze(max(0, d)) }

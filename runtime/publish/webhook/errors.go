@@ -95,6 +95,8 @@ func (p *Publisher) judge(e *endpoint, r *http.Response) error {
 		err = outbox.Held(fmt.Errorf("%w: %w", err, relayed.ErrUnknownVersion))
 	case reason == waitPaused:
 		err = outbox.Held(fmt.Errorf("%w: %w", err, relayed.ErrPaused))
+	case reason == waitSnoozed:
+		err = outbox.Held(fmt.Errorf("%w: the handler snoozed", err))
 	case reason == waitOtherReplica:
 		err = outbox.Held(fmt.Errorf("%w: the replica lacks a consumer that another one has; "+
 			"if that one serves another URL, give the receivers different names", err))

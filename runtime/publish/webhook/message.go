@@ -23,6 +23,7 @@ const (
 	waitUnknownVersion = "unknown-version"
 	waitBlocked        = "blocked"
 	waitPaused         = "paused"
+	waitSnoozed        = "snoozed"
 	waitServerFault    = "server-fault"
 	waitOtherReplica   = "missing-consumer"
 )

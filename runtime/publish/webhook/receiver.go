@@ -177,11 +177,16 @@ type refusal struct {
 
 // answer sets the headers and returns the status for the refusals of all consumers. A pause comes
 // first, because the event must not become a dead letter before the paused consumer has had it. An
-// unknown version comes last, because it would hide a failure that should cost an attempt.
+// unknown version and a snooze come last, because they would hide a failure that should cost an
+// attempt.
 func answer(h http.Header, refusals []refusal) (status int) {
-	var paused, failed, unknown *refusal
+	var paused, failed, unknown, snoozed *refusal
 	for _, r := range refusals {
 		switch {
+		case delivery.IsSnooze(r.err):
+			if snoozed == nil || r.delay > snoozed.delay {
+				snoozed = &r
+			}
 		case errors.Is(r.err, relayed.ErrPaused):
 			paused = &r
 		case errors.Is(r.err, inbox.ErrUnknownVersion):
@@ -191,7 +196,7 @@ func answer(h http.Header, refusals []refusal) (status int) {
 			failed = &r
 		}
 	}
-	chosen := cmp.Or(paused, failed, unknown)
+	chosen := cmp.Or(paused, failed, unknown, snoozed)
 	if chosen == nil {
 		return http.StatusNoContent
 	}
@@ -255,6 +260,9 @@ func (r *Receiver) read(
 func refuse(h http.Header, delay time.Duration, err error) (status int) {
 	var failed *inbox.HandlerError
 	switch {
+	case delivery.IsSnooze(err):
+		h.Set(headerWait, waitSnoozed)
+		delay += time.Second - 1 // Retry-After has whole seconds, and must not end the snooze early
 	case errors.Is(err, inbox.ErrUnknownVersion):
 		h.Set(headerWait, waitUnknownVersion)
 		delay = 4 * time.Second // a deployment takes a while

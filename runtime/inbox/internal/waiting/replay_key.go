@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
@@ -273,11 +274,11 @@ func (k *keyReplay[Tx]) withdraw(ctx context.Context, d *DeadMessage) error {
 }
 
 // settleFailure parks a message again if it is to blame, and otherwise leaves its replay to a later
-// search or another process.
+// search or another process. A replay has no due time, so a message that snoozes is parked too.
 func (k *keyReplay[Tx]) settleFailure(ctx context.Context, e *entry, isMarked bool) (err error) {
 	d := *e.Row
 	costsAttempt, cause := k.inbox.Blame(ctx, e.Err)
-	if !costsAttempt {
+	if !costsAttempt && !delivery.IsSnooze(cause) {
 		if isMarked {
 			err = k.undoStart(ctx, d)
 		}
@@ -290,7 +291,9 @@ func (k *keyReplay[Tx]) settleFailure(ctx context.Context, e *entry, isMarked bo
 		_, failure := k.markReplay(ctx, *version, false, ErrVersionParked.Error())
 		err = cmp.Or(err, failure)
 	}
-	d.Attempts++
+	if costsAttempt {
+		d.Attempts++
+	}
 	d.Error = errorAfterReplay(d, StoredError(ctx, e.message, cause))
 	_, failure := k.Record(ctx, 0, d, e.Row)
 	if failure == nil {

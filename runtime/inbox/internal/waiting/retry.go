@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -171,7 +172,8 @@ func (w *Store[Tx]) settleHold(
 			err = w.postpone(ctx, tx, &h, 0)
 		default:
 			h.Failures = stuck.number
-			if w.inbox.LackedRoom(stuck.Err) { // it must not lengthen the backoff of a failure
+			// These two must not lengthen the backoff of a failure.
+			if w.inbox.LackedRoom(stuck.Err) || delivery.IsSnooze(stuck.Err) {
 				h.Failures = max(1, stuck.number-1)
 			}
 			err = w.postpone(ctx, tx, &h, stuck.delay)
