@@ -33,4 +33,14 @@ for file in $files; do
 	flags=$(grep -Eo "$root(/[^ ]+)? v" "$file" | sed "s|^|-require=|; s| v$|@$version|")
 	[ -z "$flags" ] || go mod edit $flags "$file"
 done
-git diff --quiet || git commit --quiet --all --message "Require sibling modules at $version"
+git diff --quiet && exit
+
+# Pseudo-versions of one second sort by their hashes, so a commit in the second of its parent could
+# sort before the version that it requires. Waiting protects the following commits too, and the
+# explicit date covers a parent whose time is in the future.
+parent=$(git log -1 --no-show-signature --format=%ct)
+commitTime() { git var GIT_COMMITTER_IDENT | awk '{ print $(NF - 1) }'; }
+[ "$(commitTime)" -gt "$parent" ] || sleep 1
+now=$(commitTime)
+[ "$now" -gt "$parent" ] || now=$((parent + 1))
+GIT_COMMITTER_DATE="@$now +0000" git commit --quiet --all --message "Require sibling modules at $version"

@@ -7,7 +7,7 @@ import "testing"
 // The release that users upgrade from. Its commit must be in the clone's history.
 const (
 	previousVersion = "0.8"
-	previousCommit  = "d80ce249"
+	previousCommit  = "d28e0faa"
 )
 
 // previousBrokers are the values of that release's init --broker.
