@@ -1,6 +1,9 @@
 package fault
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // Cause returns what the error's code says about who is to blame.
 func (e DriverError) Cause() Cause {
@@ -22,6 +25,20 @@ func (e DriverError) Cause() Cause {
 // PostgreSQL itself uses the same codes for a handler's faulty request and for a foreign server.
 func (e DriverError) IsFromPooler() bool {
 	return e.File == "" && slices.Contains([]string{"08P01", "08004", "08006"}, e.Code)
+}
+
+// IsRefusedCommit reports whether the error of a COMMIT proves that a deferred constraint or
+// trigger has refused the transaction. MySQL has neither.
+func (e DriverError) IsRefusedCommit() bool {
+	switch e.Engine {
+	case PostgreSQL: // a trigger can raise any code, but these classes report an interruption
+		isInterrupted := strings.HasPrefix(e.Code, "08") || strings.HasPrefix(e.Code, "57")
+		return e.Code != "" && !isInterrupted
+	case SQLite:
+		const constraint = "19"
+		return e.Code == constraint
+	}
+	return false
 }
 
 // These source files of PostgreSQL write the data of all sessions, or the temporary files and the
