@@ -12,11 +12,14 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/binding"
 )
 
-// Endpoints returns the routes of the catalogue's endpoints, for the caller's own server. If it is
-// called before Run, the serve role opens no port, and the caller drains the requests at shutdown.
-// Until that role has started, a request waits for up to five seconds, and then gets a 503.
+// Endpoints returns the routes of the catalogue's endpoints, for the caller's own server, which
+// also drains the requests at shutdown. Until the serve role has started, a request waits for up to
+// five seconds, and then gets a 503.
+//
+// Call Endpoints before Run. Otherwise that role first opens its own port, which lacks the caller's
+// wrappers, such as authentication, and closes the port again when Endpoints is called.
 func (s *Service) Endpoints() http.Handler {
-	s.mounted.Store(true)
+	s.mount()
 	if !s.runs("serve") {
 		return http.NotFoundHandler()
 	}
@@ -45,10 +48,11 @@ func (s *Service) serveRole() (role, error) {
 			s.routes = s.routesOf(e, s.log())
 		}
 		close(s.serving)
-		if !s.mounted.Load() {
-			return s.serve(ctx, s.routes, started)
+		if s.mounted.Err() != nil {
+			started()
+		} else if err := s.serve(ctx, s.routes, started); err != nil {
+			return err
 		}
-		started()
 		<-ctx.Done()
 		return nil
 	}, nil
@@ -62,7 +66,8 @@ func (s *Service) routesOf(e *binding.Endpoints, log *slog.Logger) http.Handler 
 	return routes
 }
 
-// serve serves routes until ctx ends, and then waits for the running requests.
+// serve serves routes until ctx ends or the caller takes them over, and then waits for the running
+// requests.
 func (s *Service) serve(ctx context.Context, routes http.Handler, started func()) error {
 	listener, err := net.Listen("tcp", s.config.API.Listen)
 	if err != nil {
@@ -85,6 +90,9 @@ func (s *Service) serve(ctx context.Context, routes http.Handler, started func()
 	case err := <-failed:
 		return fmt.Errorf("serve: %w", err)
 	case <-ctx.Done():
+	case <-s.mounted.Done():
+		s.log().WarnContext(ctx, "closing the endpoints' own port, because the program serves "+
+			"them; call Endpoints before Run, so that the port is never opened")
 	}
 	if within(s.config.API.DrainTimeout, server.Shutdown)(lasting) != nil {
 		s.log().WarnContext(ctx, "closing connections whose requests outlasted the drain timeout")

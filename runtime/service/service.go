@@ -56,7 +56,8 @@ type Service struct {
 	stores   *multistore.Set // nil unless Config.Stores is set
 	roles    []role          // for config.Roles
 	ran      atomic.Bool
-	mounted  atomic.Bool      // the caller serves the endpoints
+	mounted  context.Context  // ends once the caller serves the endpoints
+	mount    func()           // ends mounted
 	serving  chan struct{}    // closed once routes is set
 	recheck  chan struct{}    // see recheckBroker
 	progress metrics.Observer // nil except in RunOnce
@@ -114,6 +115,7 @@ func New(c Config) (*Service, error) {
 		config: c.withDefaults(), topology: c.Topology(),
 		serving: make(chan struct{}), recheck: make(chan struct{}, 1),
 	}
+	s.mounted, s.mount = context.WithCancel(context.Background())
 	if c.Stores != nil {
 		if err := s.useStores(); err != nil {
 			return nil, err
