@@ -86,10 +86,12 @@ func (c *call) carryOut(ctx context.Context, selection string, changes ...change
 				fmt.Fprintf(c.Stderr, "%d of %d\n", w.action.Events, total)
 			}
 		})
-		if err != nil {
-			return fmt.Errorf("%s: stopped after %d of %d events were %s: %w; run the same "+
-				"command to finish%s", c.command.name, w.action.Events, total, ch.done, err,
-				c.windowAdvice())
+		if err != nil && total == 1 { // nothing is left half done
+			return fmt.Errorf("%s: %w", c.command.name, err)
+		} else if err != nil {
+			return fmt.Errorf("%s: stopped after %d of %d %s were %s: %w; run the same "+
+				"command to finish%s", c.command.name, w.action.Events, total, ch.many, ch.done,
+				err, c.windowAdvice())
 		}
 		changed := w.action.Events - before
 		if ch.unchanged != nil && changed < totals[i] && !c.json {

@@ -208,7 +208,7 @@ func TestAnInterruptedReplaySaysHowFarItCame(t *testing.T) {
 	if code != operate.ExitFailed {
 		t.Errorf("got exit code %d", code)
 	}
-	w.contains(errs.String(), "1 of 2 events were replayed")
+	w.contains(errs.String(), "1 of 2 dead letters were replayed")
 	out, _ := w.run(operate.ExitOK, "log --json")
 	w.contains(out, `"events":1`)
 }
