@@ -92,6 +92,7 @@ var imports = []struct {
 		root + "/runtime/internal/incoming", root + "/runtime/internal/relayed"}},
 	{"runtime/jobs", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/cron"}},
+	{"runtime/service/servicetest", []string{root + "/runtime/", root + "/internal/cron"}},
 	{"runtime/adapter/pgxtx", []string{"github.com/google/uuid", "github.com/jackc/pgx/v5",
 		root + "/runtime/"}},
 	{"runtime/adapter/pgsql", []string{"github.com/google/uuid", "github.com/jackc/pgx/v5/pgconn",

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
@@ -52,6 +53,7 @@ func optionsOf(ctx context.Context, opts []Option) options {
 	for _, opt := range opts {
 		opt(&o)
 	}
+	env.NoteDueTime(ctx, o.job.At)
 	o.chosenID = o.job.ID != uuid.Nil && !o.headers.Request // whose ids are fresh
 	return o
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/cron"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -43,6 +44,24 @@ func newSchedule(t *Type) (s *schedule, err error) {
 		s.args, err = t.Decode([]byte("{}"))
 	}
 	return s, err
+}
+
+// tickOf returns a job's tick in the zone of its schedule, so that the tick's date is the one that
+// the schedule means. It returns the zero time for a job that no schedule has enqueued.
+func (t *Type) tickOf(ctx context.Context, h headers) time.Time {
+	tick := h.Tick
+	if ofTest := env.From(ctx).DefaultTick; tick.IsZero() && ofTest != nil {
+		tick = ofTest(t.Name)
+	}
+	if tick.IsZero() {
+		return tick
+	}
+
+	zone, err := time.LoadLocation(t.Zone)
+	if err != nil { // the schedule is invalid, which NewRunner reports
+		return tick
+	}
+	return tick.In(zone)
 }
 
 func (r *Runner) addSchedule(t *Type) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -237,6 +238,7 @@ func optionsOf(ctx context.Context, opts []EnqueueOption) (o enqueueOptions) {
 	for _, opt := range opts {
 		opt(&o)
 	}
+	env.NoteDueTime(ctx, o.due.At)
 	return o
 }
 

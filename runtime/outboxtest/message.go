@@ -1,16 +1,20 @@
 package outboxtest
 
 import (
+	"context"
 	"encoding/json"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Message returns the message that a broker would deliver for e. It has a new id unless
-// outbox.WithID sets one. Its Source is empty; the caller may set it. Message fails and stops the
-// test if e is invalid.
+// outbox.WithID sets one, and the headers that outbox.WithHeader sets. Its Source is empty; the
+// caller may set it. Message fails and stops the test if e is invalid.
 func Message(t testing.TB, e outbox.Event, opts ...outbox.EnqueueOption) *outbox.Message {
 	t.Helper()
 	rows, err := outbox.Encode(t.Context(), 1, []outbox.Event{e}, opts...)
@@ -22,6 +26,12 @@ func Message(t testing.TB, e outbox.Event, opts ...outbox.EnqueueOption) *outbox
 		t.Fatalf("outboxtest: %v", err)
 	}
 	return &m
+}
+
+// ContextOf returns ctx with the headers of m, for a handler that the test calls directly. An inbox
+// would give the handler only those headers that the catalogue propagates.
+func ContextOf(ctx context.Context, m *outbox.Message) context.Context {
+	return propagation.Only(ctx, slices.Collect(maps.Keys(m.Headers)), m.Headers)
 }
 
 // messageOf returns what is published of a row.

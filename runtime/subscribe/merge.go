@@ -34,6 +34,12 @@ func mergeEnv(ctx, fallback context.Context) context.Context {
 	if e.Recheck == nil {
 		e.Recheck = other.Recheck
 	}
+	if e.OnDueTime == nil {
+		e.OnDueTime = other.OnDueTime
+	}
+	if e.DefaultTick == nil {
+		e.DefaultTick = other.DefaultTick
+	}
 	if e.OnLoss == nil {
 		e.OnLoss = other.OnLoss
 	}

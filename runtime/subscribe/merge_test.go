@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
@@ -20,6 +21,7 @@ func TestMergeKeepsEveryFieldOfTheEnv(t *testing.T) {
 		OnUnreachable: func(string, error) {}, LockTimeout: 1,
 		Isolation: make(chan struct{}), KeepSlowSets: true,
 		Durability: new(durability.Gate), Recheck: func() {}, OnLoss: func(string, string) {},
+		OnDueTime: func(time.Time) {}, DefaultTick: func(string) time.Time { return time.Time{} },
 	})
 	empty := env.With(t.Context(), env.Env{})
 	for _, ctx := range []context.Context{mergeEnv(empty, full), mergeEnv(full, empty)} {

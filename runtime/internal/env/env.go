@@ -43,6 +43,11 @@ type Env struct {
 	Store  any   // the *multistore.Store, which only that package reads
 	Pause  Pause // of the consumer whose work has yet to enter a store
 
+	// Package servicetest sets these fields, because it skips time without changing any clock.
+
+	OnDueTime   func(time.Time)            // see NoteDueTime
+	DefaultTick func(job string) time.Time // for a job that no schedule has enqueued
+
 	IgnoresAdvice bool          // see broker.IgnoreAdvice
 	LockTimeout   time.Duration // set by the migrate command
 }
@@ -67,5 +72,16 @@ func With(ctx context.Context, e Env) context.Context {
 func (e Env) ReportLoss(topic, cause string) {
 	if e.OnLoss != nil {
 		e.OnLoss(topic, cause)
+	}
+}
+
+// NoteDueTime reports that an event or job is to be due at a point in time rather than after a
+// delay, which its row does not show. It ignores the zero time.
+func NoteDueTime(ctx context.Context, at time.Time) {
+	if at.IsZero() {
+		return
+	}
+	if note := From(ctx).OnDueTime; note != nil {
+		note(at)
 	}
 }

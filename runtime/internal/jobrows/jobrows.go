@@ -51,6 +51,15 @@ func IsRescheduled(r *jobstore.Record) bool {
 		r.AvailableAt.Sub(m.Rescheduled).Abs() < time.Millisecond // databases round times
 }
 
+// ValuesOf returns the headers that a job got from its enqueuer, given its headers column.
+func ValuesOf(stored string) map[string]string {
+	var column struct {
+		Values map[string]string `json:"values"`
+	}
+	_ = json.Unmarshal([]byte(stored), &column) // the column is empty if the job has none
+	return column.Values
+}
+
 // The name of a row of job_control is one of these stored prefixes and the queue's name.
 const (
 	// QueuePrefix names the row with the queue's pause. Runners also use that row as a lock.

@@ -12,37 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/payload"
 )
-
-// RequireEnqueued fails the test unless the unfinished jobs are exactly want, in order. It reads
-// through tx, the driver's transaction, or reads committed jobs if tx is nil.
-func RequireEnqueued(t testing.TB, store jobs.Store, tx any, want ...jobs.Args) {
-	t.Helper()
-	var s jobstore.Statements = store.JobStore()
-	if tx != nil {
-		var err error
-		s, err = store.JobStore().In(t.Context(), tx)
-		check(t, err)
-	}
-	stored, err := s.List(t.Context(), jobstore.Page{Limit: math.MaxInt32, Payloads: true})
-	check(t, err)
-	var got, wanted []string
-	for _, j := range stored {
-		if j.State.Unfinished() {
-			got = append(got, storage.TypeName(j.Type, j.Version)+" "+string(j.Payload))
-		}
-	}
-	for _, args := range want {
-		data, err := payload.Marshal(args)
-		check(t, err)
-		wanted = append(wanted, args.OutboxJob().Type.String()+" "+string(data))
-	}
-	if !slices.Equal(got, wanted) {
-		t.Fatalf("enqueued jobs:\n got %s\nwant %s", got, wanted)
-	}
-}
 
 // Drain runs the queues' jobs until none is due, and returns the outcomes. Handlers' errors go to
 // the test's log and do not fail it. It ignores the queues' rates.

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/declared"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -20,8 +22,9 @@ import (
 type broker struct {
 	messages []outbox.Message
 	done     map[receipt]bool
-	holding  map[receipt]bool // the messages that hold their keys until an operator acts
-	recent   []receipt        // of the messages that were applied since the last restart
+	holding  map[receipt]bool      // the messages that hold their keys until an operator acts
+	snoozed  map[receipt]time.Time // until which skipped time
+	recent   []receipt             // of the messages that were applied since the last restart
 }
 
 type receipt struct {
@@ -87,7 +90,7 @@ func (r *run[Tx]) deliver(ctx context.Context, handlers binding.Set) (tried bool
 			if r.broker.done[at] || isHeld || len(topics) > 0 && !slices.Contains(topics, m.Topic) {
 				continue
 			}
-			if r.broker.holding[at] {
+			if _, isSnoozed := r.broker.snoozed[at]; isSnoozed || r.broker.holding[at] {
 				failed[m.Key] = &m
 				continue
 			}
@@ -110,9 +113,17 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 	if errors.Is(err, errInjected) {
 		return err
 	}
-	if err != nil || outcome == inbox.OutcomeApplied {
-		r.count(fmt.Sprintf("%s %s in consumer %s", m.TypeName(), m.ID, c.Name), err)
+
+	subject := fmt.Sprintf("%s %s in consumer %s", m.TypeName(), m.ID, c.Name)
+	if delivery.IsSnooze(err) {
+		r.count(subject, nil)
+		r.broker.snoozed[at] = r.clock.now().Add(delivery.SnoozeOf(err))
+		return err
 	}
+	if err != nil || outcome == inbox.OutcomeApplied {
+		r.count(subject, err)
+	}
+
 	r.broker.done[at] = err == nil
 	switch {
 	case errors.Is(err, inbox.ErrBlocked) && !declared.OfFailure(c.Inbox, err).Blocks:

@@ -16,11 +16,9 @@ const retryDelay = time.Millisecond
 
 // work runs the due jobs, and reports whether there were any.
 func (r *run[Tx]) work(ctx context.Context, handlers binding.Set) (worked bool, _ error) {
-	var queues []jobs.Queue
-	for _, b := range handlers.Queues {
-		if q, ok := b.Jobs.(jobs.Queue); ok && b.Handled {
-			queues = append(queues, withoutWaits(q).Use(r.aroundJob))
-		}
+	queues := handledQueues(handlers)
+	for i, q := range queues {
+		queues[i] = withoutWaits(q).Use(r.aroundJob)
 	}
 	store, ok := r.store.(jobs.Store)
 	if !ok || len(queues) == 0 || r.faults.restarting.Load() {
@@ -34,6 +32,15 @@ func (r *run[Tx]) work(ctx context.Context, handlers binding.Set) (worked bool, 
 	stats, err := runner.RunOnce(ctx)
 	r.result.Dead += stats.Dead
 	return stats != jobs.Stats{}, err
+}
+
+func handledQueues(handlers binding.Set) (queues []jobs.Queue) {
+	for _, b := range handlers.Queues {
+		if q, ok := b.Jobs.(jobs.Queue); ok && b.Handled {
+			queues = append(queues, q)
+		}
+	}
+	return queues
 }
 
 // withoutWaits returns a copy of q that has no rate, backoff or schedule. The copy has one worker,

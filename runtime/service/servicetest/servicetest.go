@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
@@ -33,9 +34,12 @@ type Store[Tx any] interface {
 type Options struct {
 	// Deliver holds messages from other services; see outboxtest.Message.
 	Deliver []*outbox.Message
-	// Skip is how much time passes. The delayed events and jobs that become due in that time run
-	// at once, in the order of their due times. No clock changes, so skips do not add up.
+	// Skip is how much time passes. The delayed events and jobs, the snoozed messages and the ticks
+	// of schedules that become due in that time run at once, in the order of their due times. No
+	// clock changes, so the skips of several runs do not add up.
 	Skip time.Duration
+	// WithoutSchedules keeps schedules from ticking during the Skip.
+	WithoutSchedules bool
 	// Seed, unless it is zero, chooses duplicates, failed commits and restarts to inject. They use
 	// none of a message's or job's attempts, so a correct service has the same effects.
 	Seed uint64
@@ -48,7 +52,7 @@ type Result struct {
 	// Dead counts the events, messages and jobs that the service gave up on. By default, the later
 	// work of their keys is left undone.
 	Dead int
-	// Delayed counts the events and jobs that are not due yet.
+	// Delayed counts the events, jobs and snoozed messages that are not due yet.
 	Delayed int
 	// Faults counts the injected faults.
 	Faults int
@@ -59,9 +63,11 @@ type Result struct {
 //
 //	servicetest.Run(t, store, events.Handlers{Inventory: inventory{}}.Bind, servicetest.Options{})
 //
-// Failed work is retried at once, and the errors go to the test's log. Schedules and rates are
-// ignored. Run fails and stops the test if a handler is missing, if one message or job fails 100
-// times, or if work remains after 10,000 calls of handlers.
+// A scheduled job that the test has enqueued itself gets its schedule's latest tick.
+//
+// Failed work is retried at once, and the errors go to the test's log. Rates are ignored. Run fails
+// and stops the test if a handler is missing, if one message or job fails 100 times, or if work
+// remains after 10,000 calls of handlers.
 func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o Options) Result {
 	t.Helper()
 	defer enclosing.Watch(store.Doorbell(), t.Log)()
@@ -70,11 +76,13 @@ func Run[S Store[Tx], Tx any](t testing.TB, store S, bind func(S) binding.Set, o
 	log := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	r := &run[Tx]{
 		store: store, log: log, abort: abort, faults: newFaults(o.Seed, log),
-		clock:  clock{end: o.Skip, seenAt: map[delayID]time.Duration{}},
-		broker: broker{done: map[receipt]bool{}, holding: map[receipt]bool{}},
-
-		failures: map[string]int{},
+		options: o, clock: newClock(o.Skip), failures: map[string]int{},
+		broker: broker{
+			done: map[receipt]bool{}, holding: map[receipt]bool{}, snoozed: map[receipt]time.Time{},
+		},
 	}
+	ctx = env.With(ctx, env.Env{OnDueTime: r.clock.noteDueTime, DefaultTick: r.lastTick})
+
 	for _, m := range o.Deliver {
 		r.broker.messages = append(r.broker.messages, *m)
 	}
@@ -95,9 +103,12 @@ type run[Tx any] struct {
 	log    *slog.Logger
 	abort  context.CancelCauseFunc
 	faults *faults
-	clock  clock
 	broker broker
 	result Result
+
+	options   Options
+	clock     *clock
+	schedules []*schedule
 
 	mu       sync.Mutex
 	calls    int
@@ -109,6 +120,10 @@ func (r *run[Tx]) runProcess(ctx context.Context, handlers binding.Set) error {
 	if err := handlers.Check(); err != nil {
 		return err
 	}
+	if err := r.findSchedules(handlers); err != nil {
+		return err
+	}
+
 	defer r.injectIntoConsumers(handlers)()
 	for {
 		if err := r.publish(ctx, handlers); err != nil {

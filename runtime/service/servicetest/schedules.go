@@ -1,0 +1,69 @@
+package servicetest
+
+import (
+	"context"
+	"time"
+
+	"github.com/outboxgen/outboxgen/internal/cron"
+	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/jobs"
+)
+
+// schedule is the schedule of a job that the service handles.
+type schedule struct {
+	*cron.Schedule
+	job  string
+	next time.Time // the first tick that has not been enqueued; zero if there is none
+}
+
+// findSchedules parses the schedules of the handled jobs. It keeps those of an earlier call, so
+// that a restart repeats no tick.
+func (r *run[Tx]) findSchedules(handlers binding.Set) error {
+	if r.schedules != nil {
+		return nil
+	}
+	for _, q := range handledQueues(handlers) {
+		for _, route := range q.Routes {
+			t := route.Type
+			if t.Cron == "" {
+				continue
+			}
+			parsed, err := cron.Parse(t.Cron, t.Zone)
+			if err != nil {
+				return err
+			}
+			r.schedules = append(r.schedules, &schedule{parsed, t.Name, parsed.Next(r.clock.start)})
+		}
+	}
+	return nil
+}
+
+// nextTicks returns the next tick of each schedule.
+func (r *run[Tx]) nextTicks(ctx context.Context) (all []delay) {
+	store, ok := r.store.(jobs.Store)
+	if !ok || r.options.WithoutSchedules {
+		return nil
+	}
+	for _, s := range r.schedules {
+		if s.next.IsZero() {
+			continue
+		}
+		enqueue := func() error {
+			_, err := jobs.RunSchedule(ctx, store, s.job, s.next)
+			s.next = s.Next(s.next)
+			return err
+		}
+		all = append(all, delay{isPlaced: true, at: s.next.Sub(r.clock.start), end: enqueue})
+	}
+	return all
+}
+
+// lastTick returns the latest tick of a job's schedule, or the zero time if it has no schedule.
+func (r *run[Tx]) lastTick(job string) time.Time {
+	for _, s := range r.schedules {
+		if s.job == job {
+			return s.Last(r.clock.now())
+		}
+	}
+	return time.Time{}
+}
