@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
@@ -326,5 +328,37 @@ func TestSecretReadsAFile(t *testing.T) {
 	t.Setenv("SHOP_URL_FILE", file)
 	if got, err := service.Secret("SHOP_URL"); got != "hidden" || err != nil {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+func TestEndpointsClosesThePortThatRunHasOpened(t *testing.T) {
+	c, b := newConfig()
+	c.Roles, c.API.Listen = []string{"serve"}, "127.0.0.1:0"
+	c.Handlers.Endpoints = endpoints(func(http.ResponseWriter, *http.Request) {})
+	s, err := service.New(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { _ = s.Run(t.Context()) })
+
+	var url string
+	eventually.True(t, "the port is open", func() bool {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		url = string(regexp.MustCompile(`http://127[\d.:]+`).Find(b.text))
+		return url != ""
+	})
+	own := s.Endpoints()
+	eventually.True(t, "the port is closed", func() bool {
+		response, err := http.Get(url)
+		return err != nil || response.Body.Close() != nil
+	})
+
+	response := httptest.NewRecorder()
+	own.ServeHTTP(response, httptest.NewRequest("GET", "/", nil))
+	if response.Code != http.StatusOK {
+		t.Errorf("got %d from the program's own server, want 200", response.Code)
 	}
 }

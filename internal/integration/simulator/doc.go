@@ -33,7 +33,8 @@
 //   - history: at the end of a plan, the history of a key has the key's work, in the key's order,
 //     and gives a reason for any other work that it shows.
 //   - tenant: a handler's context, and the events that it emits, have the propagated header of
-//     its own message and of no other. The context of a set's handler has none.
+//     its own message and of no other. The context of a set's handler has none. Tenants whose
+//     events derive their ids from equal fields each get their effect.
 //   - forgotten: after a purge of the inbox and a rewind of the broker, the consumer parks the
 //     events whose records were deleted, and no newer ones.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.
@@ -53,7 +54,8 @@
 //
 //   - once: the writes of a job, checkpoint or request commit once, and never after a failure.
 //   - kept: a job keeps its id, headers and cursor, and is deleted when its retention ends.
-//   - unique: a job is a duplicate if, and only if, a twin will do its work.
+//   - unique: a job is a duplicate if, and only if, a twin will do its work. Another tenant's job
+//     with equal unique fields is no twin.
 //   - order: the jobs of a key run one at a time and in the order of their commits, and higher
 //     priorities go first. They wait behind a dead job, unless it was cancelled or has a death
 //     handler.

@@ -106,8 +106,8 @@ func (w *jobWorld) enqueue(ctx context.Context, a *app, tx any, s step, parent *
 func (w *jobWorld) enqueueJob(
 	ctx context.Context, a *app, tx any, j *job, options []jobs.Option,
 ) error {
-	w.locked(func() { j.tenant = tenantOf(j.N) })
-	ref, err := jobs.Enqueue(withTenant(ctx, tenantOf(j.N)), a.store, tx, j.task, options...)
+	w.locked(func() { j.tenant = j.tenantName() })
+	ref, err := jobs.Enqueue(withTenant(ctx, j.tenantName()), a.store, tx, j.task, options...)
 	if err != nil {
 		return err
 	}
@@ -187,7 +187,8 @@ func (w *jobWorld) target(s step) (_ jobs.Target, selected []*job, want jobs.Mat
 	defer w.mu.Unlock()
 	w.observeJobs()
 	like, when := w.describe(s)
-	target, scope := jobs.ByUnique(like.task, when), w.jobsWhere(like.isTwin)
+	target := jobs.ByUnique(like.task, when, jobs.WithHeader(tenantHeader, like.By))
+	scope := w.jobsWhere(like.isTwin)
 	if like.unique() == "" || s.With == "id" && s.Do != "replace" && w.simulated {
 		target = jobs.ByID(uuid.Max)
 		scope = w.jobsWhere(
@@ -229,6 +230,10 @@ func (w *jobWorld) changeInTx(ctx context.Context, tx any, s step) (err error) {
 	case "replace":
 		s.With = "replace"
 		j, options := w.newJob(s, nil)
+		w.locked(func() { j.tenant = j.tenantName() })
+		if kinds[j.Kind].Scope.Header == "" { // otherwise the job must keep its target's tenant
+			options = append(options, jobs.WithHeader(tenantHeader, j.tenantName()))
+		}
 		var ref jobs.Ref
 		if ref, err = jobs.ReplaceTx(ctx, store, tx, target, j.task, options...); err == nil {
 			err = w.enqueued(ctx, tx, j, ref)

@@ -12,6 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
@@ -32,16 +33,16 @@ var queues = []string{"loose", "ordered"}
 var kinds = map[string]jobs.Type{
 	"plain":      {Queue: "loose"},
 	"pending":    {Queue: "loose", Unique: "pending"},
-	"unfinished": {Queue: "loose", Unique: "unfinished"},
-	"period":     {Queue: "loose", Unique: "period", UniquePeriod: window},
+	"unfinished": {Queue: "loose", Unique: "unfinished", Scope: scope},
+	"period":     {Queue: "loose", Unique: "period", UniquePeriod: window, Scope: scope},
 	"finish":     {Queue: "loose", Unique: "unfinished", Answers: []string{"declined"}},
 	"keyed":      {Queue: "ordered", Keyed: true},
-	"grant":      {Queue: "ordered", Keyed: true, Unique: "pending"},
+	"grant":      {Queue: "ordered", Keyed: true, Unique: "pending", Scope: scope},
 	"revoke":     {Queue: "ordered", Keyed: true, Unique: "unfinished"},
 }
 
 // task is the arguments and the result of a job. By is the key and the unique field, if the kind
-// has them.
+// has them. If the kind has a scope, By is the tenant instead of the unique field.
 type task struct {
 	Kind string `json:"kind"`
 	By   string `json:"by"`
@@ -53,7 +54,18 @@ func (a task) OutboxJob() jobs.Spec {
 	t.Name, t.Version, t.Args = a.Kind, 1, task{}
 	t.PublicArgs = []string{"kind", "by", "n"}
 	t.PublicResult, t.Propagate = t.PublicArgs, propagated
+	if t.Scope != (outbox.Scope{}) {
+		return jobs.Spec{Type: &t, Key: a.key(), Unique: []string{"the same for every tenant"}}
+	}
 	return jobs.Spec{Type: &t, Key: a.key(), Unique: []string{a.By}}
+}
+
+// tenantName returns the job's tenant.
+func (a task) tenantName() string {
+	if kinds[a.Kind].Scope != (outbox.Scope{}) {
+		return a.By
+	}
+	return tenantOf(a.N)
 }
 
 func (a task) queue() string  { return kinds[a.Kind].Queue }

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -98,7 +97,9 @@ type beginner = func(store, context.Context) (dbTx, error)
 func (w *world) newEvent(s step, original *event) (*event, func(beginner) openEnqueue) {
 	e := &event{key: s.Key, versions: s.Versions, fault: s.Fault, aborted: s.Do == "abort"}
 	e.refusal, e.isStray, e.isDelayed = s.With, s.Do == "stray", s.Do == "delay"
-	id := uuid.Must(uuid.NewV7())
+	var number int64
+	w.locked(func() { number = int64(len(w.events)) })
+	id := w.idOf(number)
 	e.fate = &fate{id: id, published: id, effects: map[outbox.ID]int{}}
 	if original != nil {
 		e.fate = original.fate

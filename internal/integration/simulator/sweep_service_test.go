@@ -88,7 +88,9 @@ type errand struct {
 }
 
 func (a errand) OutboxJob() jobs.Spec {
-	spec := task{Kind: a.Kind, By: note{Label: a.Label}.EventKey()}.OutboxJob()
+	by := note{Label: a.Label}.EventKey()
+	spec := task{Kind: a.Kind, By: by}.OutboxJob()
+	spec.Type.Scope, spec.Unique = outbox.Scope{}, []string{by} // the stories' jobs have no tenant
 	t := spec.Type
 	t.Args, t.PublicArgs = errand{}, []string{"kind", "label"}
 	t.PublicResult = t.PublicArgs

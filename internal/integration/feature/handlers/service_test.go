@@ -123,7 +123,6 @@ func TestServiceTestInjectsFaultsAndSkipsDelays(t *testing.T) {
 				t.Errorf("got %d calls and %d starts, want repetitions", c.calls, c.starts)
 			}
 
-			const day = 24 * time.Hour
 			c.jobDelay = 3 * day
 			late := c.post(outbox.After(4 * day))
 			holding, behind := c.post(outbox.After(day), outbox.HoldingKey()), c.post()

@@ -42,7 +42,7 @@ func TestOperatorSeesAndRunsASchedule(t *testing.T) {
 		run("jobs tick ledger.close --write --reason outage --at 2026-06-01T00:30:00Z", "enqueued")
 		run("jobs tick ledger.close --write --reason outage", "enqueued")
 		jobstest.Drain(t, w.store, queue)
-		w.want("runs, and runs of --at", []int{len(ticks), ticks["2026-06-01 00:30:00"]}, "[3 1]")
+		w.want("runs, and runs of --at", []int{len(ticks), ticks["2026-06-01 02:30:00"]}, "[3 1]")
 		run("status", `Europe/Berlin( +[\d-]+ [\d:]+){2} +active`)
 	})
 }

@@ -69,3 +69,12 @@ func TestServersReadmeQuickStartWorks(t *testing.T) {
 	})
 	p.stop(t, syscall.SIGINT)
 }
+
+// All commits of the test's repository have the same date, unless the script chooses another.
+func TestServersSiblingsCommitSortsAfterTheVersionThatItRequires(t *testing.T) {
+	t.Parallel()
+	times := strings.Fields(untagged(t).run(t, "git", "log", "-2", "--format=%ct"))
+	if times[0] <= times[1] {
+		t.Errorf("got the commit time %s, want one after its parent's %s", times[0], times[1])
+	}
+}

@@ -30,6 +30,7 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	// expects a failed message to let its key continue.
 	m.write(t, "outbox.yaml", strings.Replace(m.read(t, "outbox.yaml"),
 		"  inventory:\n", "  inventory:\n    on_failure: park\n", 1))
+	m.write(t, "outbox.yaml", m.read(t, "outbox.yaml")+"scope: none\n")
 	m.run(t, "go", "generate", "./...")
 
 	m.checkCompiles(t, "./...")
