@@ -45,6 +45,7 @@ nav:
       - guides/jobs.md
       - guides/endpoints.md
       - guides/transactions.md
+      - guides/tenants.md
       - guides/evolution.md
       - guides/schema-migrations.md
       - guides/personal-data.md

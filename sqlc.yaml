@@ -26,6 +26,19 @@ sql:
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
   - engine: postgresql
+    schema: examples/tenants/internal/events/outboxdb/schema.sql
+    queries: examples/tenants/internal/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: examples/tenants/internal/events/outboxdb
+        sql_package: pgx/v5
+        omit_sqlc_version: true
+        emit_exported_queries: true
+        emit_result_struct_pointers: true
+        overrides:
+          - {db_type: timestamptz, go_type: time.Time}
+  - engine: postgresql
     schema: examples/orm/internal/events/outboxdb/schema.sql
     queries: examples/orm/internal/events/outboxdb/queries.sql
     gen:

@@ -40,7 +40,9 @@ func Example_client() {
 	server := httptest.NewServer(events.NewHandler(store, api{store}, accountOf))
 	defer server.Close()
 
+	const token = "from your login"
 	client := events.NewClient(server.URL)
+	client.Header = http.Header{"Authorization": {"Bearer " + token}}
 	_, err := client.OrderCreate(ctx, events.OrderCreateRequest{Article: "mug", Quantity: 500})
 	if errors.Is(err, events.ErrOrderCreateTooMany) {
 		fmt.Println("too many mugs")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
@@ -155,5 +156,37 @@ func TestRepeatedRequestIsReplayed(t *testing.T) {
 	response := idempotencytest.RequireReplayed(t, handler, request)
 	if response.Code != http.StatusCreated {
 		t.Errorf("got status %d, want 201", response.Code)
+	}
+}
+
+func TestClientThatLosesAResponseOrdersOnce(t *testing.T) {
+	db := openDatabase(t)
+	store := events.NewStore(db)
+	server := httptest.NewServer(events.NewHandler(store, api{store}, accountOf))
+	defer server.Close()
+
+	client := events.NewClient(server.URL)
+	client.HTTP = &http.Client{Transport: idempotencytest.LoseResponses(nil, 1)}
+	request := events.OrderCreateRequest{Article: "mug", Quantity: 2}
+	_, err := client.OrderCreate(t.Context(), request)
+
+	if n := queryInt(db, "SELECT count(*) FROM orders"); n != 1 || err != nil {
+		t.Errorf("got %d orders and the error %v, want one order", n, err)
+	}
+}
+
+func TestLedgerClosesOnTheDayOfItsTick(t *testing.T) {
+	db := openDatabase(t)
+	store := events.NewStore(db)
+
+	tick := time.Date(2026, time.June, 1, 0, 30, 0, 0, time.UTC)
+	if _, err := jobs.RunSchedule(t.Context(), store, "ledger.close", tick); err != nil {
+		t.Fatal(err)
+	}
+	servicetest.Run(t, store, handlers(store, nil).Bind, servicetest.Options{})
+
+	n := queryInt(db, "SELECT count(*) FROM closings WHERE at LIKE '2026-06-01 02:30%'")
+	if n != 1 {
+		t.Errorf("got %d closings at 02:30 in Berlin, want 1", n)
 	}
 }

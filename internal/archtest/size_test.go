@@ -29,7 +29,7 @@ const (
 	maxQueries = 637
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
-	maxStores = 23
+	maxStores = 24
 )
 
 const producerCatalogue = `outboxgen: 1
