@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -14,7 +15,7 @@ import (
 func Insert[Tx any](
 	ctx context.Context, bell *storage.Doorbell, tx Tx, rows []outbox.Row,
 	insert func(context.Context, Tx, []outbox.Row) error,
-) error {
+) (err error) {
 	if recorder := nodb.For(ctx, bell); recorder != nil {
 		recorder.Write(rows)
 		return nil
@@ -22,6 +23,7 @@ func Insert[Tx any](
 	if err := enclosing.CheckEnqueue(ctx, tx); err != nil {
 		return err
 	}
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	if err := insert(ctx, tx, rows); err != nil {
 		return err
 	}

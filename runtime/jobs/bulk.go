@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
@@ -20,10 +21,12 @@ const maxBulkJobs, maxBulkBytes = 5000, 4 << 20
 // invalid job; nothing has then been written. In a handler, pass tx.Tx.
 func EnqueueMany[A Args](
 	ctx context.Context, store Store, tx any, args []A, opts ...Option,
-) ([]Ref, error) {
+) (_ []Ref, err error) {
 	if recorder := nodb.Of(store.Doorbell()); recorder != nil {
 		return recordJobs(recorder, optionsOf(ctx, opts), args...)
 	}
+
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -41,7 +42,8 @@ type Matched struct{ Waiting, Running int }
 // The job stays locked until tx ends. In a handler, pass tx.Tx. Above READ COMMITTED, the search
 // uses a second connection, even if the pool is full. Repeat the transaction after an error whose
 // SQLState method returns 40001.
-func CancelTx(ctx context.Context, store Store, tx any, target Target) (Matched, error) {
+func CancelTx(ctx context.Context, store Store, tx any, target Target) (_ Matched, err error) {
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return Matched{}, err
@@ -54,11 +56,12 @@ func CancelTx(ctx context.Context, store Store, tx any, target Target) (Matched,
 // keeps its place in its key, and its unique window. A running job is not changed.
 func RescheduleTx(
 	ctx context.Context, store Store, tx any, target Target, when Option,
-) (Matched, error) {
+) (_ Matched, err error) {
 	o := optionsOf(ctx, []Option{when})
 	if !o.timed || o.job.At.Year() >= 9999 {
 		return Matched{}, errors.New("jobs: reschedule: pass After, or At before the year 9999")
 	}
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return Matched{}, err
@@ -85,7 +88,8 @@ func RescheduleTx(
 // takes precedence over both.
 func ReplaceTx(
 	ctx context.Context, store Store, tx any, target Target, args Args, opts ...Option,
-) (Ref, error) {
+) (_ Ref, err error) {
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return Ref{}, err

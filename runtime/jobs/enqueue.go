@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
@@ -116,12 +117,15 @@ func ForRequest() Option { return func(o *options) { o.headers.Request = true } 
 
 // Enqueue inserts a job in tx and wakes its queue's runners. Generated code calls it. An
 // *outbox.EventError reports an invalid job and leaves tx usable.
-func Enqueue(ctx context.Context, store Store, tx any, args Args, opts ...Option) (Ref, error) {
+func Enqueue(
+	ctx context.Context, store Store, tx any, args Args, opts ...Option,
+) (_ Ref, err error) {
 	if recorder := nodb.For(ctx, store.Doorbell()); recorder != nil {
 		refs, err := recordJobs(recorder, optionsOf(ctx, opts), args)
 		return refs[0], err
 	}
 
+	defer handlertx.UseStorePath(ctx, tx)(&err)
 	c, err := callerOf(ctx, store, tx)
 	if err != nil {
 		return Ref{}, err

@@ -61,6 +61,9 @@ func (t *tx) hold(insert Insert, rows []outbox.Row, size int) bool {
 		t.status() == statusAborted || t.conn.PgConn().IsBusy() {
 		return false
 	}
+	if t.hasOwnPath.Load() { // the insert must be parsed and run before the handler's path returns
+		return false
+	}
 	h := t.held
 	if !t.endsWithHeld() {
 		h = &heldEvents{insert: insert}

@@ -61,6 +61,7 @@ func (t *tx) inspect(q *pgx.QueuedQuery) bool {
 	if t.sql.Risky(q.SQL, plain) {
 		t.distrust(q.SQL)
 	}
+	t.watchPath(q.SQL)
 	return plain && len(q.Arguments) > 0 // Exec prepares only with arguments
 }
 

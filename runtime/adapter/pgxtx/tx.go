@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -57,6 +58,8 @@ type tx struct {
 	exposed   bool // statements can reach the server without a flush
 	saved     bool // the caller may have set a savepoint
 	escaped   bool // the handler may still refer to connState.open
+
+	hasOwnPath atomic.Bool // the handler may have changed the search path; see watchPath
 
 	unencodable bool // the handler's own batch has closed the connection
 

@@ -38,6 +38,7 @@ func TestTenants(t *testing.T) {
 		{"ReplacementKeepsTheHeaders", replacementKeepsHeaders, "job", ""},
 		{"SetHasOneTenant", setsOfTenants, "set", ""},
 		{"StoreMiddlewareWrapsEveryHandler", storeMiddleware, everyKind, ""},
+		{"HandlerEnqueuesUnderItsOwnSearchPath", ownSearchPath, everyKind, "postgresql"},
 		{"DeferredConstraintFailsTheHandler", deferredConstraint, "", "postgresql sqlite"},
 	})
 }
@@ -364,4 +365,45 @@ func deferredConstraint(w *world) {
 		w.connect(8)
 	}
 	w.want("outcome", w.task()(sends("INSERT INTO line VALUES (404)")), failed)
+}
+
+// ownSearchPath has a handler enqueue while its search path lacks the store's schema. Only pgx
+// shows the store a handler's statements, so database/sql gets an error that names the remedy.
+func ownSearchPath(w *world) {
+	w.exec("CREATE SCHEMA north", "CREATE TABLE north.effect (n integer)")
+	defer w.exec("DROP SCHEMA north CASCADE")
+	r := newReminder(outbox.Scope{})
+	var failure error
+	enqueues := func(change string) handler {
+		return func(t tx) error {
+			failure = cmp.Or(w.emit(t), t.exec(change), t.write(), w.emit(t))
+			if failure == nil {
+				_, enqueued := jobs.Enqueue(t, w.jobs, t.raw, r)
+				_, replaced := jobs.ReplaceTx(t, w.jobs, t.raw, jobs.ByUnique(r), r)
+				failure = cmp.Or(enqueued, replaced, t.write())
+			}
+			return failure
+		}
+	}
+
+	if w.driver != "" {
+		w.want("outcome", w.task()(enqueues("SET LOCAL search_path = north")), failed)
+		if !strings.Contains(fmt.Sprint(failure), "database.schema") {
+			w.Errorf("got %v, want an error that names database.schema", failure)
+		}
+		const both = "SET LOCAL search_path = north, public"
+		w.want(both, w.task()(enqueues(both)), done)
+		return
+	}
+	changes := []string{
+		"SET LOCAL search_path = north", "SET search_path TO north",
+		"SELECT set_config('search_path', 'north', true)",
+	}
+	for n, change := range changes {
+		w.want(change, w.task()(enqueues(change)), done)
+		w.want("the tenant's writes", w.count("north.effect"), 2*(n+1))
+		w.want("events", w.count("outbox"), 2*(n+1))
+		w.want("runs", w.runReminders(r, "tenant", "none"), "/")
+	}
+	w.effects(0)
 }

@@ -1,0 +1,48 @@
+package pgxtx
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+)
+
+func init() { handlertx.PgxStorePath = enterStorePath }
+
+// watchPath saves the search path before a handler's statement that may change it. It does so each
+// time, because a rollback to a savepoint can erase the saved value.
+func (t *tx) watchPath(sql string) {
+	isOwn := sql == handlertx.EnterStorePath || sql == handlertx.LeaveStorePath
+	if t.guarded && !t.left && !isOwn && handlertx.MayChangePath(sql) {
+		t.hasOwnPath.Store(true)
+		t.queue(handlertx.SavePath)
+	}
+}
+
+// enterStorePath implements handlertx.PgxStorePath.
+func enterStorePath(ctx context.Context, tx any) (leave func() error) {
+	h := handleOf(tx)
+	if h == nil || !h.t.hasOwnPath.Load() {
+		return nil
+	}
+	if _, err := h.Exec(ctx, handlertx.EnterStorePath); err != nil {
+		return func() error { return err }
+	}
+	return func() error {
+		_, err := h.Exec(ctx, handlertx.LeaveStorePath)
+		return err
+	}
+}
+
+// handleOf returns the handle that tx is or embeds, or nil.
+func handleOf(tx any) *handle {
+	switch tx := tx.(type) {
+	case *handle:
+		return tx
+	case pgx.Tx:
+		inner, _ := embeddedTx(tx)
+		return handleOf(inner)
+	}
+	return nil
+}
