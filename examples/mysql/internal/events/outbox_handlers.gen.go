@@ -3,6 +3,9 @@
 package events
 
 import (
+	"context"
+	"database/sql"
+
 	"github.com/outboxgen/outboxgen/runtime/binding"
 )
 
@@ -25,3 +28,13 @@ func (h Handlers) Bind(store *Store) binding.Set {
 
 // DeclaredHandlers describes the catalogue's handlers to tools such as package operate.
 func (s *Store) DeclaredHandlers() binding.Set { return Handlers{}.Bind(s) }
+
+// Use adds middleware to every transaction that the store begins for a consumer, a job or an
+// endpoint. Earlier middleware runs outside later middleware, and all of it runs outside that of a
+// single consumer or queue. It must call next once, and its error counts as the handler's. Call Use
+// before any handler runs.
+func (s *Store) Use(
+	middleware func(ctx context.Context, tx *sql.Tx, next func(context.Context) error) error,
+) {
+	binding.Use(s.Doorbell(), middleware)
+}
