@@ -250,6 +250,6 @@ func (r *record) cancel(ctx context.Context, e jobstore.Editor, withdrawn bool) 
 	}
 	m := ending(r.Ref, r.State, StateDead)
 	r.State, r.Outcome, r.Unique = m.To, m.Outcome, uuid.Nil
-	r.AvailableAt, r.Error = r.Now, ErrCancelled.Error()
+	r.AvailableAt, r.Error = r.Now, errorAfterCancel(r.Error)
 	return r.save(ctx, e)
 }
