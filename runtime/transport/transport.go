@@ -53,7 +53,8 @@ type Subscriber interface {
 	Joined() <-chan struct{}
 	// Lag returns the number of messages that the consumer, across all replicas, has not
 	// acknowledged, or errors.ErrUnsupported. A service calls it regularly, and takes any other
-	// error to mean that the consumer is disconnected.
+	// error to mean that the consumer is disconnected. While the consumer is paused, the service
+	// calls Lag without Run, and an error only leaves the lag unknown.
 	Lag(ctx context.Context) (int64, error)
 }
 

@@ -16,14 +16,30 @@ import (
 
 // Lag returns the number of messages after the group's committed offsets, in all partitions of its
 // topics. Unlike SubscriberStats.Lag, it asks the brokers, so it also covers partitions that are
-// paused or assigned to other members. It fails unless Run is running.
-func (s *Subscriber) Lag(ctx context.Context) (lag int64, err error) {
-	client := s.client.Load()
-	if client == nil {
+// paused or assigned to other members. Unless Run is running, it works only for a Transport's
+// subscriber.
+func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
+	if client := s.client.Load(); client != nil {
+		return s.measureLag(ctx, client, client.GetConsumeTopics())
+	}
+	if s.topics == nil {
 		return 0, errors.New("outboxkafka: lag: the subscriber is not running")
 	}
+
+	// A client without topics does not join its group, and so takes no partitions.
+	client, err := kgo.NewClient(slices.Concat(s.options, []kgo.Opt{kgo.ConsumeTopics()})...)
+	if err != nil {
+		return 0, fmt.Errorf("outboxkafka: lag: %w", err)
+	}
+	defer client.Close()
+	return s.measureLag(ctx, client, s.topics)
+}
+
+func (s *Subscriber) measureLag(
+	ctx context.Context, client *kgo.Client, topics []string,
+) (lag int64, err error) {
 	began := time.Now()
-	partitions, err := consumedPartitions(ctx, client)
+	partitions, err := partitionsOfTopics(ctx, client, topics)
 	if err != nil {
 		return 0, fmt.Errorf("outboxkafka: lag: %w", markCredentials(err))
 	}
@@ -58,10 +74,12 @@ func (s *Subscriber) CaughtUp() time.Time {
 	return slices.MinFunc(times, time.Time.Compare)
 }
 
-func consumedPartitions(ctx context.Context, client *kgo.Client) (all []*partition, err error) {
+func partitionsOfTopics(
+	ctx context.Context, client *kgo.Client, topics []string,
+) (all []*partition, err error) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{} // nil would select every topic
-	for _, topic := range client.GetConsumeTopics() {
+	for _, topic := range topics {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
 	response, err := request.RequestWith(ctx, client)

@@ -50,6 +50,7 @@ type Subscriber struct {
 
 	progress     sync.Map // from each place to its *broker.Progress
 	hasTransport bool     // whose Check reports the topics' settings, unless their loss is accepted
+	topics       []string // those of the options, if a transport has set them
 }
 
 // SubscriberConfig configures a Subscriber. A zero field selects its default.

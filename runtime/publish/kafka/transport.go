@@ -178,7 +178,7 @@ func (t *Transport) Subscriber(
 	if err != nil {
 		return nil, err
 	}
-	s.hasTransport = true
+	s.hasTransport, s.topics = true, c.AllTopics()
 	return s, nil
 }
 

@@ -49,6 +49,7 @@ type Subscriber struct {
 	core    *subscribe.Subscriber
 	current atomic.Pointer[session]
 	failure atomic.Pointer[error] // the result of the last attempt to subscribe
+	running atomic.Bool
 	joined  broker.Signal
 }
 
@@ -86,8 +87,11 @@ func (s *Subscriber) Stats() subscribe.Stats { return s.core.Stats() }
 func (s *Subscriber) HeldBytes() int64 { return s.core.HeldBytes() }
 
 // Lag returns the number of undelivered messages, plus those that this replica has not
-// acknowledged. It returns an error unless Run is connected.
+// acknowledged. While Run is running, it returns an error unless Run is connected.
 func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
+	if !s.running.Load() {
+		return s.queueLength(ctx)
+	}
 	current := s.current.Load()
 	if err := s.failure.Load(); err != nil && *err != nil {
 		return 0, fmt.Errorf("outboxrabbitmq: not connected: %w", *err)
@@ -99,10 +103,25 @@ func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
 	return int64(queue.Messages) + current.unacknowledged.Load(), err
 }
 
+// queueLength counts the undelivered messages on a connection of its own.
+func (s *Subscriber) queueLength(ctx context.Context) (int64, error) {
+	conn, err := s.server.dial(ctx)
+	if err != nil {
+		return 0, fmt.Errorf("outboxrabbitmq: %w", err)
+	}
+	defer conn.close()
+
+	queue, err := (&session{conn: conn, queue: s.config.Queue.Name}).inspect(ctx)
+	return int64(queue.Messages), err
+}
+
 // Run handles messages until ctx is cancelled, reconnecting as necessary. It then waits for running
 // handlers and returns nil. It returns an error if the queue has other arguments or is missing
 // (subscribe.ErrConsumerGone), or if the inbox's tables cannot be used (outbox.ErrUnusable).
 func (s *Subscriber) Run(ctx context.Context) error {
+	s.running.Store(true)
+	defer s.running.Store(false)
+
 	for failures := 0; ctx.Err() == nil; {
 		current, err := s.connect(ctx)
 		switch {

@@ -20,6 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
+	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
 // shop is a Service with a real inbox, whose handler refuses the first order until it is fixed.
@@ -47,8 +48,9 @@ func (s *Service) ExpectIsolation(successors int) {
 	p.command("", "discard --all --write --reason only-dead-messages")
 	stop()
 
-	lag, _ = p.run()
 	want = slices.Concat(healthy, want, p.publish("failing", 1))
+	eventually.Equal(p, "the lag during a pause", p.lagOf(p.subscriber()), 1)
+	lag, _ = p.run()
 	eventually.Equal(p, "the next replica's lag", lag, 0)
 	p.fixed.Store(true)
 	p.command("", "retry-now --all --write --reason fixed")
@@ -107,19 +109,28 @@ func (s *Service) openShop(config inbox.Config) *shop {
 	return p
 }
 
-func (p *shop) run() (lag func() int64, stop func()) {
+func (p *shop) subscriber() transport.Subscriber {
 	subscriber, err := p.Transport.Subscriber(p.Context(), p.Topology, p.Topology.Consumers[0],
 		subscribe.Config{
 			Logger: slog.New(slog.NewTextHandler(p.Output(), nil)), MaxRetryDelay: time.Second,
 		})
 	p.must(err)
-	stop = servicetest.Go(p, subscriber.Run)
+	return subscriber
+}
+
+func (p *shop) run() (lag func() int64, stop func()) {
+	subscriber := p.subscriber()
+	return p.lagOf(subscriber), servicetest.Go(p, subscriber.Run)
+}
+
+// lagOf returns a function that measures a subscriber's lag, which is -1 after an error.
+func (p *shop) lagOf(subscriber transport.Subscriber) func() int64 {
 	return func() int64 {
 		if n, err := subscriber.Lag(p.Context()); err == nil {
 			return n
 		}
 		return -1
-	}, stop
+	}
 }
 
 func (p *shop) publish(key string, n int) (skus []string) {
