@@ -127,6 +127,7 @@ func goNames(fields []*catalogue.Field) []string {
 //		return outbox.EventType{
 //			Name: "order.placed", Version: 1, Topic: "shop.orders",
 //			Ordering: outbox.OrderingStrict,
+//			KeyField: "order_id",
 //		}
 //	}
 func (g *generator) eventType(e *catalogue.Event) jen.Code {
@@ -137,6 +138,9 @@ func (g *generator) eventType(e *catalogue.Event) jen.Code {
 		pair("Ordering", outbox(orderingNames[e.Ordering])),
 	)
 	lines := []jen.Code{all}
+	if len(e.Key) > 0 {
+		lines = append(lines, pair("KeyField", jen.Lit(keyField(e.Key))))
+	}
 	if e.Retry != (catalogue.Retry{}) {
 		lines = append(lines, pair("Retry", retry(e.Retry)))
 	}
@@ -179,6 +183,15 @@ func (g *generator) scope() jen.Code {
 		fields = append(fields, pair("FirstTenant", jen.Lit(first)))
 	}
 	return outbox("Scope").Values(fields...)
+}
+
+// keyField returns the path of a key's field in JSON, such as order_id or order.id.
+func keyField(key []*catalogue.Field) string {
+	var names []string
+	for _, f := range key {
+		names = append(names, f.JSONName)
+	}
+	return strings.Join(names, ".")
 }
 
 var orderingNames = map[string]string{

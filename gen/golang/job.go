@@ -63,6 +63,7 @@ func (g *generator) jobType(j *catalogue.Job) jen.Code {
 	addSpan("Retention", j.Retention)
 	add(j.Retry != catalogue.Retry{}, "Retry", retry(j.Retry))
 	add(len(j.Key) > 0, "Keyed", jen.True())
+	add(len(j.Key) > 0, "KeyField", jen.Lit(keyField(j.Key)))
 	add(j.OnFailure == "park", "Parks", jen.True())
 	if u := j.Unique; u != nil {
 		add(u.Period == 0, "Unique", jen.Lit(u.While))

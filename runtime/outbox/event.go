@@ -42,6 +42,7 @@ type EventType struct {
 	Version  int    // from 1
 	Topic    string
 	Ordering Ordering
+	KeyField string // the key's path in the payload's JSON, such as order_id or order.id
 	Retry    Retry
 	MaxBytes int // of the payload as it is stored; 0 for no limit
 	// Captured reports that Debezium publishes the event, which rules out HoldingKey.

@@ -21,6 +21,7 @@ type WindowOpenedV1 struct {
 func (WindowOpenedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "window.opened", Version: 1, Topic: "shop", Ordering: outbox.OrderingStrict,
+		KeyField: "window",
 		Retry:    outbox.Retry{MaxAttempts: 5, MinDelay: time.Second, MaxDelay: time.Hour},
 		MaxBytes: 65536,
 	}

@@ -19,7 +19,10 @@ type ArticleCountedV1 struct {
 
 // EventType implements outbox.Event.
 func (ArticleCountedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "article.counted", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "article.counted", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict,
+		KeyField: "pieces",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -31,7 +31,10 @@ type ArticleSoldV1 struct {
 
 // EventType implements outbox.Event.
 func (ArticleSoldV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "article.sold", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "article.sold", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict,
+		KeyField: "sku",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -37,7 +37,10 @@ type BuyerRegisteredV1 struct {
 
 // EventType implements outbox.Event.
 func (BuyerRegisteredV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "buyer.registered", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "buyer.registered", Version: 1, Topic: "language", Ordering: outbox.OrderingStrict,
+		KeyField: "buyer.number",
+	}
 }
 
 // EventKey implements outbox.Event.

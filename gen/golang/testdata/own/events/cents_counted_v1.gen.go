@@ -19,7 +19,10 @@ type CentsCountedV1 struct {
 
 // EventType implements outbox.Event.
 func (CentsCountedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "cents.counted", Version: 1, Topic: "own", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "cents.counted", Version: 1, Topic: "own", Ordering: outbox.OrderingStrict,
+		KeyField: "cents",
+	}
 }
 
 // EventKey implements outbox.Event.

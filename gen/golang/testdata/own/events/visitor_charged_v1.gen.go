@@ -25,7 +25,10 @@ type VisitorChargedV1 struct {
 
 // EventType implements outbox.Event.
 func (VisitorChargedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "visitor.charged", Version: 1, Topic: "own", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "visitor.charged", Version: 1, Topic: "own", Ordering: outbox.OrderingStrict,
+		KeyField: "address",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -22,7 +22,10 @@ type ChargeCreatedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeCreatedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.created", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "charge.created", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

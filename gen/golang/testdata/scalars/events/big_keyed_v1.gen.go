@@ -19,7 +19,10 @@ type BigKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (BigKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "big.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "big.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

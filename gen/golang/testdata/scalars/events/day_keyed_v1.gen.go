@@ -19,7 +19,10 @@ type DayKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (DayKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "day.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "day.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -19,7 +19,10 @@ type NumberKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (NumberKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "number.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "number.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

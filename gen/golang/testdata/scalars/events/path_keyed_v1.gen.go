@@ -19,7 +19,10 @@ type PathKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (PathKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "path.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "path.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "at.x",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -18,7 +18,10 @@ type TextKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (TextKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "text.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "text.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -21,7 +21,10 @@ type UnsignedKeyedV1 struct {
 
 // EventType implements outbox.Event.
 func (UnsignedKeyedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "unsigned.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "unsigned.keyed", Version: 1, Topic: "scalars", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
+	}
 }
 
 // EventKey implements outbox.Event.

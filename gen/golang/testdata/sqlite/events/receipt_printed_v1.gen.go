@@ -18,7 +18,10 @@ type ReceiptPrintedV1 struct {
 
 // EventType implements outbox.Event.
 func (ReceiptPrintedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "receipt.printed", Version: 1, Topic: "kiosk", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "receipt.printed", Version: 1, Topic: "kiosk", Ordering: outbox.OrderingStrict,
+		KeyField: "receipt",
+	}
 }
 
 // EventKey implements outbox.Event.

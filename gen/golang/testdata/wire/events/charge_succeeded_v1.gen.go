@@ -15,6 +15,7 @@ type ChargeSucceededV1 struct {
 func (ChargeSucceededV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "charge.succeeded", Version: 1, Topic: "payments", Ordering: outbox.OrderingStrict,
+		KeyField: "customer.id",
 		External: true,
 	}
 }

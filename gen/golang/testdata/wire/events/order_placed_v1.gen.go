@@ -21,6 +21,7 @@ type OrderPlacedV1 struct {
 func (OrderPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
 		Wire: outbox.Wire{
 			Type:       "com.acme.OrderPlaced",
 			Envelope:   "plain",

@@ -16,6 +16,7 @@ var jobPlanSetV1 = declareJob(jobs.Type{
 	Queue:      "default",
 	Args:       PlanSetV1{},
 	Keyed:      true,
+	KeyField:   "account",
 	Unique:     "pending",
 	PublicArgs: []string{"account", "active", "plan", "tier"},
 	Emits:      []string{},

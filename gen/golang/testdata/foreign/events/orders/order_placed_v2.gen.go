@@ -24,7 +24,10 @@ type OrderPlacedV2 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "shop.orders", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "order.placed", Version: 2, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -30,7 +30,10 @@ type InvoiceSentV1 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceSentV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.sent", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "invoice.sent", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict,
+		KeyField: "user",
+	}
 }
 
 // EventKey implements outbox.Event.

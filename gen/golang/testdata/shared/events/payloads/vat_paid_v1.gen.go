@@ -18,7 +18,10 @@ type VATPaidV1 struct {
 
 // EventType implements outbox.Event.
 func (VATPaidV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "vat.paid", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "vat.paid", Version: 1, Topic: "billing", Ordering: outbox.OrderingStrict,
+		KeyField: "amount",
+	}
 }
 
 // EventKey implements outbox.Event.
