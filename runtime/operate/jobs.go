@@ -64,8 +64,7 @@ func jobSelectionFlags(c *call) {
 	c.textFilter(&s.typeName, "type", "select by `type`: payment.capture or payment.capture@1")
 	c.textFilter(&s.queue, "queue", "select by `queue`")
 	c.textFilter(&s.state, "state",
-		"select by `state`: ready, delayed, running, retrying, blocked, done, failed, cancelled, "+
-			"or dead for the last two")
+		"select by `state`: ready, delayed, running, retrying, blocked, done, dead or cancelled")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	c.ageFilter(&s.older, "older",
@@ -77,6 +76,9 @@ func jobSelectionFlags(c *call) {
 func (c jobCall) selectJobs(ctx context.Context) (operation.Selection, time.Time, error) {
 	queue, state := c.args.selection.queue, c.args.selection.state
 	f, now, err := c.selected(ctx)
+	if state == "failed" { // the documented synonym
+		state = string(jobs.StateDead)
+	}
 	if state != "" && err == nil {
 		err = c.checkNames([]string{state}, operation.JobStates())
 	}

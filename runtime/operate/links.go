@@ -8,12 +8,14 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // links lead from an event or job of a show command to related work.
 type links struct {
+	Blocker   survey.Blocker     `json:"blocker,omitzero"`
 	Trace     string             `json:"trace_id,omitzero"`
 	Consumers []history.Delivery `json:"consumers,omitzero"`
 	Effects   []*history.Entry   `json:"effects,omitzero"`
@@ -42,10 +44,24 @@ func (c *call) linksOfEvent(ctx context.Context, e *storage.EventStatus, now tim
 		l.Gaps = append(l.Gaps, err.Error())
 	}
 	l.Consumers = consumers
+	l.setBlocker(r.Survey.EventBlocker(ctx, e))
 	return l
 }
 
+func (l *links) setBlocker(b survey.Blocker, err error) {
+	if l.Blocker = b; err != nil {
+		l.Gaps = append(l.Gaps, err.Error())
+	}
+}
+
+func printBlocker(t table, b survey.Blocker) {
+	if b.Exists() {
+		t.row("blocked by", fmt.Sprintf("%s (%s, %s)", b.ID, b.Type, b.State))
+	}
+}
+
 func (l links) print(t table, cause outbox.ID, now time.Time) {
+	printBlocker(t, l.Blocker)
 	if cause != (outbox.ID{}) {
 		t.row("cause", cause)
 	}

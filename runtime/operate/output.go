@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -146,6 +147,8 @@ type messageJSON struct {
 	Error      string          `json:"error"`
 	Payload    json.RawMessage `json:"payload,omitempty"`
 	Original   []byte          `json:"original_base64,omitempty"` // the body that arrived
+
+	Blocker survey.Blocker `json:"blocker,omitzero"`
 }
 
 func messageJSONOf(d *inbox.DeadMessage) messageJSON {

@@ -57,10 +57,11 @@ func TestHistoryFollowsAKeyThroughJobsAndTheirEffects(t *testing.T) {
 		})
 		simulate.Pass(10 * time.Second)
 		story := w.Command(0, command).Has(
-			`(?s)job payment.capture@1 done.*no longer stored.*trace `+trace+
+			`(?s)event charge.created received.*capturer: handled.*job payment.capture@1 done`+
+				`.*\(charge.created\).*trace `+trace+
 				`.*job receipt.send@1 ready.*\(payment.capture@1\).*charge.captured@1 delayed`,
 			`queue mail: no worker runs it`).Lacks(`--all`)
-		job := regexp.MustCompile(`id (\S+)`).FindStringSubmatch(story.Text)[1]
+		job := regexp.MustCompile(`done\s+id (\S+)`).FindStringSubmatch(story.Text)[1]
 		w.Command(0, "jobs show "+job).Has(`^cause `, `^caused .*job receipt.send@1, ready`)
 		w.Command(0, command+" --json").Has(`"causation_id":"` + job)
 		w.Command(0, "events list --key "+uuid.Max.String()).Has(`history KEY`)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -58,7 +59,7 @@ func (s *search) addConsumers(ctx context.Context) {
 			}
 			name, _, _ := strings.Cut(e.Type, "@")
 			for _, c := range declared {
-				if h, ok := c.Inbox.(interface{ Handles(string) bool }); ok && h.Handles(name) {
+				if handles(&c, name) {
 					e.addDelivery(Delivery{c.Name, Progress{State: "not handled"}})
 				}
 			}
@@ -78,4 +79,10 @@ func (s *search) addHandled(ctx context.Context, e *Entry) error {
 		}
 	}
 	return nil
+}
+
+// handles reports whether a consumer handles any version of an event.
+func handles(c *binding.Consumer, name string) bool {
+	inbox, ok := c.Inbox.(interface{ Handles(string) bool })
+	return ok && inbox.Handles(name)
 }

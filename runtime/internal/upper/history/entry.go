@@ -29,6 +29,7 @@ type Entry struct {
 	Trace     string     `json:"trace_id,omitzero"`
 	Consumers []Delivery `json:"consumers,omitzero"`
 	// Argument names the argument that equals the key, if the job was found only by that argument.
+	// The argument has the name of a key's field.
 	Argument string `json:"matched_argument,omitzero"`
 	// HasKey reports that the entry is stored under the key, and so can hold back its later work.
 	HasKey bool `json:"-"`
@@ -38,6 +39,9 @@ type Entry struct {
 	seq     int64  // within the series
 	awaits  string // the topic or queue that has yet to process it, as a problem's subject
 	isTaken bool   // it belongs to the story
+
+	isInboxOnly bool     // the store has only the record that a consumer has handled it
+	keyFields   []string // the job's arguments that equal the key, and are named like a key's field
 }
 
 // Progress says how far an event, a message or a job has come.
@@ -58,7 +62,10 @@ type Delivery struct {
 // HasCause reports whether the entry records a cause.
 func (e *Entry) HasCause() bool { return e.Cause != outbox.ID{} }
 
-// received is the state of an event that is known only from a consumer's copy.
+// IsStored reports whether the store has more of the entry than its id.
+func (e *Entry) IsStored() bool { return !e.isInboxOnly }
+
+// received is the state of an event that is known only from a consumer's copy or record.
 const received = "received"
 
 // rowID identifies an entry. An event's versions share an id, and have an entry each.
@@ -124,7 +131,7 @@ func (s *search) place(e *Entry, row storage.EventStatus) {
 	}
 }
 
-func (s *search) addMessage(d inbox.DeadMessage) {
+func (s *search) addMessage(d inbox.DeadMessage, nextAt time.Time) {
 	if own := s.Identity.EnqueuedID(d.ID); s.rows[rowID{own, "event", d.TypeName()}] != nil {
 		d.ID = own
 	}
@@ -136,7 +143,7 @@ func (s *search) addMessage(d inbox.DeadMessage) {
 		e.series, e.seq = series{tableInbox + d.Consumer, d.Key}, d.Number
 	}
 	e.addDelivery(Delivery{d.Consumer, Progress{
-		State: s.Survey.MessageState(&d), Attempts: int(d.Attempts),
+		State: s.Survey.MessageState(&d), Attempts: int(d.Attempts), NextAt: nextAt,
 		Blocking: d.Blocking && d.Error != "" && d.Key != "",
 		Error:    operation.MessageError(&d.Message, d.Error, s.Reveal),
 	}})
@@ -165,7 +172,7 @@ func (s *search) addJob(j jobs.Status, t *jobs.Type) *Entry {
 		e.awaits = "queue " + j.Queue
 	}
 	if j.State == jobs.StateReady && j.At.Sub(s.Now) > time.Second {
-		e.NextAt, e.Blocking = j.At.UTC(), j.Key != ""
+		e.NextAt = j.At.UTC()
 	}
 	if j.Failure != nil && t != nil { // the job is done, but has refused its request
 		e.Error = string(operation.FailureOf(t, j.Failure).Redact(j.Failure))

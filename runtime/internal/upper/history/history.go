@@ -48,6 +48,9 @@ type Reader struct {
 // Story is the result of a search.
 type Story struct {
 	Entries []*Entry // in time order, except that those of one key keep the key's order
+	// ByArgument has the jobs that have neither the key nor a cause among the Entries, but name the
+	// key in an argument. It also has the work that they caused, and is in the same order.
+	ByArgument []*Entry
 	// Problems are those of the whole service that may delay the entries.
 	Problems []survey.Problem
 	Bounds   []string // a sentence for each bound that the search has reached
@@ -61,6 +64,9 @@ type Story struct {
 // IsComplete reports whether the search has seen everything that is stored. If not, the absence of
 // an entry or a cause proves nothing.
 func (s *Story) IsComplete() bool { return len(s.Bounds) == 0 && !s.isDenied }
+
+// IsEmpty reports whether the search has found nothing.
+func (s *Story) IsEmpty() bool { return len(s.Entries)+len(s.ByArgument) == 0 }
 
 // MissingCause describes a cause that was not found.
 func (s *Story) MissingCause() string {
@@ -79,6 +85,10 @@ type search struct {
 	order []*Entry         // the same, in the order of reading
 	err   error            // the first, after which nothing more is read
 
+	keyFields  map[string]string  // the field of the key, by type
+	wasMissing map[outbox.ID]bool // the causes that have been looked up
+	named      []*Entry           // the jobs that name the key in an argument
+
 	scannedUntil time.Time // when the last event that was examined for its cause was published
 }
 
@@ -86,27 +96,49 @@ func (r Reader) newSearch() *search {
 	if !r.All {
 		r.Since = cmp.Or(r.Since, DefaultSince)
 	}
-	return &search{Reader: r, rows: map[rowID]*Entry{}}
+	return &search{Reader: r, rows: map[rowID]*Entry{}, wasMissing: map[outbox.ID]bool{}}
 }
 
-// OfKey returns the events, messages and jobs of a key, and everything that they have caused.
+// OfKey returns the events, messages and jobs of a key, and everything that they have caused. The
+// key may also be the id of an event that a consumer has handled.
 func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s, byKey := r.newSearch(), storage.Filter{Key: key}
-	s.key = key
+	s.key, s.keyFields = key, keyFieldsOf(r.Store)
 	s.readEvents(ctx, byKey, s.windowStart())
 	s.readMessages(ctx, byKey)
 	s.take(s.order...)
 	s.readJobs(ctx, key, s.start())
-	if len(s.Entries) > 0 {
+	s.chooseArguments()
+
+	if len(s.Entries)+len(s.named) > 0 {
 		s.readPossibleEffects(ctx, s.start())
-		s.followCauses()
-		s.nameCauses(ctx)
+		s.readCauses(ctx, slices.Concat(s.Entries, s.named))
+		s.takeHandledCauses(ctx)
+	} else {
+		s.takeHandledEvent(ctx)
 	}
+	s.followCauses(0)
+
+	own := len(s.Entries)
+	s.takeNamed()
+	s.followCauses(own)
+
+	s.readCauses(ctx, s.Entries)
 	s.addConsumers(ctx)
 	s.excuseBound()
 	s.noteOlderEvents(ctx)
+	s.noteInbox()
 	s.addProblems(ctx)
+	s.Entries, s.ByArgument = s.Entries[:own], s.Entries[own:]
 	return s.finish()
+}
+
+// takeNamed adds the jobs that name the key, unless a cause has already put them into the story.
+func (s *search) takeNamed() {
+	for _, e := range s.Entries {
+		e.Argument = ""
+	}
+	s.take(s.named...)
 }
 
 // Effects returns the direct effects of an event or job that was created at the given time.
@@ -128,6 +160,7 @@ func (s *search) finish() (*Story, error) {
 		return nil, s.err
 	}
 	sortEntries(s.Entries)
+	sortEntries(s.ByArgument)
 	story := s.Story // a copy, which does not keep the other rows in memory
 	return &story, nil
 }
@@ -173,7 +206,7 @@ func (s *search) windowStart() time.Time {
 // start returns the time of the story's first entry, or the present if that is earlier.
 func (s *search) start() time.Time {
 	first := s.Now
-	for _, e := range s.Entries {
+	for _, e := range slices.Concat(s.Entries, s.named) {
 		if e.At.Before(first) {
 			first = e.At
 		}
@@ -186,14 +219,15 @@ func (r Reader) idsOf(id outbox.ID) []outbox.ID {
 	return slices.Compact([]outbox.ID{id, r.Identity.PublishedID(id)})
 }
 
-// followCauses adds the rows that the story's entries have caused, directly or not.
-func (s *search) followCauses() {
+// followCauses adds the rows that the story's entries have caused, directly or not. It starts at
+// the entry with the given index.
+func (s *search) followCauses(from int) {
 	effects := map[outbox.ID][]*Entry{}
 	for _, e := range s.order {
 		effects[e.Cause] = append(effects[e.Cause], e)
 	}
 	own := len(s.Entries)
-	for n := 0; n < len(s.Entries); n++ {
+	for n := from; n < len(s.Entries); n++ {
 		for _, id := range s.idsOf(s.Entries[n].ID) {
 			taken := len(s.Entries)
 			s.take(effects[id]...)
@@ -212,26 +246,28 @@ func (s *search) boundEffects(own int) {
 	s.Entries = append(s.Entries[:own], newest(s, effects, "effects", false)...)
 }
 
-// nameCauses sets each entry's CauseType. It looks up the causes that have not been read yet.
-func (s *search) nameCauses(ctx context.Context) {
-	for ids := range slices.Chunk(s.nameKnownCauses(), maxEntries) {
+// readCauses sets the CauseType of some entries. It looks up the causes that have not been read.
+func (s *search) readCauses(ctx context.Context, entries []*Entry) {
+	for ids := range slices.Chunk(s.nameKnownCauses(entries), maxEntries) {
 		s.readEvents(ctx, storage.Filter{IDs: ids}, s.windowStart())
 		s.readMessages(ctx, storage.Filter{IDs: ids})
 		s.scanJobs(ctx, "jobs", jobs.Filter{IDs: ids}, "")
 	}
-	s.nameKnownCauses()
+	s.nameKnownCauses(entries)
 }
 
-func (s *search) nameKnownCauses() (missing []outbox.ID) {
+// nameKnownCauses returns the causes that are neither known nor have been missing before.
+func (s *search) nameKnownCauses(entries []*Entry) (missing []outbox.ID) {
 	types := map[outbox.ID]string{}
 	for _, e := range s.order {
 		for _, id := range s.idsOf(e.ID) {
 			types[id] = e.Type
 		}
 	}
-	for _, e := range s.Entries {
+	for _, e := range entries {
 		e.CauseType = types[e.Cause]
-		if e.HasCause() && e.CauseType == "" {
+		if e.HasCause() && e.CauseType == "" && !s.wasMissing[e.Cause] {
+			s.wasMissing[e.Cause] = true
 			missing = append(missing, e.Cause, s.Identity.EnqueuedID(e.Cause))
 		}
 	}

@@ -3,12 +3,17 @@ package history
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"math"
+	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // readJobs reads the jobs that work from the given time may have caused, and takes those of the
@@ -55,9 +60,11 @@ func (s *search) scanJobs(
 	if !ok {
 		return true
 	}
-	f.Payloads = key != "" && f.Key == ""
+	f.Payloads = key != "" && f.Key == "" && len(s.keyFields) > 0
 	admit := s.counter(rows, f.Key)
-	var matches []*Entry
+	holds := survey.JobHolds{Store: store}
+
+	var own, named []*Entry
 	s.read(ctx, rows, func(ctx context.Context) error {
 		for j, err := range jobs.List(ctx, store, f) {
 			if err != nil || !admit() {
@@ -65,41 +72,86 @@ func (s *search) scanJobs(
 			}
 			t := operation.JobType(store, j.Type)
 			e := s.addJob(j, t)
-			if key == "" {
-				continue
+			if e.Blocking, err = holds.HoldsKey(ctx, j, s.Now); err != nil {
+				return err
 			}
-			if j.Key != key {
-				e.Argument = argumentWith(j, t, key)
-			}
-			if j.Key == key || e.Argument != "" {
-				matches = append(matches, e)
+
+			if key != "" && j.Key == key {
+				own = append(own, e)
+			} else if names := s.keyArguments(j, t); names != nil {
+				e.keyFields, named = names, append(named, e)
 			}
 		}
 		isComplete = true
 		return nil
 	})
-	found := len(matches)
-	matches = newest(s, matches, rows, f.State.Unfinished())
-	s.take(matches...)
-	return isComplete && len(matches) == found
+
+	found := len(own) + len(named)
+	own = newest(s, own, rows, f.State.Unfinished())
+	named = newest(s, named, rows, f.State.Unfinished())
+	s.take(own...)
+	s.named = append(s.named, named...)
+	return isComplete && len(own)+len(named) == found
 }
 
-// argumentWith returns the name of a top-level argument that equals the key, or "". It skips
-// personal arguments, because a match would reveal their values.
-func argumentWith(j jobs.Status, t *jobs.Type, key string) string {
-	var args map[string]json.RawMessage
-	if t == nil || json.Unmarshal(j.Args, &args) != nil {
-		return ""
+// keyFieldsOf returns the field of the key of each event and job in a store's catalogue.
+func keyFieldsOf(store storage.Operator) map[string]string {
+	fields := map[string]string{}
+	if catalogue := features.Of(store).Catalogue; catalogue != nil {
+		for _, t := range catalogue.DeclaredHandlers().Types {
+			fields[t.String()] = t.KeyField
+		}
 	}
+	if store, ok := store.(operation.JobStore); ok {
+		for _, t := range store.JobTypes() {
+			fields[t.String()] = t.KeyField
+		}
+	}
+
+	maps.DeleteFunc(fields, func(_, field string) bool { return field == "" })
+	return fields
+}
+
+// keyArguments returns the names of a job's top-level arguments that equal the key, and that are
+// named like the key's field of some event or job. Any other argument, such as an amount, would
+// equal the key by chance. It skips personal arguments, because a match would reveal their values.
+func (s *search) keyArguments(j jobs.Status, t *jobs.Type) (names []string) {
+	var args map[string]json.RawMessage
+	if s.key == "" || t == nil || json.Unmarshal(j.Args, &args) != nil {
+		return nil
+	}
+	fields := slices.Collect(maps.Values(s.keyFields))
+
 	for _, name := range t.PublicArgs {
 		var text string
 		var number json.Number
-		if json.Unmarshal(args[name], &text) == nil && text == key ||
-			json.Unmarshal(args[name], &number) == nil && string(number) == key {
-			return name
+		isEqual := json.Unmarshal(args[name], &text) == nil && text == s.key ||
+			json.Unmarshal(args[name], &number) == nil && string(number) == s.key
+		if isEqual && slices.Contains(fields, name) {
+			names = append(names, name)
 		}
 	}
-	return ""
+	return names
+}
+
+// chooseArguments keeps those of the jobs that name the key whose argument has the name of this
+// key's field. If the story's entries do not show that name, the field of any key will do.
+func (s *search) chooseArguments() {
+	var fields []string
+	for _, e := range s.Entries {
+		if field := s.keyFields[e.Type]; field != "" {
+			fields = append(fields, field)
+		}
+	}
+
+	s.named = slices.DeleteFunc(s.named, func(e *Entry) bool {
+		i := slices.IndexFunc(e.keyFields,
+			func(name string) bool { return fields == nil || slices.Contains(fields, name) })
+		if i >= 0 {
+			e.Argument = e.keyFields[i]
+		}
+		return i < 0
+	})
 }
 
 // startOfScan returns the seq after which a scan finds the jobs that were enqueued from the given

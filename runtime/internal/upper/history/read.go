@@ -165,8 +165,17 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 			}
 		}
 	})
+
 	for _, d := range found {
-		s.addMessage(d)
+		var retry operation.Retry
+		isWanted := f.Key != "" || f.IDs != nil // a scan for effects has too many messages
+		if isWanted && d.Waiting() && d.Error != "" {
+			s.read(ctx, "retries", func(ctx context.Context) (err error) {
+				retry, err = operation.ReadRetry(ctx, s.Store, &d)
+				return err
+			})
+		}
+		s.addMessage(d, retry.At)
 	}
 }
 

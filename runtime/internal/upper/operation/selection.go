@@ -34,7 +34,7 @@ type Selection struct {
 // JobStates lists the valid values of Selection.State.
 func JobStates() []string {
 	return []string{
-		"ready", "delayed", "running", "retrying", "blocked", "done", "dead", "failed", "cancelled",
+		"ready", "delayed", "running", "retrying", "blocked", "done", "dead", "cancelled",
 	}
 }
 
@@ -42,7 +42,6 @@ func JobStates() []string {
 const (
 	StateDelayed   jobs.State = "delayed"   // ready, but neither due nor retrying
 	StateRetrying  jobs.State = "retrying"  // ready or running, after a failure
-	StateFailed    jobs.State = "failed"    // dead, and not cancelled
 	StateCancelled jobs.State = "cancelled" // dead after a cancellation
 )
 
@@ -62,7 +61,7 @@ func (s Selection) Jobs() jobs.Filter {
 		f.State = jobs.StateReady
 	case StateRetrying:
 		f.State, f.Retrying = "", true
-	case StateFailed, StateCancelled:
+	case jobs.StateDead, StateCancelled:
 		cancelled := s.State == StateCancelled
 		f.State, f.Cancelled = jobs.StateDead, &cancelled
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -27,8 +28,9 @@ type Consumer struct {
 	Blocking      int
 	Replays       []PendingReplay
 
-	held     BlockedKeys         // by the messages that it has given up on
-	suspects []inbox.DeadMessage // the first waiting messages that may crash the process
+	firstWaiting outbox.ID           // the first waiting message, if it has failed and has a key
+	held         BlockedKeys         // by the messages that it has given up on
+	suspects     []inbox.DeadMessage // the first waiting messages that may crash the process
 
 	running time.Duration // the age of the longest slow attempt
 	silent  string        // the name of a process that ran the consumer and has stopped reporting
@@ -146,6 +148,9 @@ func (c *Consumer) readMessages(
 	}
 	first, err := firstMessage(ctx, store, f)
 	c.Waiting.Error, c.lacksVersion = messageError(first), operation.HasUnknownVersion(first)
+	if first.Error != "" && first.Key != "" {
+		c.firstWaiting = first.ID
+	}
 	c.isReserved = isReserved(ctx, store, first)
 	if err != nil || s.OnlyFigures {
 		return err
@@ -219,6 +224,9 @@ func (c *Consumer) addReports(all []Process) {
 		if !s.Paused {
 			c.Unpaused++
 		}
+		if (s.Connected || s.Paused && s.Lag != nil) && p.Ago < newest {
+			newest, c.Lag = p.Ago, s.Lag
+		}
 		if c.Replicas++; !s.Connected {
 			continue
 		}
@@ -226,8 +234,5 @@ func (c *Consumer) addReports(all []Process) {
 			c.Stalled = s.Stalled
 		}
 		c.Connected, c.Failing = true, c.Failing || s.Failing
-		if p.Ago < newest {
-			newest, c.Lag = p.Ago, s.Lag
-		}
 	}
 }

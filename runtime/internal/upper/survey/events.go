@@ -19,6 +19,8 @@ import (
 // keys that these events hold.
 type EventCount struct {
 	storage.EventCount
+	// Holders counts the events for which Reader.HoldsKey is true. A key can have several.
+	Holders int
 	Refused int    // the held keys whose event has failed, and is not dead
 	Refusal string // the error of one of those events, masked unless it has been cleaned
 	// Blocked describes those of the refused keys that a consumer holds or blocks.
@@ -29,8 +31,9 @@ type EventCount struct {
 	// Retrying reports that an old event of the topic awaits a retry, even if it holds no key.
 	Retrying bool
 
-	wasAnswered bool   // see the function of that name; it holds for one of the refused events
-	refusedKey  string // the key of the event whose error is Refusal
+	wasAnswered  bool      // see the function of that name; it holds for one of the refused events
+	refusedEvent outbox.ID // the event whose error is Refusal
+	refusedKey   string    // its key
 }
 
 // BlockedKeys counts keys that wait for a consumer or an operator, and names one of them.
@@ -69,7 +72,7 @@ func (r *Reader) countEvents(
 func eventCounts(stored []storage.EventCount) []EventCount {
 	counts := make([]EventCount, len(stored))
 	for i, c := range stored {
-		counts[i] = EventCount{EventCount: c}
+		counts[i] = EventCount{EventCount: c, Holders: c.Holding}
 	}
 	return counts
 }
@@ -138,7 +141,7 @@ func (r *Reader) countHeldKeys(
 	for i, c := range counts {
 		groups[group{c.Shard, c.Version, c.Topic, c.Type}] = &counts[i]
 		notDue += c.Holding
-		counts[i].Holding = 0
+		counts[i].Holding, counts[i].Holders = 0, 0
 	}
 	if len(counts) == 0 {
 		return 0, nil
@@ -151,16 +154,19 @@ func (r *Reader) countHeldKeys(
 			if c != nil && needsRelease(&e) {
 				c.NeedsRelease = operation.MessageError(&e.Message, e.Error, false)
 			}
-			if c == nil || e.Key == "" || r.unordered[e.TypeName()] {
+			if c == nil || !r.isOrdered(&e) {
 				continue
 			}
 			if !e.NextAt.IsZero() {
 				notDue--
-			} else if !isRefused(&e) {
+			}
+			if !r.HoldsKey(&e) {
 				continue
 			}
+
+			c.Holders++
 			key := [2]string{e.Topic, e.Key}
-			if held[key] || attemptBegun.MatchString(e.Error) {
+			if held[key] {
 				continue
 			}
 			held[key] = true
@@ -169,7 +175,7 @@ func (r *Reader) countHeldKeys(
 				c.Refused++
 				c.wasAnswered = c.wasAnswered || wasAnswered(&e)
 				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
-				c.refusedKey = e.Key
+				c.refusedEvent, c.refusedKey = e.ID, e.Key
 			}
 			if strings.Contains(e.Error, relayed.HoldingText) ||
 				strings.Contains(e.Error, relayed.BlockedText) {

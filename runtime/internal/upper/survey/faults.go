@@ -61,6 +61,6 @@ func (j faultedJob) problem() Problem {
 	return Problem{
 		Reason: "a job is being retried without using attempts; repair the database, or cancel " +
 			"the job if it is the cause",
-		Error: j.error, Command: "jobs show " + j.id.String(), Page: "jobs?id=" + j.id.String(),
+		Error: j.error, Command: "jobs show " + j.id.String(), Page: "event?id=" + j.id.String(),
 	}
 }

@@ -22,9 +22,14 @@ type Problem struct {
 	Command string `json:"command"`        // resolves the problem, or shows its details
 	Page    string `json:"-"`              // in the console, if any
 	General bool   `json:"-"`              // it can affect any key
+	// Blocker is the event, message or job for which later work of its key waits, if any.
+	Blocker outbox.ID `json:"blocker,omitzero"`
 
 	isStall bool // the reason is a guess at why work has waited for long
 }
+
+// HasBlocker reports whether p names the work for which other work waits.
+func (p Problem) HasBlocker() bool { return p.Blocker != outbox.ID{} }
 
 // isSymptom reports whether p is inferred from a lack of recent writes. A database that stalls or
 // that is behind causes the same.
@@ -215,7 +220,7 @@ func (c Consumer) problems(isJobSuspected bool) []Problem {
 		all = append(all, Problem{
 			Reason: reason, Error: c.Waiting.Error,
 			Command: forWaiting + " --consumer " + c.Name,
-			Page:    "waiting?consumer=" + url.QueryEscape(c.Name),
+			Page:    "waiting?consumer=" + url.QueryEscape(c.Name), Blocker: c.firstWaiting,
 		})
 	}
 	if c.Dead.Count > 0 {
@@ -226,8 +231,8 @@ func (c Consumer) problems(isJobSuspected bool) []Problem {
 		})
 	}
 	if c.held.count > 0 && !c.removed {
-		flags := "--consumer " + c.Name + " "
-		all = append(all, c.held.heldProblem("failed message", "inbox", flags, "parked"))
+		flags, list := "--consumer "+c.Name+" ", "parked?consumer="+url.QueryEscape(c.Name)
+		all = append(all, c.held.heldProblem("failed message", "inbox", flags, list))
 	}
 	return append(all, c.replayProblems()...)
 }
@@ -245,6 +250,10 @@ func (q Queue) problems() (all []Problem) {
 		add("no worker runs it; last seen: "+q.Seen.String(), "work", "")
 	case q.Oldest > waitTimeout && q.Ready == 0:
 		add(wait+" behind earlier jobs of their keys", "jobs list --queue", "&state=blocked")
+		if b := q.Blocker; b.Exists() {
+			all[0].Reason += fmt.Sprintf("; the first is behind the %s job %s", b.State, b.ID)
+			all[0].Blocker = b.ID
+		}
 	case q.Oldest > waitTimeout && q.suspects != nil:
 		add(wait+", perhaps because of crashes", "jobs list --queue", "&state=ready")
 	case q.Oldest > waitTimeout:
@@ -268,15 +277,15 @@ func (q Queue) problems() (all []Problem) {
 	if id := q.postponedJob; id != (outbox.ID{}) {
 		all = append(all, Problem{
 			Reason:  "a job has been snoozing or retrying for " + operation.Age(q.Postponed),
-			Command: "jobs show " + id.String(), Page: "jobs?id=" + id.String(),
+			Command: "jobs show " + id.String(), Page: "event?id=" + id.String(),
 		})
 	}
 	if q.Dead > 0 {
-		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=failed")
+		add(fmt.Sprint("dead jobs: ", q.Dead), "jobs replay --queue", "&state=dead")
 		all[len(all)-1].Error = q.deadError
 	}
 	if q.held.count > 0 {
-		all = append(all, q.held.heldProblem("dead job", "jobs", "", "jobs"))
+		all = append(all, q.held.heldProblem("dead job", "jobs", "", page+"&state=dead"))
 	}
 	return all
 }

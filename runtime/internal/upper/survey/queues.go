@@ -26,6 +26,8 @@ type Queue struct {
 	Retrying     Rows // the ready and running jobs that have failed before, and failingHooks
 	// Postponed is the longest time since an unfinished job first snoozed or failed.
 	Postponed time.Duration
+	// Blocker is the job for which the first blocked job waits.
+	Blocker Blocker
 
 	postponedJob  outbox.ID // that job, if the time exceeds longPostponed
 	awaitingRetry Rows      // the retrying jobs that are ready
@@ -103,6 +105,11 @@ func (r *Reader) readQueues(
 		if q.Dead > 0 && !s.OnlyFigures {
 			q.deadError = firstDeadError(ctx, store, name)
 			if err := q.findHeldKeys(ctx, store.JobStore()); err != nil {
+				return err
+			}
+		}
+		if q.Blocked > 0 && !s.OnlyFigures {
+			if err := q.findBlocker(ctx, r, s.Now); err != nil {
 				return err
 			}
 		}
@@ -205,7 +212,7 @@ func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) 
 // firstDeadError returns the error of a queue's first dead job. It finds that job with an index,
 // because a list would scan the done jobs too.
 func firstDeadError(ctx context.Context, store operation.JobStore, queue string) string {
-	f := operation.Selection{Queue: queue, State: operation.StateFailed}.Jobs()
+	f := operation.Selection{Queue: queue, State: jobs.StateDead}.Jobs()
 	scan := jobstore.Scan{Queue: queue, State: jobs.StateDead, Limit: 1}
 	if first, _ := store.JobStore().Editor().Expired(ctx, scan, false); len(first) > 0 {
 		f.After, f.Queue, f.State = first[0].Seq-1, "", ""

@@ -29,12 +29,15 @@ type Topic struct {
 	deadError string
 
 	heldByDead BlockedKeys
+	behind     eventsBehind
 }
 
 // Totals sums up some unpublished events, such as those of a topic, a type or a shard.
 type Totals struct {
 	Pending, Delayed, Dead int
 	Held                   int           // the keys whose later events wait
+	PendingHolders         int           // see EventCount.Holders
+	DeadHolders            int           // the dead letters that hold their keys
 	Refused                int           // the keys that a refused event holds
 	Refusal                string        // the error of one of those events
 	Blocked                BlockedKeys   // see EventCount
@@ -42,6 +45,7 @@ type Totals struct {
 	Retrying               bool          // an old event awaits a retry
 	Oldest                 time.Duration // of the pending events
 	overdue                time.Duration // the longest time since a delayed event was due
+	refusedEvent           outbox.ID     // see EventCount
 	refusedKey             string        // see EventCount
 	wasAnswered            bool          // see EventCount
 }
@@ -54,18 +58,20 @@ func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Blocked.add(e.Blocked)
 	t.Retrying = t.Retrying || e.Retrying
 	if t.Refusal == "" && e.Refused > 0 {
-		t.Refusal, t.refusedKey = e.Refusal, e.refusedKey
+		t.Refusal, t.refusedEvent, t.refusedKey = e.Refusal, e.refusedEvent, e.refusedKey
 	}
 	t.NeedsRelease = cmp.Or(t.NeedsRelease, e.NeedsRelease)
 	switch e.State {
 	case storage.StatePending:
 		t.Pending += e.Events
+		t.PendingHolders += e.Holders
 		t.Oldest = max(t.Oldest, now.Sub(e.Oldest))
 	case storage.StateDelayed:
 		t.Delayed += e.Events
 		t.overdue = max(t.overdue, now.Sub(e.Oldest))
 	case storage.StateDead:
 		t.Dead += e.Events
+		t.DeadHolders += e.Holders
 	}
 }
 
@@ -88,13 +94,17 @@ func (s *Survey) sumTopics() (all []Topic) {
 	return all
 }
 
-// readDeadLetters finds out why each topic's first dead letter died.
+// readDeadLetters finds out why each topic's first dead letter died, and which events wait.
 func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
+	if s.OnlyFigures {
+		return nil
+	}
+	holders := map[string]storage.EventStatus{} // by key
 	for i, t := range s.Topics {
-		if t.Dead == 0 || s.OnlyFigures {
+		if t.Dead == 0 {
 			continue
 		}
-		first, err := s.Topics[i].findHeldKeys(ctx, r.store)
+		first, err := s.Topics[i].findHeldKeys(ctx, r.store, holders)
 		if err != nil {
 			return err
 		}
@@ -103,7 +113,7 @@ func (r *Reader) readDeadLetters(ctx context.Context, s *Survey) error {
 			s.Topics[i].deadError = operation.MessageError(&e.Message, e.Error, false)
 		}
 	}
-	return nil
+	return r.findEventsBehind(ctx, s, holders)
 }
 
 // tooLarge matches the brokers' errors for an event that a replay alone cannot repair.
@@ -160,11 +170,12 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 			reason = "keys held by a refused event: "
 		}
 		add(fmt.Sprint(reason, t.Refused), "events retry-now"+topic, "pending", false)
-		all[0].Error, all[0].Key = t.Refusal, t.refusedKey
+		all[0].Error, all[0].Key, all[0].Blocker = t.Refusal, t.refusedKey, t.refusedEvent
+		all[0].Page += onlyBlocking
 	case t.Oldest > waitTimeout && t.Retrying:
 		add("events have been pending for up to "+operation.Age(t.Oldest)+
 			", and some await a retry", "events retry-now"+topic, "pending", false)
-	case t.Oldest > waitTimeout && t.NeedsRelease == "":
+	case t.Oldest > waitTimeout && t.NeedsRelease == "" && !t.behind.explainsWait:
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
 	}
@@ -172,7 +183,11 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
 			"parked message, or park the event to release its key", b.count)
 		add(reason, "events park "+b.event.String(), "pending", false)
-		all[len(all)-1].Key = b.key
+		all[len(all)-1].Key, all[len(all)-1].Blocker = b.key, b.event
+		all[len(all)-1].Page += onlyBlocking
+	}
+	if t.behind.events > 0 {
+		all = append(all, t.behind.problem())
 	}
 	if t.overdue > waitTimeout {
 		cause := "a transaction may have locked it, or the relay's log has the error"
@@ -198,7 +213,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		}
 	}
 	if t.heldByDead.count > 0 {
-		all = append(all, t.heldByDead.heldProblem("dead letter", "dead", "", "dead"))
+		list := "dead?topic=" + url.QueryEscape(t.Name)
+		all = append(all, t.heldByDead.heldProblem("dead letter", "dead", "", list))
 	}
 	return all
 }
