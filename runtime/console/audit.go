@@ -78,7 +78,7 @@ func (r *request) progress() error {
 		v.Stalled = time.Since(since) > stallAfter
 		r.Poll = r.Here("seen", seen, "since", since.Format(time.RFC3339), "wait", rand.Text())
 	}
-	return r.render("progress", v.Verb+" "+v.Noun+"s", v)
+	return r.render("progress", v.title(), v)
 }
 
 type auditView struct {
@@ -99,11 +99,11 @@ func (r *request) auditLog() error {
 	}
 	v, err := await(r, "log",
 		func(ctx context.Context) (*auditView, error) { return r.readLog(ctx, skip) })
-	if v != nil {
-		err = r.auditReveal(operation.Selection{}, len(v.Entries))
-	}
 	if err != nil {
 		return err
+	}
+	if v != nil {
+		r.noteShown("", len(v.Entries))
 	}
 	return r.render("audit", "Audit log", v)
 }
@@ -120,7 +120,7 @@ func (r *request) readLog(ctx context.Context, skip int) (*auditView, error) {
 		if i := strings.LastIndex(a.Selection, submissionField); requested && i >= 0 {
 			a.Selection = a.Selection[:i]
 		}
-		if !r.Revealed() {
+		if !r.isUnmasked() {
 			a.Selection = operation.MaskSelection(a.Selection)
 		}
 		v.Entries = append(v.Entries, auditEntry{a, requested})

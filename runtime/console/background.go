@@ -80,7 +80,7 @@ func (r *request) setDeadline() {
 // background, await returns nil and the page polls. A poll that reaches another replica starts the
 // same read there.
 func await[T any](r *request, part string, read func(context.Context) (*T, error)) (*T, error) {
-	key := queryKey{r.Here(), part, r.ticket, r.Access, r.Revealed()}
+	key := queryKey{r.Here(), part, r.ticket, r.Access, r.isUnmasked()}
 	q, started, err := r.query(key, func(ctx context.Context) (any, error) { return read(ctx) })
 	if err != nil {
 		return nil, err
@@ -93,6 +93,7 @@ func await[T any](r *request, part string, read func(context.Context) (*T, error
 		if q.err != nil {
 			return nil, q.err
 		}
+		r.shown.hasResult = true
 		return q.result.(*T), nil
 	case <-time.After(time.Until(r.deadline)):
 		r.wait()

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -57,21 +58,43 @@ func (r *request) bulkNamed(command string) (bulk, error) {
 	return bulk{}, invalid("This service has no such action.")
 }
 
+// title returns the heading of the action's pages, such as "Replay dead letters".
+func (b bulk) title() string { return b.Phrase(b.Noun + "s") }
+
+// Phrase applies the action's verb to an object, as in "Run 3 jobs now".
+func (a action) Phrase(object string) string {
+	verb, adverb, _ := strings.Cut(a.Verb, " ")
+	return strings.TrimSpace(verb + " " + object + " " + adverb)
+}
+
 func (r *request) bulk() (bulk, error) {
 	if !r.Write {
 		return bulk{}, forbidden("make changes")
 	}
 	b, err := r.bulkNamed(r.form.Get("do"))
 	if err == nil {
-		b.Filter, err = r.filter(b.List, "do", "count", "reason", "rate")
+		// The order and the position only lead back to the page from which the user came.
+		b.Filter, err = r.filter(b.List, "do", "count", "reason", "rate", "order", "after")
 	}
 	return b, err
 }
 
-func (b bulk) rows(ctx context.Context, o storage.Operator, at time.Time) ([]operation.Row, error) {
-	rows, err := b.Select(ctx, o, b.Filter.at(at))
-	return slices.DeleteFunc(rows,
-		func(row operation.Row) bool { return b.Filter.excludes(row.Seq) }), err
+// rowsOf returns the rows that an action would change. They are all in the list with its filter.
+func (r *request) rowsOf(ctx context.Context, b bulk, at time.Time) ([]operation.Row, error) {
+	s := b.Filter.at(at)
+	rows, err := b.Select(ctx, r.store, s.stored())
+	if err != nil || !s.isRefined() {
+		return rows, err
+	}
+
+	isListed := map[storage.Position]bool{}
+	err = r.visit(ctx, b.List, s, window{limit: scanSize}, func(v record) bool {
+		isListed[storage.Position{Seq: v.Seq, Event: v.ID}] = true
+		return true
+	})
+	return slices.DeleteFunc(rows, func(row operation.Row) bool {
+		return !isListed[storage.Position{Seq: row.Seq, Event: row.Event}]
+	}), err
 }
 
 type confirmView struct {
@@ -86,23 +109,34 @@ type preview struct {
 	Table            table
 }
 
+// previewSize is how many of its rows a confirmation shows.
+const previewSize = 5
+
 // confirm counts the rows that an action would change, and asks for a reason.
 func (r *request) confirm() error {
 	b, err := r.bulk()
 	if err != nil {
 		return err
 	}
+	if _, err := r.position(); err != nil {
+		return err
+	}
 	r.Section = b.List.Name
-	v := confirmView{bulk: b, Back: address(b.List.Name, b.Filter.Values, "row", "")}
+
+	back := maps.Clone(b.Filter.Values)
+	back["tick"] = back["row"]
+	v := confirmView{bulk: b, Back: address(b.List.Name, back,
+		"row", "", "order", r.form.Get("order"), "after", r.form.Get("after"))}
+
 	v.Preview, err = await(r, "count",
 		func(ctx context.Context) (*preview, error) { return r.preview(ctx, b) })
-	if v.Preview != nil && r.form.Has("private") {
-		err = r.auditReveal(b.Filter.Selection, v.Preview.Rows)
-	}
 	if err != nil {
 		return err
 	}
-	return r.render("confirm", b.Verb+" "+b.Noun+"s", v)
+	if v.Preview != nil {
+		r.noteShown(b.Filter.at(time.Now()).String(), len(v.Preview.Table.Rows))
+	}
+	return r.render("confirm", b.title(), v)
 }
 
 func (r *request) preview(ctx context.Context, b bulk) (*preview, error) {
@@ -110,7 +144,7 @@ func (r *request) preview(ctx context.Context, b bulk) (*preview, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows, err := b.rows(ctx, r.store, now)
+	rows, err := r.rowsOf(ctx, b, now)
 	if err != nil || len(rows) == 0 {
 		return &preview{}, err
 	}
@@ -118,22 +152,43 @@ func (r *request) preview(ctx context.Context, b bulk) (*preview, error) {
 	if err != nil {
 		return nil, err
 	}
-	var head filter
-	for _, row := range rows[:min(5, len(rows))] {
-		head.IDs, head.rows = append(head.IDs, row.Event), append(head.rows, row.Seq)
+
+	head, _ := first(rows, previewSize)
+	shown, err := r.read(ctx, b.List, selectionOf(head), window{limit: previewSize})
+	if err != nil {
+		return nil, err
 	}
-	shown, err := r.read(ctx, b.List, head.Selection, window{limit: pageSize})
-	shown = slices.DeleteFunc(shown, func(v record) bool { return head.excludes(v.Seq) })
 	return &preview{
 		Rows: len(rows), Count: string(text), Selection: withTerms(b.Filter.at(now)),
 		Table: table{List: b.List, Rows: shown},
-	}, err
+	}, r.complete(ctx, b.List, shown)
 }
 
 // withTerms describes a selection to the user who typed its search terms.
-func withTerms(s operation.Selection) string {
+func withTerms(s selection) string {
 	return strings.NewReplacer("key="+outbox.Hidden, "key="+s.Key,
 		"error="+outbox.Hidden, "error="+s.Error).Replace(s.String())
+}
+
+// describe returns an action's selection for the audit log. Several consumers can have a message
+// with the same id, so it lists ticked messages by consumer.
+func (r *request) describe(ctx context.Context, l *list, s selection) (string, error) {
+	if s.seqs == nil || !l.Has("consumer") {
+		return cmp.Or(s.String(), "all"), nil
+	}
+	ticked, err := r.read(ctx, l, s, window{limit: len(s.seqs)})
+	idsOf := map[string][]outbox.ID{}
+	for _, v := range ticked {
+		idsOf[v.Group] = append(idsOf[v.Group], v.ID)
+	}
+
+	var parts []string
+	for _, consumer := range slices.Sorted(maps.Keys(idsOf)) {
+		part := s
+		part.Consumer, part.IDs = consumer, idsOf[consumer]
+		parts = append(parts, part.String())
+	}
+	return cmp.Or(strings.Join(parts, "; "), s.String()), err
 }
 
 // submit starts a confirmed action, unless an earlier submission of the same form has.
@@ -154,8 +209,11 @@ func (r *request) submit() error {
 	a := storage.Action{
 		ID:    uuid.NewHash(sha256.New(), uuid.Nil, []byte(b.Command+r.form.Get("count")), 8),
 		Actor: r.Actor, Reason: strings.TrimSpace(r.form.Get("reason")), Command: b.Command,
-		Selection: cmp.Or(b.Filter.at(c.At).String(), "all"),
 	}
+	if a.Selection, err = r.describe(r.http.Context(), b.List, b.Filter.at(c.At)); err != nil {
+		return err
+	}
+
 	claimed := make(chan error, 1)
 	err = r.start(func() { // a double click cancels the first request, which must not stop this
 		won, err := r.claim(a, c.Rows)
@@ -186,11 +244,13 @@ func (h *Handler) claim(a storage.Action, rows int) (bool, error) {
 	return err == nil && entries[entryRequested].Selection == a.Selection, err
 }
 
-func (h *Handler) apply(b bulk, c count, a storage.Action, rate int) {
+// apply carries out an action. It outlasts the request.
+func (r *request) apply(b bulk, c count, a storage.Action, rate int) {
+	h := r.Handler
 	a.ID = entryID(a.ID, entryProgress)
 	entry := operation.Entry{Store: h.store, Action: a}
 	next, keys := b.Step(h.store, func(ctx context.Context) ([]operation.Row, error) {
-		rows, err := b.rows(ctx, h.store, c.At)
+		rows, err := r.rowsOf(ctx, b, c.At)
 		if err != nil {
 			return nil, err
 		}
@@ -200,6 +260,7 @@ func (h *Handler) apply(b bulk, c count, a storage.Action, rate int) {
 	if err == nil {
 		err = entry.Run(h.ctx, next, keys, rate, func() {})
 	}
+
 	switch {
 	case err == nil && entry.Events >= c.Rows:
 		return

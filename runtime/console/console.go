@@ -110,30 +110,6 @@ func (h *Handler) Close() {
 	}
 }
 
-var routes = map[string]func(*request) error{
-	"GET ":         (*request).overview,
-	"GET event":    (*request).detail,
-	"GET key":      (*request).keyPage,
-	"GET failures": (*request).failures,
-	"GET pause":    (*request).pause,
-	"POST pause":   (*request).pause,
-	"GET audit":    (*request).auditLog,
-	"GET confirm":  (*request).confirm,
-	"POST confirm": (*request).submit,
-	"GET progress": (*request).progress,
-	"POST search":  (*request).search,
-	"GET reveal":   (*request).revealForm,
-	"POST reveal":  (*request).startReveal,
-	"POST hide":    (*request).endReveal,
-}
-
-// directoryRoutes are the pages that concern all stores.
-var directoryRoutes = map[string]func(*request) error{
-	"GET ":       (*request).storesPage,
-	"GET pause":  (*request).pause,
-	"POST pause": (*request).pause,
-}
-
 // request is a request that is being answered. Templates read its exported members.
 type request struct {
 	*Handler
@@ -141,7 +117,9 @@ type request struct {
 	w        http.ResponseWriter
 	http     *http.Request
 	form     url.Values
-	reveal   *reveal   // nil while personal data is masked
+	route    route
+	reveal   *reveal   // nil unless the user has asked to see personal data
+	shown    shownRows // for the audit log
 	deadline time.Time // when to answer without the results of slow queries
 	ticket   string    // identifies this page's queries across polls
 
@@ -195,20 +173,11 @@ func (r *request) serve() (err error) {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
-	table := routes
-	if r.directory != nil {
-		table = directoryRoutes
+	if r.route = r.routeOf(method, r.Page); r.route.serve == nil {
+		return problem{http.StatusNotFound, "Page not found",
+			"There is no such page in this console."}
 	}
-	if serve := table[method+" "+r.Page]; serve != nil {
-		return serve(r)
-	}
-	if isAsset(r.Page) && method == http.MethodGet {
-		return r.asset()
-	}
-	if l := r.listNamed(r.Page); l != nil && method == http.MethodGet && r.store != nil {
-		return r.list(l)
-	}
-	return problem{http.StatusNotFound, "Page not found", "There is no such page in this console."}
+	return r.route.serve(r)
 }
 
 // redirect keeps the address relative, which http.Redirect would not.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -22,11 +22,18 @@ type detailView struct {
 
 type related struct {
 	trail
+	Blockers                []blocker
 	CauseID                 string
 	Causes, Effects, Behind []record
 	Bounds, Notes           []string // of the search for effects
 	MoreEffects, MoreBehind bool
 	AtBroker                bool // later messages may wait at the broker
+}
+
+// blocker is the earlier work for which one of a page's records waits.
+type blocker struct {
+	survey.Blocker
+	Consumer string // if the record is a message
 }
 
 // detail shows everything stored under an id: an event's versions, its parked copies, or a job.
@@ -37,7 +44,10 @@ func (r *request) detail() error {
 	}
 	found, err := await(r, "records", func(ctx context.Context) (*[]record, error) {
 		records, err := r.find(ctx, id, true)
-		return &records, err
+		if err != nil {
+			return nil, err
+		}
+		return &records, r.addRetryTimes(ctx, records)
 	})
 	switch {
 	case err != nil:
@@ -54,17 +64,16 @@ func (r *request) detail() error {
 	r.Section = v.Records[0].List.Name
 	v.Related, err = await(r, "related",
 		func(ctx context.Context) (*related, error) { return r.relate(ctx, *found) })
-	if err == nil {
-		err = r.auditReveal(byID(id), len(v.Records))
-	}
 	if err != nil {
 		return err
 	}
+	r.noteShown(byID(id).String(), len(v.Records))
 	return r.render("event", v.Records[0].Type, v)
 }
 
-func byID(ids ...outbox.ID) operation.Selection {
-	return operation.Selection{Filter: storage.Filter{IDs: ids}}
+func byID(ids ...outbox.ID) (s selection) {
+	s.IDs = ids
+	return s
 }
 
 // find returns the records with an id. Published events have no index on ids, so they come last,
@@ -113,6 +122,10 @@ func (r *request) relate(ctx context.Context, records []record) (v *related, err
 	if v.trail, err = trailOf(ctx, reader, records[0].ID); err != nil {
 		return nil, err
 	}
+	if v.Blockers, err = r.blockersOf(ctx, records, reader.Now); err != nil {
+		return nil, err
+	}
+
 	if cause := records[0].Cause; cause != uuid.Nil {
 		v.CauseID = cause.String()
 		v.Causes, err = r.find(ctx, cause, false)
@@ -128,13 +141,39 @@ func (r *request) relate(ctx context.Context, records []record) (v *related, err
 	return v, err
 }
 
+// blockersOf returns the earlier work of their keys for which some records wait.
+func (r *request) blockersOf(
+	ctx context.Context, records []record, now time.Time,
+) (all []blocker, err error) {
+	for _, v := range records {
+		var b blocker
+		switch {
+		case v.event != nil:
+			b.Blocker, err = r.reader.EventBlocker(ctx, v.event)
+		case v.message != nil:
+			b.Consumer = v.message.Consumer
+			b.Blocker, err = r.reader.MessageBlocker(ctx, v.message)
+		default:
+			b.Blocker, err = r.reader.JobBlocker(ctx, *v.job, now)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if b.Exists() && !slices.Contains(all, b) {
+			all = append(all, b)
+		}
+	}
+	return all, nil
+}
+
 func first[T any](all []T, n int) (kept []T, more bool) {
 	return all[:min(n, len(all))], len(all) > n
 }
 
 // behind returns the events or jobs that cannot proceed until a record has.
 func (r *request) behind(ctx context.Context, of record) ([]record, error) {
-	s := operation.Selection{Filter: storage.Filter{Key: of.key}}
+	var s selection
+	s.Key = of.key
 	w := window{after: storage.PageEnd{Seq: of.Seq}, limit: maxRelated + 1}
 	unordered := func(v record) bool {
 		t, known := r.types[v.Type]
@@ -143,7 +182,7 @@ func (r *request) behind(ctx context.Context, of record) ([]record, error) {
 	finished := func(v record) bool { return !v.unfinished }
 	switch name := of.List.Name; {
 	case of.key == "":
-	case name == "jobs" && !finished(of):
+	case name == "jobs" && (of.unfinished || of.Blocking):
 		s.Queue = of.Group
 		rows, err := r.read(ctx, of.List, s, w)
 		return slices.DeleteFunc(rows, finished), err

@@ -21,6 +21,13 @@
 // has it. A revealed page is recorded in the audit log before it is sent. Its key and error filters
 // are encrypted in addresses, and are not stored.
 //
+// # Groups of failures
+//
+// A group has the rows of one list, type and owner whose errors have the same pattern, which is the
+// error's first 500 bytes without its numbers, ids, addresses and quoted values. The database
+// selects the rows that contain the pattern's longest fixed text, and the console then compares the
+// whole pattern. An action changes only rows that the list with the same filter has.
+//
 // # Bulk actions
 //
 // A counted row that is replayed or removed before the confirmation is skipped, even if it has
@@ -43,6 +50,8 @@
 //   - The list of stores counts up to eight at a time while someone watches, and then pauses for
 //     50 ms per store, or two seconds if that is longer. A store that has not connected within five
 //     seconds is shown as down.
+//   - The page of failures groups 10,000 rows of each list, or all on request.
+//   - The overview looks for the blockers of the first 1,000 pending events.
 //   - The event page checks 5,000 rows per state for effects, or all on request.
 //   - Processes, lag, throughput and attempts come from the report that each process stores every
 //     ten seconds. It lists the last 100 failed deliveries and job attempts without their errors,

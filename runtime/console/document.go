@@ -33,7 +33,7 @@ func (r *request) document(title string, data []byte, redact func([]byte) []byte
 	if redact != nil {
 		d.public = redact(data)
 	}
-	if !r.Revealed() {
+	if !r.isUnmasked() {
 		if redact == nil {
 			d.Tokens = []token{{"masked", outbox.Hidden}}
 			return d

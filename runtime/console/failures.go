@@ -1,18 +1,42 @@
 package console
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"net/url"
+	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// failureSample is how many rows of each kind are grouped.
-const failureSample = 1000
+// gap stands for the parts of a pattern that differ between errors, as in logs.Pattern.
+const gap = "…"
+
+var controls = regexp.MustCompile(`\p{Cc}+`)
+
+// patternOf returns the text that similar errors have in common, or "" if there is no error. A
+// pattern appears in addresses, so it is made from the error that is shown without a reveal. It has
+// no line breaks or surrounding spaces, because a form would change those.
+func patternOf(publicError string) string {
+	if publicError == "" {
+		return ""
+	}
+	pattern := controls.ReplaceAllString(logs.Pattern(publicError), gap)
+	return cmp.Or(strings.TrimSpace(pattern), gap)
+}
+
+// fixedText returns the longest text that every stored error of a pattern contains.
+func fixedText(pattern string) string {
+	if pattern == outbox.Hidden { // the errors are masked, and can be any text
+		return ""
+	}
+	return slices.MaxFunc(strings.Split(pattern, gap),
+		func(a, b string) int { return len(a) - len(b) })
+}
 
 type failuresView struct {
 	Groups []*failureGroup // largest first
@@ -21,20 +45,18 @@ type failuresView struct {
 
 // failureGroup counts the rows of one list, owner, type and state that have similar errors.
 type failureGroup struct {
-	Latest record
-	Rows   int
-	First  string // relative to now
-
-	among []string // its first rows, as values of the filter among
+	Page          string // the address of its list
+	Rows          amount
+	First, Latest record
 }
 
 func (r *request) failures() error {
 	v, err := await(r, "groups", r.groupFailures)
-	if v != nil {
-		err = r.auditReveal(operation.Selection{}, len(v.Groups))
-	}
 	if err != nil {
 		return err
+	}
+	if v != nil {
+		r.noteShown("", len(v.Groups))
 	}
 	return r.render("failures", "Failures", v)
 }
@@ -47,46 +69,64 @@ func (r *request) groupFailures(ctx context.Context) (*failuresView, error) {
 		case "delayed", "published":
 			continue
 		case "jobs":
-			states = []jobs.State{operation.StateRetrying, operation.StateFailed}
+			states = []jobs.State{operation.StateRetrying, jobs.StateDead}
 		}
+
 		for _, state := range states {
-			rows, err := r.read(ctx, l, operation.Selection{State: state},
-				window{limit: failureSample})
+			groups, isCut, err := r.groupList(ctx, l, state)
 			if err != nil {
 				return nil, err
 			}
-			v.add(rows)
+			v.Groups, v.Cut = append(v.Groups, groups...), v.Cut || isCut
 		}
 	}
-	slices.SortStableFunc(v.Groups, func(a, b *failureGroup) int { return b.Rows - a.Rows })
+
+	slices.SortStableFunc(v.Groups, func(a, b *failureGroup) int { return b.Rows.N - a.Rows.N })
 	return v, nil
 }
 
-func (v *failuresView) add(rows []record) {
-	v.Cut = v.Cut || len(rows) == failureSample
-	groups := map[[3]string]*failureGroup{}
-	for _, row := range rows {
-		if row.failure == "" || row.State == "cancelled" {
-			continue
+// groupList groups the failed rows of a list. Unless the user has asked for all rows, it stops at
+// countLimit.
+func (r *request) groupList(
+	ctx context.Context, l *list, state jobs.State,
+) (groups []*failureGroup, isCut bool, _ error) {
+	type identity struct{ owner, typeName, pattern string }
+	known, examined := map[identity]*failureGroup{}, 0
+
+	s := selection{Selection: operation.Selection{State: state}}
+	err := r.visit(ctx, l, s, window{limit: scanSize}, func(row record) bool {
+		if examined++; examined > countLimit && !r.form.Has("all") {
+			isCut = true
+			return false
 		}
-		key := [3]string{row.Group, row.Type, logs.Pattern(row.failure)}
-		if groups[key] == nil {
-			groups[key] = &failureGroup{First: row.When}
-			v.Groups = append(v.Groups, groups[key])
+		id := identity{row.Group, row.Type, patternOf(row.publicError)}
+		if id.pattern == "" {
+			return true
 		}
-		g := groups[key]
+
+		if known[id] == nil {
+			page := address(l.Name, nil, strings.ToLower(l.Group), id.owner, "type", id.typeName,
+				"state", string(state), "like", id.pattern)
+			known[id] = &failureGroup{Page: page, First: row, Latest: row}
+			groups = append(groups, known[id])
+		}
+		known[id].add(row)
+		return true
+	})
+
+	for _, g := range groups {
+		g.Rows.AtLeast = isCut
+	}
+	return groups, isCut, err
+}
+
+// add compares the rows' times, because a replayed job keeps its place in the list.
+func (g *failureGroup) add(row record) {
+	g.Rows.N++
+	if row.At.Before(g.First.At) {
+		g.First = row
+	}
+	if !row.At.Before(g.Latest.At) {
 		g.Latest = row
-		if g.Rows++; g.Rows <= pageSize {
-			g.among = append(g.among, fmt.Sprint(row.ID, ".", row.Seq))
-		}
 	}
 }
-
-// Page returns the address of a list of the group's first rows. It names each of them, because no
-// other filter selects similar errors, and the list's buttons act on everything that it selects.
-func (g *failureGroup) Page() string {
-	return address(g.Latest.List.Name, url.Values{"among": g.among})
-}
-
-// IsCut reports whether the list at Page leaves out some of the group's rows.
-func (g *failureGroup) IsCut() bool { return g.Rows > len(g.among) }

@@ -26,9 +26,10 @@ func (a amount) String() string {
 // tally holds the figures of a topic, a consumer or a queue.
 type tally struct {
 	Pending, Delayed, Dead amount
-	Held                   int // keys
-	Oldest                 time.Duration
-	Unreachable            bool
+	// These count the pending events and the dead letters for which later events of the key wait.
+	PendingHolders, DeadHolders int
+	Oldest                      time.Duration
+	Unreachable                 bool
 }
 
 // tallies holds the figures of all topics, consumers or queues.
@@ -123,7 +124,8 @@ func (h *Handler) addTopics(f *figures) {
 	for _, topic := range f.Survey.Topics {
 		t := f.Topics.of(topic.Name)
 		t.Pending.N, t.Delayed.N, t.Dead.N = topic.Pending, topic.Delayed, topic.Dead
-		t.Held, t.Oldest, t.Unreachable = topic.Held, topic.Oldest, topic.Unreachable
+		t.PendingHolders, t.DeadHolders = topic.PendingHolders, topic.DeadHolders
+		t.Oldest, t.Unreachable = topic.Oldest, topic.Unreachable
 	}
 }
 

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -20,11 +19,9 @@ import (
 
 // filter is the selection in a page's address.
 type filter struct {
-	operation.Selection
+	selection
 	Values       url.Values // the parameters that express it
 	older, newer time.Duration
-	rows         []int64 // the ticked rows, since several can share an id
-	among        *filter // the rows of a group of failures, or nil
 }
 
 const maxTerm = 4096 // bytes
@@ -40,7 +37,7 @@ func (r *request) filter(l *list, others ...string) (filter, error) {
 		if slices.Contains(others, name) {
 			continue
 		}
-		isRepeated := len(values) > 1 && name != "row" && name != "among"
+		isRepeated := len(values) > 1 && name != "row"
 		if !l.Has(name) || isRepeated || len(values) > pageSize {
 			return f, invalid("The filter %q is unknown here, or is repeated.", name)
 		}
@@ -53,9 +50,6 @@ func (r *request) filter(l *list, others ...string) (filter, error) {
 		}
 		f.Values[name] = values
 	}
-	if f.among != nil && f.IDs == nil { // ticked rows narrow a group further
-		f.IDs = f.among.IDs
-	}
 	return f, nil
 }
 
@@ -63,9 +57,12 @@ func (f *filter) set(name, value string, v *reveal) (err error) {
 	switch name {
 	case "id", "row":
 		err = f.addID(value)
-	case "among":
-		f.among = cmp.Or(f.among, new(filter))
-		err = f.among.addID(value)
+	case "like":
+		f.like = value
+	case "blocking":
+		if f.isBlocking = value == "yes"; !f.isBlocking {
+			err = errors.New("expected yes")
+		}
 	case "type":
 		if f.Type, f.Version, err = operation.ParseType(value); err != nil {
 			err = errors.New("expected a name such as order.placed or order.placed@1")
@@ -103,7 +100,7 @@ func (f *filter) addID(value string) error {
 	if f.IDs = append(f.IDs, id); ticked && err == nil {
 		var seq int64
 		seq, err = strconv.ParseInt(suffix, 10, 64)
-		f.rows = append(f.rows, seq)
+		f.seqs = append(f.seqs, seq)
 	}
 	if err != nil {
 		return errors.New("expected a UUID")
@@ -111,13 +108,9 @@ func (f *filter) addID(value string) error {
 	return nil
 }
 
-func (f filter) excludes(seq int64) bool {
-	return f.rows != nil && !slices.Contains(f.rows, seq) || f.among != nil && f.among.excludes(seq)
-}
-
 // at returns the selection with its ages measured from now.
-func (f filter) at(now time.Time) operation.Selection {
-	s := f.Selection
+func (f filter) at(now time.Time) selection {
+	s := f.selection
 	if f.older != 0 {
 		s.Before = now.Add(-f.older)
 	}

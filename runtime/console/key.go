@@ -6,7 +6,6 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -18,6 +17,17 @@ type keyView struct {
 	Retention, LockAdvice string
 }
 
+// timeline is one section of a history.
+type timeline struct {
+	Entries      []*history.Entry
+	MissingCause string
+}
+
+// Timeline returns the section that has some of the story's entries.
+func (v keyView) Timeline(entries []*history.Entry) timeline {
+	return timeline{entries, v.MissingCause()}
+}
+
 // keyPage shows the history of a key. It needs no reveal: the user supplies the key, and the
 // rows are masked as in any list.
 func (r *request) keyPage() error {
@@ -25,14 +35,13 @@ func (r *request) keyPage() error {
 	if key == "" || len(key) > maxTerm || !storage.Storable(key) {
 		return invalid("Enter an id, or a key of up to %d bytes.", maxTerm)
 	}
-	s := operation.Selection{Filter: storage.Filter{Key: key}}
 	v, err := await(r, "rows",
 		func(ctx context.Context) (*keyView, error) { return r.readKey(ctx, key) })
-	if v != nil {
-		err = r.auditReveal(s, len(v.Entries))
-	}
 	if err != nil {
 		return err
+	}
+	if v != nil {
+		r.noteShown(storage.Filter{Key: key}.String(), len(v.Entries)+len(v.ByArgument))
 	}
 	return r.render("key", "Key", v)
 }
@@ -41,7 +50,7 @@ func (r *request) historyReader(ctx context.Context) (history.Reader, error) {
 	now, err := history.Clock(ctx, r.form.Has("all"), r.now)
 	return history.Reader{
 		Store: r.store, Identity: r.identity, Survey: r.reader, Now: now,
-		All: r.form.Has("all"), Reveal: r.Revealed(),
+		All: r.form.Has("all"), Reveal: r.isUnmasked(),
 	}, err
 }
 

@@ -45,7 +45,8 @@ func TestLargestListedCountFitsInAForm(t *testing.T) {
 func TestDocumentsKeepTheirTextWithinLimits(t *testing.T) {
 	show := func(data string) string {
 		var text strings.Builder
-		for _, token := range (&request{reveal: &reveal{}}).document("", []byte(data), nil).Tokens {
+		r := &request{reveal: &reveal{}, route: route{reveals: true}}
+		for _, token := range r.document("", []byte(data), nil).Tokens {
 			text.WriteString(operation.Escape(token.Text))
 		}
 		return text.String()

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -17,7 +16,7 @@ func (v record) position() storage.PageEnd { return storage.PageEnd{At: v.At, Se
 
 // readNewest is read in reverse order: it returns the last rows before w.after.
 func (r *request) readNewest(
-	ctx context.Context, l *list, s operation.Selection, w window,
+	ctx context.Context, l *list, s selection, w window,
 ) ([]record, error) {
 	t := tail{
 		end: w.after, want: w.limit,

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -25,18 +27,29 @@ type record struct {
 	Seq                int64
 	Type, Group, State string
 	Key, Error         string
+	IsKeyPublic        bool // only such a key may become part of an address
 	Attempts, Replays  int
 	At, Created        time.Time
+	AtLabel            string // says what happened at At, such as Died
 	When, Next         string // At and the next attempt, relative to now
 	Blocking           bool
 	Facts, Headers     []fact
 	Documents          []document
 	Actions            []action
 
-	key, failure string
-	due          time.Time
-	unfinished   bool // it is a job that is waiting or running
+	key         string
+	publicError string // as it is shown without a reveal
+	due         time.Time
+	unfinished  bool // it is a job that is waiting or running
+
+	// The record was made from one of these.
+	event   *storage.EventStatus
+	message *inbox.DeadMessage
+	job     *jobs.Status
 }
+
+// Row identifies the record in a form. Several records can share an id.
+func (v record) Row() string { return fmt.Sprint(v.ID, ".", v.Seq) }
 
 // hasPublicKey reports whether the key is the value of a field that holds no personal data. The
 // key of an external event, or one from an earlier catalogue, need not be.
@@ -46,17 +59,8 @@ func (v record) hasPublicKey() bool {
 
 type fact struct{ Name, Value string }
 
-// window is the part of a list to read.
-type window struct {
-	after    storage.PageEnd
-	limit    int
-	payloads bool
-	// maxPayload, if it is positive, leaves out the payloads that have more bytes.
-	maxPayload int
-}
-
-// read returns rows of a list.
-func (r *request) read(
+// readStored returns the rows of a list that the database selects.
+func (r *request) readStored(
 	ctx context.Context, l *list, s operation.Selection, w window,
 ) (rows []record, err error) {
 	now, err := r.now(ctx)
@@ -71,18 +75,21 @@ func (r *request) read(
 	}
 	for i := range rows {
 		v := &rows[i]
-		v.List, v.When = l, relative(v.At, now)
+		v.List, v.When, v.AtLabel = l, relative(v.At, now), cmp.Or(v.AtLabel, l.Time)
+		if v.due.Sub(now) > time.Second {
+			v.Next = relative(v.due, now)
+		}
+
 		subject := scrub.Event(v.Type, nil)
 		if l.Name == "jobs" {
 			subject = operation.ArgsOf(operation.JobType(r.jobs, v.Type))
 		}
-		v.failure = scrub.Unmarked(v.Error)
-		v.Key, v.Error = r.private(v.key), scrub.Shown(v.Error, subject, r.Revealed())
-		if v.hasPublicKey() {
+		v.publicError = scrub.Shown(v.Error, subject, false)
+		v.Error = scrub.Shown(v.Error, subject, r.isUnmasked())
+
+		v.Key = r.private(v.key)
+		if v.IsKeyPublic = v.hasPublicKey(); v.IsKeyPublic {
 			v.Key = v.key
-		}
-		if v.due.Sub(now) > time.Second {
-			v.Next = relative(v.due, now)
 		}
 	}
 	return rows, err
@@ -96,9 +103,9 @@ func (r *request) readEvents(
 		Payloads: w.payloads, MaxPayload: w.maxPayload,
 	})
 	for _, e := range page.Events {
-		v := r.message(&e.Message, w.payloads && e.Omitted == 0)
-		v.State = operation.EventState(&e)
-		v.Seq, v.At, v.Error, v.Blocking = e.Seq, e.At, e.Error, e.Blocking
+		v := r.recordOf(&e.Message, w.payloads && e.Omitted == 0)
+		v.event, v.State, v.Blocking = &e, operation.EventState(&e), r.reader.HoldsKey(&e)
+		v.Seq, v.At, v.Error = e.Seq, e.At, e.Error
 		v.Attempts, v.Replays = int(e.Attempts), int(e.Replays)
 		v.Facts = append(v.Facts, fact{"Shard", strconv.Itoa(int(e.Shard))})
 		switch {
@@ -126,8 +133,8 @@ func (r *request) readMessages(
 		Payloads: w.payloads, MaxPayload: w.maxPayload,
 	})
 	for _, m := range page.Messages {
-		v := r.message(&m.Message, w.payloads && m.Omitted == 0)
-		v.State = r.reader.MessageState(&m)
+		v := r.recordOf(&m.Message, w.payloads && m.Omitted == 0)
+		v.message, v.State = &m, r.reader.MessageState(&m)
 		v.Seq, v.At, v.Error, v.Blocking = m.Number, m.DiedAt, m.Error, m.Blocking
 		v.Attempts, v.Replays, v.Group = int(m.Attempts), int(m.Replays), m.Consumer
 		v.Facts = append(v.Facts, fact{"Topic", m.Topic}, fact{"Source", r.source(&m.Message)})
@@ -143,6 +150,27 @@ func (r *request) readMessages(
 	return rows, err
 }
 
+// addRetryTimes finds out when the failing messages among some rows are tried again.
+func (r *request) addRetryTimes(ctx context.Context, rows []record) error {
+	for i, v := range rows {
+		if v.message == nil || v.State != "retrying" {
+			continue
+		}
+		now, err := r.now(ctx)
+		if err != nil {
+			return err
+		}
+		retry, err := operation.ReadRetry(ctx, r.store, v.message)
+		if err != nil {
+			return err
+		}
+		if retry.At.Sub(now) > time.Second {
+			rows[i].Next = relative(retry.At, now)
+		}
+	}
+	return nil
+}
+
 // source masks the source of a message, unless it is the name of an outboxgen service. Another
 // system's source can be any text.
 func (r *request) source(m *outbox.Message) string {
@@ -154,7 +182,7 @@ func (r *request) source(m *outbox.Message) string {
 
 const unknownType = "This release does not know the type."
 
-func (r *request) message(m *outbox.Message, payload bool) record {
+func (r *request) recordOf(m *outbox.Message, payload bool) record {
 	v := record{
 		ID: m.ID, Cause: m.CausationID, Type: m.TypeName(), Group: m.Topic, Created: m.CreatedAt,
 		key: m.Key,
@@ -183,6 +211,7 @@ func (r *request) readJobs(
 ) (rows []record, err error) {
 	f := s.Jobs()
 	f.After, f.Payloads, f.MaxPayload = w.after.Seq, w.payloads, w.maxPayload
+	holds := survey.JobHolds{Store: r.jobs}
 	for j, err := range s.ListJobs(ctx, r.jobs, f) {
 		if err != nil {
 			return nil, err
@@ -192,13 +221,20 @@ func (r *request) readJobs(
 			State: operation.JobState(j, now), unfinished: j.State.Unfinished(),
 			Error: j.Error, Attempts: j.Attempts, At: j.CreatedAt, Created: j.CreatedAt,
 			Actions: l.actionsFor(j.State), Documents: r.jobDocuments(j),
-			Facts: []fact{{"Progress", r.private(j.Cursor)}},
+			Facts: []fact{{"Progress", r.private(j.Cursor)}}, job: &j,
 		}
+		if v.Blocking, err = holds.HoldsKey(ctx, j, now); err != nil {
+			return nil, err
+		}
+
 		switch j.State {
 		case jobs.StateReady:
 			v.due = j.At
 		case jobs.StateDead:
-			v.Facts = append(v.Facts, fact{"Died", stamp(j.At)})
+			v.At, v.AtLabel = j.At, "Died"
+			if j.Cancelled {
+				v.AtLabel = "Cancelled"
+			}
 		}
 		if rows = append(rows, v); len(rows) == w.limit {
 			break

@@ -33,6 +33,7 @@ var pages = sync.OnceValue(func() *template.Template {
 		"short":  func(n int, s string) string { return operation.Escape(operation.Shorten(s, n)) },
 		"join":   strings.Join,
 		"stamp":  stamp,
+		"lower":  strings.ToLower,
 		"tail":   func(id outbox.ID) string { return id.String()[24:] },
 		"masked": func(s string) bool { return s == outbox.Hidden },
 	}).ParseFS(files, "pages/*.html"))
@@ -90,7 +91,12 @@ func (r *request) fail(err error) {
 	}
 }
 
+// render sends a page. All pages but those of errors pass through it, so that none can show
+// personal data without an audit entry.
 func (r *request) render(name, title string, view any) error {
+	if err := r.auditReveal(); err != nil {
+		return err
+	}
 	r.Title, r.View = title, view
 	return r.write(http.StatusOK, name)
 }

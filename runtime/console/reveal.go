@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -61,8 +60,12 @@ func checkReason(reason string) error {
 	return nil
 }
 
-// Revealed reports whether the page may contain personal data.
+// Revealed reports whether the user has asked to see personal data, and may search it.
 func (r *request) Revealed() bool { return r.reveal != nil }
+
+// isUnmasked reports whether this page shows personal data. It decides both what is masked and
+// whether render writes an audit entry.
+func (r *request) isUnmasked() bool { return r.Revealed() && r.route.reveals }
 
 func (r *request) revealForm() error {
 	if !r.Reveal {
@@ -96,33 +99,47 @@ func (r *request) setReveal(value string, seconds int) error {
 	return r.redirect(r.back())
 }
 
-// back returns the console page to which a form returns, without encrypted search terms.
+// back returns the console page to which a form returns. Encrypted search terms end with their
+// reveal, and the same page without them would select more rows, so it then returns the overview.
 func (r *request) back() string {
 	page, query, _ := strings.Cut(strings.TrimPrefix(r.form.Get("back"), "./"), "?")
 	values, err := url.ParseQuery(query)
-	known := slices.Contains([]string{"event", "audit", "key", "failures"}, page)
-	if err != nil || !known && r.listNamed(page) == nil {
+	isKnown := page != "reveal" && r.routeOf(http.MethodGet, page).serve != nil
+	if err != nil || !isKnown || values.Has("private") {
 		return "./"
 	}
-	return address(page, values, "private", "")
+	return address(page, values)
 }
 
-// auditReveal records that the page shows n rows with personal data. If it fails, the page must not
-// be sent. The polls of one page each get an entry.
-func (r *request) auditReveal(s operation.Selection, n int) error {
-	if !r.Revealed() {
+// shownRows describes the content of a page for the audit log.
+type shownRows struct {
+	selection string
+	rows      int
+	hasResult bool // a query has finished
+}
+
+// noteShown describes the page's rows in its audit entry. The entry is written in any case.
+func (r *request) noteShown(selection string, rows int) {
+	r.shown.selection, r.shown.rows = selection, rows
+}
+
+// auditReveal records a page that shows personal data. If it fails, the page must not be sent. Each
+// poll that returns rows gets an entry, but a placeholder does not.
+func (r *request) auditReveal() error {
+	isPlaceholder := r.Waiting && !r.shown.hasResult
+	if !r.isUnmasked() || isPlaceholder {
 		return nil
 	}
 	entry := operation.Entry{Store: r.store, Action: storage.Action{
 		ID: uuid.Must(uuid.NewV7()), Actor: r.Actor, Reason: r.reveal.Reason,
-		Command: "reveal " + r.Page, Selection: cmp.Or(s.String(), "all"),
+		Command: "reveal " + r.Page, Selection: cmp.Or(r.shown.selection, "all"),
 	}}
-	return entry.Add(r.http.Context(), n)
+	return entry.Add(r.http.Context(), r.shown.rows)
 }
 
 // private masks text that may contain personal data, unless that is revealed.
 func (r *request) private(text string) string {
-	if r.Revealed() || text == "" {
+	if r.isUnmasked() || text == "" {
 		return text
 	}
 	return outbox.Hidden

@@ -34,6 +34,7 @@ function show(page) {
   document.title = page.title;
   document.body.dataset.poll = page.body.dataset.poll;
   document.body.toggleAttribute("data-waiting", "waiting" in page.body.dataset);
+  updateTicks();
 }
 
 const paused = () => document.hidden || one("#live[aria-pressed=false]") ||
@@ -66,6 +67,18 @@ function updateTicks() {
   one("#tick-all").checked = ticked === boxes.length;
   one("#tick-all").indeterminate = ticked > 0 && ticked < boxes.length;
   one("#scope").textContent = ticked ? `${ticked} ticked` : "Act on every match, or tick rows";
+}
+
+// The address keeps the ticks, so that they survive the browser's Back button and a reveal.
+function rememberTicks() {
+  const here = new URL(location.href);
+  here.searchParams.delete("tick");
+  for (const box of all("td.tick input:checked")) here.searchParams.append("tick", box.value);
+  history.replaceState(null, "", here);
+
+  const back = `./${here.pathname.split("/").pop()}${here.search}`;
+  one("#reveal")?.setAttribute("href", `reveal?${new URLSearchParams({ back })}`);
+  one("#hide")?.setAttribute("value", back);
 }
 
 function moveRow(step) {
@@ -110,6 +123,7 @@ addEventListener("change", ({ target }) => {
   if (target.id === "tick-all") {
     for (const box of all("td.tick input")) box.checked = target.checked;
   }
+  if (target.closest(".tick")) rememberTicks();
   updateTicks();
 });
 addEventListener("pageshow", updateTicks);
