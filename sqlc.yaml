@@ -139,6 +139,16 @@ sql:
         overrides:
           - {db_type: uuid, go_type: github.com/google/uuid.UUID}
           - {db_type: timestamptz, go_type: time.Time}
+  - engine: sqlite
+    schema: internal/integration/feature/console/demo/shop/events/outboxdb/schema.sql
+    queries: internal/integration/feature/console/demo/shop/events/outboxdb/queries.sql
+    gen:
+      go:
+        package: outboxdb
+        out: internal/integration/feature/console/demo/shop/events/outboxdb
+        omit_sqlc_version: true
+        emit_result_struct_pointers: true
+        emit_pointers_for_null_types: true
   - engine: postgresql
     schema: internal/integration/transport/external/adoption/events/outboxdb/schema.sql
     queries: internal/integration/transport/external/adoption/events/outboxdb/queries.sql

@@ -1,5 +1,5 @@
-// Demo serves the web console for a shop with live traffic, on a temporary SQLite database. It
-// accepts the flags of the ui command.
+// Demo serves the web console for a shop with live traffic, on a temporary SQLite database and
+// NATS server. It accepts the flags of the ui command.
 package main
 
 import (
@@ -9,14 +9,12 @@ import (
 	"log"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"syscall"
 
-	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
-	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop"
+	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop/events"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
 func main() {
@@ -35,24 +33,22 @@ func run() (code int, err error) {
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	shop, err := sample.Open(ctx, "sqlite/payments", filepath.Join(dir, "shop.db"))
+	s, err := shop.Open(ctx, dir)
 	if err != nil {
 		return 0, err
 	}
-	defer shop.Close()
-	if err := shop.PlaceStory(ctx); err != nil {
-		return 0, err
-	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+
 	traffic := make(chan error, 1)
 	go func() {
 		defer stop()
-		traffic <- shop.Run(ctx)
+		traffic <- s.Run(ctx)
 	}()
 	fmt.Println("A shop is taking orders, and a few of them fail. Stop it with Ctrl-C.")
-	fmt.Println("Search for", sample.StoryKey, "to follow one order.")
+	fmt.Println("Search for", shop.StoryOrder, "to follow one order.")
+
 	code = operate.Run(ctx, operate.Config{
-		Service: service.Config{Store: shop.Store, Handlers: binding.Set{Types: sample.Types()}},
-		Console: console.Config{Service: "shop/demo", Consumers: sample.Consumers},
+		Service: s.Config(), Console: console.Config{Service: events.Service},
 	}, operate.Process{
 		Args:   append([]string{"ui", "--write", "--reveal"}, os.Args[1:]...),
 		Stdout: os.Stdout, Stderr: os.Stderr, User: "demo",

@@ -1,4 +1,4 @@
-// Package sample is a small shop on the fixtures' stores, for the console's tests and demo.
+// Package sample is a small shop on the fixtures' stores, for the console's tests.
 package sample
 
 import (
@@ -35,6 +35,9 @@ var (
 func eventType(name, topic string, ordering outbox.Ordering) outbox.EventType {
 	return outbox.EventType{Name: name, Version: 1, Topic: topic, Ordering: ordering}
 }
+
+// Consumers names the consumers that the tests run.
+var Consumers = []string{"inventory", "loyalty", "shipping"}
 
 // Types describes the event types. Email is personal data.
 func Types() []outbox.PayloadType { return slices.Clone(types) }

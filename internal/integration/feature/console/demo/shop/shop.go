@@ -1,0 +1,103 @@
+// Package shop is the generated service behind the console's demo. It runs on SQLite and an
+// embedded NATS server, places its own orders, and fails on a few of them.
+package shop
+
+//go:generate go run github.com/outboxgen/outboxgen/cmd/outboxgen generate
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+	"sync"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
+	"github.com/outboxgen/outboxgen/internal/integration/feature/console/demo/shop/events"
+	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
+	"github.com/outboxgen/outboxgen/runtime/service"
+	_ "modernc.org/sqlite" // the driver "sqlite"
+)
+
+// maxMessage is the broker's limit on the size of a message. A larger event becomes a dead letter.
+const maxMessage = 16 << 10
+
+// Shop is a migrated database and a running broker.
+type Shop struct {
+	Store  *events.Store
+	db     *sql.DB
+	broker *natsenv.Server
+	conn   *nats.Conn
+	js     jetstream.JetStream
+}
+
+// Open creates a shop whose files are in dir.
+func Open(ctx context.Context, dir string) (*Shop, error) {
+	db, err := sql.Open("sqlite", "file:"+url.PathEscape(filepath.Join(dir, "shop.db"))+
+		"?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(wal)"+
+		"&_pragma=synchronous(full)")
+	if err != nil {
+		return nil, err
+	}
+	s := &Shop{Store: events.NewStore(db), db: db}
+	if err := errors.Join(s.Store.Migrate(ctx), s.startBroker(dir)); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+func (s *Shop) startBroker(dir string) (err error) {
+	s.broker, err = natsenv.Start(natsenv.Config{
+		StoreDir:  filepath.Join(dir, "nats"),
+		Configure: func(o *server.Options) { o.MaxPayload = maxMessage },
+	})
+	if err != nil {
+		return err
+	}
+	if s.conn, err = nats.Connect(s.broker.URL()); err != nil {
+		return err
+	}
+	s.js, err = jetstream.New(s.conn)
+	return err
+}
+
+// Close stops the broker and closes the database.
+func (s *Shop) Close() (err error) {
+	if s.broker != nil {
+		s.conn.Close()
+		err = s.broker.Close()
+	}
+	return errors.Join(err, s.db.Close())
+}
+
+// Config returns the configuration of the shop's service.
+func (s *Shop) Config() service.Config {
+	handlers := events.Handlers{
+		Inventory: inventory{}, Loyalty: loyalty{}, Shipping: shipping{},
+		Billing: billing{}, Mail: mail{},
+	}
+	return service.Config{
+		Store: s.Store, Handlers: handlers.Bind(s.Store), Logger: slog.New(slog.DiscardHandler),
+		Transport: outboxnats.NewTransport(s.js, outboxnats.TransportConfig{}),
+	}
+}
+
+// Run runs the service and places orders until ctx ends.
+func (s *Shop) Run(ctx context.Context) error {
+	running, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+
+	var traffic sync.WaitGroup
+	traffic.Go(func() { stop(s.placeOrders(running)) })
+	stop(service.Run(running, s.Config()))
+	traffic.Wait()
+
+	if ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(running)
+}
