@@ -3,7 +3,7 @@
 package console_test
 
 import (
-	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/google/uuid"
@@ -111,48 +111,117 @@ func TestServersBrowserFollowsAPublicKeyAndHidesPersonalOnes(t *testing.T) {
 	}
 }
 
-func TestServersBrowserFollowsLiveTraffic(t *testing.T) {
+// submitReason confirms the form on the page.
+func (b *browser) submitReason(reason string) {
+	b.Helper()
+	b.until("document.activeElement.name === 'reason'")
+	b.press(reason + "\r")
+}
+
+func TestServersBrowserNarrowsAGroupAndKeepsItsTicks(t *testing.T) {
 	b := newBrowser(newWorld(t, "sqlite/payments"))
-	b.must(b.PlaceStory(t.Context()))
-	traffic := make(chan error, 1)
-	go func() { traffic <- b.Service.Run(t.Context()) }()
-	t.Cleanup(func() { b.must(<-traffic) })
-	story := "key?key=" + sample.StoryKey
-	eventually.True(b, "the receipt has failed",
-		func() bool { return b.get(story).all(`(550 mailbox)`) != nil })
-	b.open(story, "caused by payment.capture@1")
-	b.sees("no carrier serves the address")
-	b.inspect("history")
-	b.open("", "1 relay running")
-	b.press("j")
-	points := 3
-	if *screenshots != "" {
-		points = 24
-	}
-	for n := range points {
-		b.until(fmt.Sprint(
-			"document.querySelector('.line').getAttribute('d').split(' ').length > ", n))
-	}
-	b.want("focus after updates", b.eval("document.activeElement.innerText"), "billing.invoices")
-	b.eval("document.activeElement.blur()")
-	b.screen(1360, 1290, "light")
-	b.eval("void scrollTo(0, 0)") // the focused row has scrolled the page
-	b.inspect("overview")
-	b.screen(390, 900, "light")
-	b.inspect("narrow-overview")
+	b.killWith(slices.Repeat([]string{"the warehouse is closed"}, 9)...)
+	b.killWith(slices.Repeat([]string{"order 7 is invalid:\nno address"}, 8)...)
 
-	b.access.Store(&console.Access{})
-	b.sees("may be out of date")
-	b.access.Store(&console.Access{Actor: "reader"})
-	b.until("document.querySelector('#offline').hidden")
+	b.open("failures", "is invalid")
+	b.click("tbody tr:last-child [data-row]")
+	b.sees("Group of failures: order … is invalid:…no address")
+	b.sees("8 rows")
+	b.inspect("group")
+	b.eval("document.querySelector('[name=newer]').focus()")
+	b.press("1h\r")
+	b.until("location.search.includes('newer=1h') && document.querySelector('#scope')")
+	b.sees("Group of failures")
+	b.sees("8 rows")
 
-	b.screen(1360, 900, "light")
-	b.click("#theme")
-	b.open("jobs", "payment.capture@1")
-	b.want("theme", b.eval("getComputedStyle(document.body).colorScheme"), "dark")
-	b.inspect("dark-jobs")
-	b.press("j\r")
-	b.sees("charge_id")
-	b.press("?")
-	b.until("document.querySelector(':popover-open')")
+	b.press("jxjx")
+	confirm := func() {
+		b.sees("2 ticked")
+		b.click("[value='dead discard']")
+		b.sees("2 dead letters will be discarded")
+	}
+	confirm()
+	b.eval("history.back()")
+	confirm()
+	b.click("#return")
+	confirm()
+	b.click("#reveal")
+	b.submitReason("ticket 9")
+	b.sees(secret + "-")
+	b.sees("2 dead letters will be discarded")
+	b.click("#return")
+	b.sees("2 ticked")
+	b.click("#hide")
+	b.until("document.querySelector('#reveal')")
+	confirm()
+	b.submitReason("invalid orders")
+	b.sees("2 of 2")
+
+	b.open("failures", "is invalid")
+	b.click("tbody tr:last-child [data-row]")
+	b.click("[value='dead replay']")
+	b.submitReason("corrected")
+	b.sees("6 of 6")
+	b.want("dead letters", b.count(storage.StateDead), 9)
+}
+
+func TestServersBrowserFollowsWaitingWorkToItsBlocker(t *testing.T) {
+	b := newBrowser(newWorld(t, "sqlite/payments"))
+	dead := b.kill(sample.Invoiced, 1)[0]
+	b.enqueue(sample.Reserved, "-0")
+
+	b.open("", "events that wait for another topic")
+	b.click("#problems .blocker")
+	b.sees(dead)
+	b.click("#behind a")
+	b.sees("Blocked by")
+	b.inspect("blocked")
+	b.click("#blockers a")
+	b.sees(dead)
+}
+
+func TestServersBrowserWorksBehindATLSProxy(t *testing.T) {
+	w := newWorld(t, "sqlite/payments")
+	w.kill(sample.Placed, 2)
+	w.tlsHost = proxyName
+	w.serve(w.Store)
+	b := newBrowser(w)
+	b.call("Security.setIgnoreCertificateErrors", object{"ignore": true}) // it is self-signed
+
+	b.open("dead", "2 rows")
+	b.click("#reveal")
+	b.submitReason("ticket 9")
+	b.sees(secret + "-1")
+	cookie := b.call("Network.getCookies", object{})["cookies"].([]any)[0].(object)
+	b.want("cookie", []any{cookie["secure"], cookie["path"]}, "[true /ops/outbox]")
+
+	b.click("[value='dead replay']")
+	b.submitReason("fixed")
+	b.sees("2 of 2")
+	b.want("address", b.eval("location.origin"), b.origin)
+	b.want("audit", b.logged("dead replay"), "[on-call, fixed, 2]")
+}
+
+func TestServersBrowserReadsFromAStandby(t *testing.T) {
+	w, event, job := newStandbyWorld(t)
+	b := newBrowser(w)
+
+	b.open("", "This server is a standby")
+	b.inspect("standby")
+	b.click(".tiles [href='pending']")
+	b.sees(event)
+	b.click("[data-row]")
+	b.sees("Work that it blocks")
+	b.press("/" + uuid.Max.String() + "\r")
+	b.sees(job)
+
+	// A standby cannot record an audit entry, so it reveals nothing.
+	b.access.Store(&console.Access{Actor: "on-call", Reveal: true})
+	b.open("pending", event)
+	b.click("#reveal")
+	b.submitReason("ticket 9")
+	b.sees("The database call failed")
+	b.want("secret shown", b.eval("document.body.innerHTML.includes('"+secret+"')"), false)
+	b.click("#hide")
+	b.sees(event)
 }

@@ -56,6 +56,8 @@ func TestBulkActionsChangeMessagesAndJobs(t *testing.T) {
 		w.park()
 		row := w.get("parked?consumer=loyalty").all(`name="row" value="(.*?)"`)[0]
 		w.get("confirm?do=inbox+discard&row=" + row).submit().has("1 of 1")
+		id, _, _ := strings.Cut(row, ".")
+		w.want("audit", w.selections("inbox discard"), "[consumer=loyalty id="+id+"]")
 		w.get("confirm?do=inbox+replay").submit().has("1 of 1")
 		w.get("parked").has("<td>inventory", "replaying").lacks("<td>loyalty")
 
@@ -114,5 +116,19 @@ func TestBulkRetryMakesOnlyFailedEventsDue(t *testing.T) {
 			func() bool { return strings.Contains(w.get("pending").body, "retrying in") })
 		w.get("confirm?do=events+retry-now").submit().has("1 of 1")
 		w.get("pending").has("2 rows").lacks("retrying")
+	})
+}
+
+func TestCancellingAFailedJobKeepsItsError(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		failed := w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
+		w.execute("UPDATE job SET attempts = 1, last_error = 'the mailbox is full', " +
+			"available_at = " + w.inAnHour("available_at"))
+		w.get("confirm?do=jobs+run-now").has("<h1>Run jobs now</h1>", ">Run 1 job now<")
+
+		fresh := w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
+		w.get("confirm?do=jobs+cancel").submit().has("2 of 2")
+		w.get("event?id="+failed).has("the mailbox is full", ">cancelled<")
+		w.get("event?id=" + fresh).has("jobs: cancelled")
 	})
 }

@@ -22,6 +22,9 @@ import (
 
 var screenshots = flag.String("screenshots", "", "`directory` in which to save screenshots")
 
+// proxyName is the only name that the browser resolves. It stands for the loopback address.
+const proxyName = "console.test"
+
 type object = map[string]any
 
 // browser drives one tab of headless Chromium, with the DevTools protocol over a pipe.
@@ -37,7 +40,8 @@ func newBrowser(w *world) *browser {
 	cmd := exec.Command(cmp.Or(os.Getenv("OUTBOXGEN_TEST_CHROMIUM"), "chromium"),
 		"--headless", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-sync",
 		"--disable-background-networking", "--disable-component-update", "--hide-scrollbars",
-		"--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--no-proxy-server",
+		"--host-resolver-rules=MAP "+proxyName+" 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+		"--no-proxy-server",
 		"--disable-dev-shm-usage", "--remote-debugging-pipe", "--user-data-dir="+w.TempDir())
 	if os.Geteuid() == 0 {
 		cmd.Args = append(cmd.Args, "--no-sandbox")

@@ -5,7 +5,9 @@ package console_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
@@ -54,4 +56,42 @@ func TestStatusDoesNotAdviseReplayingAnEventThatIsTooLarge(t *testing.T) {
 		w.printStatus().has("maximum payload", "dead show "+id.String()).lacks("dead replay")
 		w.get("?all=1").section("problems").has("maximum payload")
 	})
+}
+
+func TestHistoryOfAConsumedEventShowsWhatItsHandlerDid(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "sqlite/payments")
+	store, charge := w.Store.(*events.Store), uuid.New()
+	consumer := events.NewCapturer(store, capturer{})
+	handle := func(charge uuid.UUID) string {
+		m := &outbox.Message{
+			ID: uuid.Must(uuid.NewV7()), Type: "charge.created", Version: 1, Topic: "charges",
+			Key: charge.String(), ContentType: outbox.ContentType, CreatedAt: time.Now(),
+			Payload: fmt.Appendf(nil, `{"charge_id":%q}`, charge),
+		}
+		_, err := consumer.Handle(w.Context(), m)
+		w.must(err)
+		return m.ID.String()
+	}
+	event, other := handle(charge), handle(uuid.New())
+
+	for _, text := range []string{charge.String(), event} {
+		p := w.command("history "+text).has("capturer: handled").lacks(other, "no longer stored")
+		w.want("entries", p.all(`Z  (\w+ \S+  \w+)`),
+			"[event charge.created  received job payment.capture@1  ready]")
+		w.post("search", "id="+text).section("history").has(event, "capturer").lacks(other)
+	}
+	w.command("history " + uuid.Max.String()).has("job payment.capture@1").lacks("capturer: ")
+	w.command("history unknown").has("Nothing has this key", "record only the ids")
+}
+
+// capturer captures every charge from the same account.
+type capturer struct{}
+
+func (capturer) HandleChargeCreatedV1(
+	ctx context.Context, tx events.CapturerTx, e events.ChargeCreatedV1,
+) error {
+	_, err := tx.EnqueuePaymentCaptureV1(ctx,
+		events.PaymentCaptureV1{ChargeID: e.ChargeID, AccountID: uuid.Max})
+	return err
 }

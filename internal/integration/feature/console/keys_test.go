@@ -5,7 +5,6 @@ package console_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // parkOrders makes a consumer park each order, and returns their ids.
@@ -69,7 +67,13 @@ func TestKeyIsShownOnlyIfItsFieldIsPublic(t *testing.T) {
 		w.want("size", page.all(`<dt>Size</dt><dd>(655)\d\d bytes`), "[655]")
 		w.want("source is masked", page.all(`<dt>Source</dt><dd>(<span)`), "[]")
 
-		w.post("reveal", "reason=x&back=parked").has(secret + "@mail").lacks("key?key=")
+		w.want("keys to confirm", linkedKeys("confirm?do=inbox+replay"), []string{"42", public})
+
+		revealed := w.post("reveal", "reason=x&back=parked").has(secret + "@mail")
+		w.want("links after a reveal", len(revealed.all(`href="key\?key=(.*?)"`)), 2)
+		revealed.lacks("key?key=" + secret)
+		w.get("event?id=" + ids[0]).has(secret + "@mail").lacks("key?key=")
+		w.get("event?id=" + ids[3]).has("key?key=42")
 	})
 }
 
@@ -82,30 +86,5 @@ func TestListsLeaveLargePayloadsUnread(t *testing.T) {
 		const link = `href="key\?key=(.*?)"`
 		w.want("keys in the list", w.get("parked").all(link), []string{"41"})
 		w.want("key on the page", w.get("event?id="+ids[1]).all(link), []string{"42"})
-	})
-}
-
-func TestFailureGroupLeadsOnlyToItsOwnRows(t *testing.T) {
-	eachEngine(t, "payments", func(w *world) {
-		var ids []string
-		for n := range 5 {
-			ids = append(ids, w.enqueue(sample.Placed, fmt.Sprint("-", n)).String())
-		}
-		w.drain(func(_ context.Context, m *outbox.Message) error {
-			if id := m.ID.String(); id == ids[1] || id == ids[3] {
-				return outbox.Permanent(errors.New("the warehouse is closed"))
-			}
-			return outbox.Permanent(errors.New("this is a test order"))
-		})
-		links := w.get("failures").all(`data-row href="\./dead\?(.*?)"`)
-		w.want("groups", len(links), 2)
-		w.want("rows", len(w.get("dead?"+links[0]).ids()), 3)
-		w.want("rows", len(w.get("dead?"+links[1]).ids()), 2)
-
-		ticked := w.get("dead?" + links[0]).all(`name="row" value="(.*?)"`)[0]
-		w.get("confirm?do=dead+discard&row=" + ticked + "&" + links[0]).submit().has("1 of 1")
-		w.get("confirm?do=dead+discard&" + links[1]).submit().has("2 of 2")
-		w.want("dead letters", w.count(storage.StateDead), 2)
-		w.get("dead").lacks(ids[1], ids[3])
 	})
 }

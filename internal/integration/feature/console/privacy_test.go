@@ -6,8 +6,12 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/url"
+	"os"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
@@ -15,6 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/console"
 	"github.com/outboxgen/outboxgen/runtime/operate"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -82,6 +87,104 @@ func TestNothingIsRevealedOrChangedWithoutAnAuditEntry(t *testing.T) {
 	w.serve(unaudited{w.Store})
 	w.post("reveal", "reason=x&back=dead").is(503).lacks(secret)
 	w.get("event?id=" + id).is(503).lacks(secret)
+	w.get("confirm?do=dead+discard").is(503).lacks(secret)
+	w.post("hide", "back=")
 	w.get("confirm?do=dead+discard").submit().is(503)
 	w.want("dead letters", w.count(storage.StateDead), 1)
+}
+
+// declaredRoutes returns the routes in the console's source, such as "GET event".
+func declaredRoutes(w *world) (routes []string) {
+	source, err := os.ReadFile("../../../../runtime/console/routes.go")
+	w.must(err)
+	return page{body: string(source)}.all(`"((?:GET|POST) \w*)":`)
+}
+
+func TestEveryPageThatShowsPersonalDataIsAudited(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "sqlite/payments")
+	parked, dead := w.park(), w.kill(sample.Placed, 2)
+	w.hold()
+	w.enqueue(sample.Placed, "-0")
+	w.enqueue(sample.Placed, "-0", outbox.After(time.Hour))
+	w.enqueueJob(events.ReceiptSendV2{ChargeID: uuid.Max, Email: secret})
+	// An older release has neither cleaned its errors nor masked its search terms.
+	for _, table := range []string{"outbox_dead", "job"} {
+		w.execute("UPDATE " + table + " SET last_error = 'no account for " + secret + "'")
+	}
+	w.execute("UPDATE inbox_dead SET last_error = 'no account for "+secret+"'",
+		"UPDATE job SET attempts = 1", "INSERT INTO outbox_action (id, actor, reason, command, "+
+			"selection, events) VALUES (randomblob(16), 'a', 'r', 'c', 'key="+secret+"', 0)")
+	progress := w.get("confirm?do=dead+discard&id=" + dead[1]).submit().address
+	w.post("reveal", "reason=ticket+9")
+
+	const pause = "do=pause&kind=queue&name=mail"
+	forms := map[string]string{ // of each route
+		"GET ": "", "GET event": "id=" + parked, "GET key": "key=order-1", "GET failures": "",
+		"GET pause": pause, "POST pause": pause + "&reason=x", "GET audit": "", "GET reveal": "",
+		"GET confirm": "do=dead+replay", "POST search": "list=dead&error=account",
+		"POST confirm": w.get("confirm?do=inbox+replay").form().Encode(),
+		"GET progress": strings.TrimPrefix(progress, "progress?"),
+		"POST reveal":  "reason=ticket+9&back=dead", "POST hide": "back=dead",
+	}
+	routes := declaredRoutes(w)
+	for _, name := range w.get("").all(`<a href="(\w+)"[^>]*><svg`) { // including every list
+		routes = append(routes, "GET "+name)
+		forms["GET "+name] = ""
+	}
+
+	var revealing []string
+	slices.Sort(routes)
+	for _, route := range slices.Compact(routes) {
+		form, isCovered := forms[route]
+		if !isCovered {
+			t.Errorf("add the route %q to this test", route)
+			continue
+		}
+		w.post("reveal", "reason=ticket+9")
+		if w.showsPersonalData(route, form) {
+			revealing = append(revealing, route)
+		}
+	}
+	w.want("routes with personal data", strings.Join(revealing, ", "),
+		"GET audit, GET confirm, GET dead, GET delayed, GET event, GET failures, GET jobs, "+
+			"GET key, GET parked, GET pending, GET waiting, POST reveal, POST search")
+}
+
+// showsPersonalData visits a route. If the resulting page has personal data, it must have written
+// an audit entry.
+func (w *world) showsPersonalData(route, form string) bool {
+	entries := func() map[string]int {
+		r, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 1000})
+		w.must(err)
+		counts := map[string]int{}
+		for _, a := range r.Actions {
+			counts[a.Command]++
+		}
+		return counts
+	}
+	before := entries()
+
+	var p page
+	if method, name, _ := strings.Cut(route, " "); method == "GET" {
+		p = w.get(name + "?" + form).is(200)
+	} else {
+		p = w.post(name, form).is(200)
+	}
+
+	name, _, _ := strings.Cut(p.address, "?")
+	isPersonal := strings.Contains(p.body, secret)
+	if isPersonal && entries()["reveal "+name] == before["reveal "+name] {
+		w.Errorf("%s shows personal data without an audit entry", route)
+	}
+	return isPersonal
+}
+
+func TestHidingASearchDoesNotWidenIt(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, "sqlite/payments")
+	w.kill(sample.Placed, 2)
+	w.post("reveal", "reason=x")
+	found := w.post("search", "list=dead&key="+secret+"-1")
+	w.want("page after hiding", w.post("hide", "back="+url.QueryEscape(found.address)).address, "")
 }

@@ -89,7 +89,7 @@ func TestStalledWorkIsListedWithItsReason(t *testing.T) {
 		w.get("event?id="+ids[0]).lacks(secret).section("attempts").has("queue mail", "retried")
 		w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
 		w.want("retrying", w.get("jobs?state=retrying").ids(), ids)
-		w.want("groups", w.get("failures").lacks(secret).all(`"Rows">(\d+)`), "[2 1]")
+		w.want("groups", w.get("failures").lacks(secret).all(`"Rows"><a [^>]*>(\d+)`), "[2 1]")
 		w.post("reveal", "reason=x&back=failures").has("bounced").lacks(markup)
 		w.get("confirm?do=jobs+run-now&state=retrying").submit().has("2 of 2")
 
@@ -129,17 +129,10 @@ func TestListsPageNewestFirst(t *testing.T) {
 		for i := range 260 {
 			w.enqueue(sample.Placed, fmt.Sprint(i))
 		}
-		read := func(address string) (ids []string) {
-			for next := []string{address}; next != nil && len(ids) < 1000; {
-				p := w.get(next[0])
-				ids, next = append(ids, p.ids()...), p.all(`rel="next" href="(.*?)"`)
-			}
-			return ids
-		}
 		compare := func(list string) {
-			got := read(list + "?order=newest")
+			got := w.listed(list + "?order=newest")
 			slices.Reverse(got)
-			w.want(list, []any{len(got), slices.Equal(got, read(list))}, "[260 true]")
+			w.want(list, []any{len(got), slices.Equal(got, w.listed(list))}, "[260 true]")
 		}
 		compare("pending")
 		w.kill(sample.Placed, 0)

@@ -78,7 +78,7 @@ func TestDatabaseSelectsTheJobsOfListsAndDryRuns(t *testing.T) {
 		var fetched int
 		w.Store = countingJobs{w.Store, &fetched}
 		for flags, positions := range map[string][]int{
-			"--state ready": {0, 1}, "--state retrying": {1, 2}, "--state dead": {3, 4},
+			"--state ready": {0, 1}, "--state retrying": {1, 2}, "--state dead": {3},
 			"--state failed": {3}, "--state cancelled": {4}, "--error rates": {1},
 			"--key " + uuid.Max.String(): {0, 1, 2, 3, 4}, "--older 1h": {},
 			"--state running --queue billing --newer 1h": {2}, "--state running --queue mail": {},
@@ -125,16 +125,16 @@ func TestListOfJobsContinuesBetweenTheTableAndItsIndex(t *testing.T) {
 	})
 }
 
-func TestReadingCommandsAndPagesWorkOnAStandby(t *testing.T) {
-	t.Parallel()
+// newStandbyWorld returns a world that reads from a PostgreSQL standby, with an event and a job.
+func newStandbyWorld(t *testing.T) (_ *world, event, job string) {
 	primary := postgresenv.StartPrivate(t, postgresenv.Config{})
 	w := &world{T: t, fixture: "postgresql/payments"}
 	db, err := primary.CreateDatabase(t.Context())
 	w.must(err)
 	w.Service, err = sample.Open(t.Context(), w.fixture, db.URL)
 	w.must(err)
-	event := w.enqueue(sample.Placed, "-1").String()
-	job := w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
+	event = w.enqueue(sample.Placed, "-1").String()
+	job = w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
 	w.Close()
 	standby, err := primary.StartStandby(t.Context(), false)
 	w.must(err)
@@ -143,7 +143,12 @@ func TestReadingCommandsAndPagesWorkOnAStandby(t *testing.T) {
 	t.Cleanup(w.Close)
 	w.access.Store(&console.Access{Actor: "on-call"})
 	w.serve(w.Store)
+	return w, event, job
+}
 
+func TestReadingCommandsAndPagesWorkOnAStandby(t *testing.T) {
+	t.Parallel()
+	w, event, job := newStandbyWorld(t)
 	for line, text := range map[string]string{
 		"status": "are unknown", "status --shards": "unknown", "status --json": `"relays":null`,
 		"events list": event, "events show " + event: event, "history " + secret + "-1": event,

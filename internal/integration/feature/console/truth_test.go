@@ -42,6 +42,14 @@ func (w *world) inAnHour(column string) string {
 	return column + " + 3600000000"
 }
 
+// hoursAgo is an expression of a time column that subtracts some hours from it.
+func (w *world) hoursAgo(column string, hours int) string {
+	if w.engine() == "postgresql" {
+		return fmt.Sprintf("%s - interval '%d hours'", column, hours)
+	}
+	return fmt.Sprintf("%s - %d * 3600000000", column, hours)
+}
+
 // table returns the name of a table, which has a prefix in some fixtures.
 func (w *world) table(name string) string {
 	return regexp.MustCompile(`TABLE[ A-Z]* .(\w*` + name + `). \(`).
@@ -79,13 +87,18 @@ func TestHistoryNamesTheArgumentThatMatchedAndBlamesOnlyWorkOfTheKey(t *testing.
 		key := uuid.Max.String()
 		other := w.enqueueJob(events.PaymentCaptureV1{ChargeID: uuid.Max, AccountID: uuid.New()})
 		keyless := w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
-		own := w.enqueueJob(events.PaymentCaptureV1{ChargeID: uuid.New(), AccountID: uuid.Max})
 		w.execute("UPDATE job SET attempts = 1, available_at = " + w.inAnHour("available_at"))
 		matches := w.command("history " + key).
 			all(`id +(\S+)\n +matched +by its argument charge_id`)
 		w.want("matched by an argument", matches, []string{other, keyless})
-		p := w.get("key?key=" + key).has("matched by its argument charge_id")
-		w.want("blocked by", p.section("holders").all(`href="event\?id=(.*?)"`), []string{own})
+		p := w.get("key?key=" + key).has("matched by its argument charge_id").lacks("Blocked by")
+		w.want("shown apart", p.section("arguments").ids(), []string{other, keyless})
+
+		// The key is now known to be an account's, which a charge can equal only by chance.
+		own := w.enqueueJob(events.PaymentCaptureV1{ChargeID: uuid.New(), AccountID: uuid.Max})
+		w.execute("UPDATE job SET attempts = 1, available_at = " + w.inAnHour("available_at"))
+		p = w.get("key?key="+key).lacks(other, keyless)
+		w.want("blocked by", p.section("holders").ids(), []string{own})
 	})
 }
 

@@ -44,8 +44,11 @@ type world struct {
 	replicas         [2]*console.Handler
 	origin, base     string
 	fixture, address string
+	types            []outbox.PayloadType // defaults to the sample's
 	client           *http.Client
 	access           atomic.Pointer[console.Access]
+
+	tlsHost string // if set, the proxy has TLS and this name, and passes the name upstream
 }
 
 func eachEngine(t *testing.T, fixture string, test func(*world)) {
@@ -82,12 +85,24 @@ func (w *world) serve(store storage.Operator) {
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(upstream[turn.Add(1)%2])
 			r.SetXForwarded()
+			if w.tlsHost != "" {
+				r.Out.Host = r.In.Host
+			}
 		},
 	}))
 	w.origin = "http://" + proxy.Listener.Addr().String()
+	start := proxy.Start
+	if w.tlsHost != "" {
+		w.origin = strings.Replace(w.origin, "http://127.0.0.1", "https://"+w.tlsHost, 1)
+		start = proxy.StartTLS
+	}
 	w.base = w.origin + "/ops/outbox/"
+	if w.types == nil {
+		w.types = sample.Types()
+	}
+
 	for i := range w.replicas {
-		h, err := console.New(store, sample.Types(), console.Config{
+		h, err := console.New(store, w.types, console.Config{
 			Service: "shop/demo", Origins: []string{w.origin}, Consumers: sample.Consumers,
 			Logger:    slog.New(slog.NewTextHandler(w.Output(), nil)),
 			Authorise: func(*http.Request) (console.Access, error) { return *w.access.Load(), nil },
@@ -99,7 +114,7 @@ func (w *world) serve(store storage.Operator) {
 		w.replicas[i] = h
 		upstream[i], _ = url.Parse(server.URL)
 	}
-	proxy.Start()
+	start()
 	w.Cleanup(proxy.Close)
 	jar, _ := cookiejar.New(nil)
 	w.client = &http.Client{Jar: jar}
@@ -223,6 +238,15 @@ func (p page) all(pattern string) (found []string) {
 	return found
 }
 
+// listed returns the ids on all pages of the list that starts at an address.
+func (w *world) listed(address string) (ids []string) {
+	for next := []string{address}; next != nil && len(ids) < 10_000; {
+		p := w.get(next[0]).is(200)
+		ids, next = append(ids, p.ids()...), p.all(`rel="next" href="(.*?)"`)
+	}
+	return ids
+}
+
 func (p page) section(id string) page {
 	_, p.body, _ = strings.Cut(p.body, `<section id="`+id+`"`)
 	p.body, _, _ = strings.Cut(p.body, "</section>")
@@ -279,6 +303,18 @@ func (w *world) logged(command string) (entries []string) {
 		}
 	}
 	return entries
+}
+
+// selections returns the selections in the audit entries of a command, newest first.
+func (w *world) selections(command string) (all []string) {
+	r, err := w.Store.ListActions(w.Context(), storage.ListActionsParams{Limit: 1000})
+	w.must(err)
+	for _, a := range r.Actions {
+		if a.Command == command {
+			all = append(all, a.Selection)
+		}
+	}
+	return all
 }
 
 // slowStore holds searches until release is closed.
