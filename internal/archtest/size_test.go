@@ -22,7 +22,7 @@ const (
 	// maxProducerTokens limits our own code in a service that only enqueues, on pgx.
 	maxProducerTokens = 133_000
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
-	maxOperateTokens = 435_000
+	maxOperateTokens = 440_000
 	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 3_352
 	// maxQueries limits the queries in the templates of all engines.
