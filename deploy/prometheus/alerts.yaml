@@ -148,7 +148,7 @@ groups:
       - alert: OutboxNoWorker
         expr: |
           time() - max by (namespace, job, queue) (outboxgen_queue_last_seen_seconds) > 180
-          and max by (namespace, job, queue) (outboxgen_jobs{state=~"ready|running|blocked"}) > 0
+          and max by (namespace, job, queue) (outboxgen_jobs{state=~"ready|retrying|running|blocked"}) > 0
         for: 5m
         labels: {severity: critical}
         annotations:

@@ -158,6 +158,6 @@ func (h *Handler) addHandlers(f *figures) {
 		t := f.Queues.of(q.Queue)
 		t.Pending.N, t.Delayed.N = q.Ready, q.Delayed
 		t.Dead.N, t.Oldest = q.Dead, q.Oldest
-		f.Queues.Retrying += q.Retrying.Count
+		f.Queues.Retrying += q.Retrying
 	}
 }

@@ -12,7 +12,7 @@ var (
 	JobWait = &Metric{"outboxgen_job_wait_seconds", Histogram, []string{"queue"},
 		"Time from a job being due to its claim."}
 	Jobs = &Metric{"outboxgen_jobs", Gauge, []string{"queue", "state"},
-		"Jobs that are ready, delayed, blocked, running, dead or cancelled."}
+		"Jobs that are ready, delayed, retrying, blocked, running, dead or cancelled."}
 	OldestJob = &Metric{"outboxgen_oldest_job_seconds", Gauge, []string{"queue"},
 		"Longest wait of a job that is due."}
 	NextTick = &Metric{"outboxgen_schedule_next_tick_seconds", Gauge, []string{"type"},

@@ -16,9 +16,9 @@ var (
 	QueuePaused = &Metric{"outboxgen_queue_paused", Gauge, []string{"queue"},
 		"1 if the queue is paused, 0 otherwise."}
 	RetryingJobs = &Metric{"outboxgen_retrying_jobs", Gauge, []string{"queue"},
-		"Unfinished jobs that have failed at least once."}
+		"Jobs that have failed, and wait for another attempt."}
 	OldestRetryingJob = &Metric{"outboxgen_oldest_retrying_job_seconds", Gauge, []string{"queue"},
-		"Time since the oldest retrying job was enqueued."}
+		"Age of the oldest job that keeps failing, also during its attempts."}
 	OldestPostponedJob = &Metric{"outboxgen_oldest_postponed_job_seconds", Gauge, []string{"queue"},
 		"Longest time since an unfinished job first snoozed or failed."}
 	LastTick = &Metric{"outboxgen_schedule_last_tick_seconds", Gauge, []string{"type"},

@@ -105,7 +105,7 @@ func (c *call) checkAtRest(ctx context.Context) error {
 		}
 	}
 	for _, q := range s.Queues {
-		other += q.Ready + q.Delayed + q.Blocked + q.Running
+		other += q.Unfinished()
 	}
 	for _, consumer := range s.Consumers {
 		other += consumer.Waiting.Count

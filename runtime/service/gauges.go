@@ -91,17 +91,14 @@ func (m *monitor) measureConsumer(c survey.Consumer) {
 }
 
 func (m *monitor) measureQueue(q survey.Queue) {
-	for state, n := range map[string]int{
-		"ready": q.Ready, "delayed": q.Delayed, "blocked": q.Blocked, "running": q.Running,
-		"dead": q.Dead, "cancelled": q.Cancelled,
-	} {
+	for state, n := range q.ByState() {
 		m.set(metrics.Jobs, float64(n), q.Queue, state)
 	}
 	m.set(metrics.OldestJob, q.Oldest.Seconds(), q.Queue)
 	m.set(metrics.QueueSeen, unixTime(q.Seen), q.Queue)
 	m.set(metrics.QueuePaused, oneIf(q.Paused), q.Queue)
-	m.set(metrics.RetryingJobs, float64(q.Retrying.Count), q.Queue)
-	m.set(metrics.OldestRetryingJob, q.Retrying.Oldest.Seconds(), q.Queue)
+	m.set(metrics.RetryingJobs, float64(q.Retrying), q.Queue)
+	m.set(metrics.OldestRetryingJob, q.Failing.Oldest.Seconds(), q.Queue)
 	m.set(metrics.OldestPostponedJob, q.Postponed.Seconds(), q.Queue)
 }
 

@@ -110,8 +110,8 @@ func (b *backlog) addQueues(s *survey.Survey) {
 		if q.Paused || !slices.Contains(b.queues, q.Queue) {
 			continue
 		}
-		unblocking := q.Blocked > 0 && q.Delayed+q.Dead+q.Cancelled == 0
-		b.add("queue "+q.Queue, q.Ready+q.Running > 0 || unblocking, q.Retrying.Count > 0)
+		unblocking := q.Blocked > 0 && q.Delayed+q.Retrying+q.Dead+q.Cancelled == 0
+		b.add("queue "+q.Queue, q.Due+q.Running > 0 || unblocking, q.Failing.Count > 0)
 		for _, t := range s.Schedules {
 			due := t.Type.Queue == q.Queue && !t.Paused && !t.Next.After(s.Now)
 			b.add("schedule "+t.Job, due, false)

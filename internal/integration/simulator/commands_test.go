@@ -37,8 +37,8 @@ type output struct {
 	Consumers      []struct{ Consumer, State string }
 
 	// A line of status can count the jobs of one type.
-	Job                                               string
-	Ready, Delayed, Blocked, Running, Dead, Cancelled int
+	Job                                                         string
+	Ready, Delayed, Retrying, Blocked, Running, Dead, Cancelled int
 }
 
 var shellWord = regexp.MustCompile(`'[^']*'|"[^"]*"|\S+`)

@@ -185,7 +185,7 @@ func (w *jobWorld) checkQuiet() {
 		if o.Subject != "" {
 			problems = append(problems, o)
 		} else if o.Job != "" {
-			got.unfinished += o.Ready + o.Delayed + o.Blocked + o.Running
+			got.unfinished += o.Ready + o.Delayed + o.Retrying + o.Blocked + o.Running
 			got.dead += o.Dead
 			got.cancelled += o.Cancelled
 		}

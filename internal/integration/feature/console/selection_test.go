@@ -78,7 +78,7 @@ func TestDatabaseSelectsTheJobsOfListsAndDryRuns(t *testing.T) {
 		var fetched int
 		w.Store = countingJobs{w.Store, &fetched}
 		for flags, positions := range map[string][]int{
-			"--state ready": {0, 1}, "--state retrying": {1, 2}, "--state dead": {3},
+			"--state ready": {0}, "--state retrying": {1}, "--state dead": {3},
 			"--state failed": {3}, "--state cancelled": {4}, "--error rates": {1},
 			"--key " + uuid.Max.String(): {0, 1, 2, 3, 4}, "--older 1h": {},
 			"--state running --queue billing --newer 1h": {2}, "--state running --queue mail": {},

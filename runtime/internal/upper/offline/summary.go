@@ -157,7 +157,7 @@ func summaryOf(s *survey.Survey) Summary {
 		v.DeadMessages += c.Dead.Count
 	}
 	for _, q := range s.Queues {
-		v.Jobs, v.DeadJobs = v.Jobs+q.Ready+q.Blocked+q.Running, v.DeadJobs+q.Dead
+		v.Jobs, v.DeadJobs = v.Jobs+q.Due+q.Blocked+q.Running, v.DeadJobs+q.Dead
 		active = active || q.Running > 0
 	}
 	if active {

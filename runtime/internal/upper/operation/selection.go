@@ -31,26 +31,13 @@ type Selection struct {
 	MessageState inbox.State
 }
 
-// JobStates lists the valid values of Selection.State.
-func JobStates() []string {
-	return []string{
-		"ready", "delayed", "running", "retrying", "blocked", "done", "dead", "cancelled",
-	}
-}
-
-// These states select a part of the jobs in the stored states.
-const (
-	StateDelayed   jobs.State = "delayed"   // ready, but neither due nor retrying
-	StateRetrying  jobs.State = "retrying"  // ready or running, after a failure
-	StateCancelled jobs.State = "cancelled" // dead after a cancellation
-)
-
 // Messages returns the filter for dead messages.
 func (s Selection) Messages() inbox.Filter {
 	return inbox.Filter{Filter: s.Filter, Consumer: s.Consumer, State: s.MessageState}
 }
 
-// Jobs returns the filter for jobs. It cannot express StateDelayed, so pass it to ListJobs.
+// Jobs returns the filter for jobs. It cannot tell ready jobs from delayed ones, so pass it to
+// ListJobs.
 func (s Selection) Jobs() jobs.Filter {
 	f := jobs.Filter{
 		IDs: s.IDs, Queue: s.Queue, Type: s.Type, Version: int(s.Version), Key: s.Key,
@@ -60,7 +47,7 @@ func (s Selection) Jobs() jobs.Filter {
 	case StateDelayed:
 		f.State = jobs.StateReady
 	case StateRetrying:
-		f.State, f.Retrying = "", true
+		f.State, f.Retrying = jobs.StateReady, true
 	case jobs.StateDead, StateCancelled:
 		cancelled := s.State == StateCancelled
 		f.State, f.Cancelled = jobs.StateDead, &cancelled
@@ -73,7 +60,7 @@ func (s Selection) ListJobs(
 	ctx context.Context, store jobs.Store, f jobs.Filter,
 ) iter.Seq2[jobs.Status, error] {
 	all := jobs.List(ctx, store, f)
-	if s.State != StateDelayed {
+	if s.State != StateDelayed && s.State != jobs.StateReady {
 		return all
 	}
 	return func(yield func(jobs.Status, error) bool) {
@@ -83,7 +70,7 @@ func (s Selection) ListJobs(
 			return
 		}
 		for j, err := range all {
-			if err == nil && JobState(j, now) != string(StateDelayed) {
+			if err == nil && stateOf(j, now) != s.State {
 				continue
 			}
 			if !yield(j, err) {

@@ -35,17 +35,39 @@ func MessageState(d *inbox.DeadMessage) string {
 	return "parked"
 }
 
-// JobState returns the word for a job's state.
-func JobState(j jobs.Status, now time.Time) string {
-	switch {
-	case j.Cancelled && j.State == jobs.StateDead:
-		return string(StateCancelled)
-	case j.Cancelled && j.State != jobs.StateDone:
-		return "cancelling"
-	case j.State == jobs.StateReady && j.Retrying():
-		return string(StateRetrying)
-	case j.State == jobs.StateReady && j.At.Sub(now) > time.Second:
-		return "delayed"
+// These states divide the stored states ready and dead, so that each job has exactly one of
+// JobStates. The counts of jobs.Backlog divide them in the same way.
+const (
+	StateDelayed   jobs.State = "delayed"   // stored as ready, but is not due and has not failed
+	StateRetrying  jobs.State = "retrying"  // stored as ready, and has failed
+	StateCancelled jobs.State = "cancelled" // stored as dead after a cancellation
+)
+
+// JobStates lists the valid values of Selection.State.
+func JobStates() []string {
+	return []string{
+		"ready", "delayed", "running", "retrying", "blocked", "done", "dead", "cancelled",
 	}
-	return string(j.State)
+}
+
+// stateOf returns the one of JobStates that a job has. A job that is due within a second is ready,
+// because it may have been enqueued since the clock was read.
+func stateOf(j jobs.Status, now time.Time) jobs.State {
+	switch {
+	case j.State == jobs.StateDead && j.Cancelled:
+		return StateCancelled
+	case j.State == jobs.StateReady && j.Retrying():
+		return StateRetrying
+	case j.State == jobs.StateReady && j.At.Sub(now) > time.Second:
+		return StateDelayed
+	}
+	return j.State
+}
+
+// JobState returns the word for a job's state, or "cancelling" while a cancellation is under way.
+func JobState(j jobs.Status, now time.Time) string {
+	if j.Cancelled && j.State.Unfinished() {
+		return "cancelling"
+	}
+	return string(stateOf(j, now))
 }

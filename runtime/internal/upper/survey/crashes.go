@@ -50,7 +50,7 @@ func (c Consumer) crashProblems(isJobSuspected bool) (all []Problem) {
 
 // readSuspects finds the jobs that were interrupted twice in a row, those with most attempts first.
 func (q *Queue) readSuspects(ctx context.Context, db jobstore.DB) error {
-	if q.Ready+q.Delayed+q.Running == 0 {
+	if q.unblocked() == 0 {
 		return nil
 	}
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {

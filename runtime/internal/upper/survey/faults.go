@@ -26,7 +26,7 @@ const lowestPriority = jobcrash.Priority + 3
 // seconds after such a failure.
 func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) error {
 	editor := store.JobStore().Editor()
-	if q.Ready+q.Delayed+q.Running == 0 {
+	if q.unblocked() == 0 {
 		return nil
 	}
 

@@ -243,26 +243,31 @@ func (q Queue) problems() (all []Problem) {
 		all = append(all,
 			Problem{Reason: reason, Command: command + " " + q.Queue, Page: page + filter})
 	}
+	due := "&state=ready"
+	if q.Ready == 0 {
+		due = "&state=retrying"
+	}
+
 	switch wait := "jobs have waited for up to " + operation.Age(q.Oldest); {
 	case q.Paused:
 		add("it is paused", "jobs resume", "")
-	case q.Seen.Absent() && q.Ready+q.Running+q.Blocked+q.Retrying.Count > 0:
+	case q.Seen.Absent() && q.Ready+q.Running+q.Blocked+q.Failing.Count > 0:
 		add("no worker runs it; last seen: "+q.Seen.String(), "work", "")
-	case q.Oldest > waitTimeout && q.Ready == 0:
+	case q.Oldest > waitTimeout && q.Due == 0:
 		add(wait+" behind earlier jobs of their keys", "jobs list --queue", "&state=blocked")
 		if b := q.Blocker; b.Exists() {
 			all[0].Reason += fmt.Sprintf("; the first is behind the %s job %s", b.State, b.ID)
 			all[0].Blocker = b.ID
 		}
 	case q.Oldest > waitTimeout && q.suspects != nil:
-		add(wait+", perhaps because of crashes", "jobs list --queue", "&state=ready")
+		add(wait+", perhaps because of crashes", "jobs list --queue", due)
 	case q.Oldest > waitTimeout:
-		add(wait+" for a free worker that knows their type", "jobs list --queue", "&state=ready")
+		add(wait+" for a free worker that knows their type", "jobs list --queue", due)
 		all[0].isStall = true
 	}
 	markGeneral(all)
 	all = append(q.crashProblems(), all...)
-	if q.awaitingRetry.Count > 0 && q.Retrying.Count > len(q.suspects) {
+	if q.awaitingRetry.Count > 0 && q.Failing.Count > len(q.suspects) {
 		add(q.awaitingRetry.describe("retrying jobs"), "jobs run-now --queue", "&state=retrying")
 		all[len(all)-1].Error = q.awaitingRetry.Error
 	}

@@ -23,14 +23,16 @@ type Queue struct {
 	jobs.Backlog // of all its types
 	Seen         Presence
 	Paused       bool
-	Retrying     Rows // the ready and running jobs that have failed before, and failingHooks
+	// Failing describes the retrying jobs, the running ones that have failed before, and
+	// failingHooks. Unlike a state, it lasts for as long as a job keeps failing.
+	Failing Rows
 	// Postponed is the longest time since an unfinished job first snoozed or failed.
 	Postponed time.Duration
 	// Blocker is the job for which the first blocked job waits.
 	Blocker Blocker
 
 	postponedJob  outbox.ID // that job, if the time exceeds longPostponed
-	awaitingRetry Rows      // the retrying jobs that are ready
+	awaitingRetry Rows      // the retrying jobs
 	failingHooks  Rows      // the cancelled jobs whose death handler has failed
 	deadError     string    // of the first dead job
 
@@ -38,6 +40,11 @@ type Queue struct {
 	suspects []*jobstore.Record // the jobs that may crash the process
 	faulted  faultedJob         // zero if none was found
 }
+
+// Unfinished returns the number of jobs that are waiting or running.
+func (q Queue) Unfinished() int { return q.unblocked() + q.Blocked }
+
+func (q Queue) unblocked() int { return q.Ready + q.Delayed + q.Retrying + q.Running }
 
 // Schedule is the state of a scheduled job.
 type Schedule struct {
@@ -148,6 +155,7 @@ func queuesOf(types []*jobs.Type, backlog []jobs.Backlog) map[string]Queue {
 		q := queues[b.Queue]
 		q.Ready, q.Delayed, q.Blocked = q.Ready+b.Ready, q.Delayed+b.Delayed, q.Blocked+b.Blocked
 		q.Running, q.Dead, q.Cancelled = q.Running+b.Running, q.Dead+b.Dead, q.Cancelled+b.Cancelled
+		q.Retrying, q.Due = q.Retrying+b.Retrying, q.Due+b.Due
 		q.Oldest = max(q.Oldest, b.Oldest)
 		queues[b.Queue] = q
 	}
@@ -158,11 +166,13 @@ func (q *Queue) readRetrying(
 	ctx context.Context, c *census.Census, store operation.JobStore, now time.Time, limit int,
 ) error {
 	db := store.JobStore()
-	if q.Ready+q.Delayed+q.Running == 0 {
+	if q.unblocked() == 0 {
 		return nil
 	}
 	name := q.Queue // count may outlast this call
-	rows := map[jobs.State]int{jobs.StateReady: q.Ready + q.Delayed, jobs.StateRunning: q.Running}
+	rows := map[jobs.State]int{
+		jobs.StateReady: q.unblocked() - q.Running, jobs.StateRunning: q.Running,
+	}
 	for _, state := range []jobs.State{jobs.StateReady, jobs.StateRunning} {
 		count := func(ctx context.Context, limit int) (jobstore.Retrying, int, error) {
 			scan := jobstore.Scan{Queue: name, State: state, Limit: limit}
@@ -178,16 +188,16 @@ func (q *Queue) readRetrying(
 		if err != nil {
 			return err
 		}
-		q.Retrying.Count += n.Jobs
+		q.Failing.Count += n.Jobs
 		for _, j := range first {
-			if age := max(0, now.Sub(j.CreatedAt)); j.Seq == n.First && age >= q.Retrying.Oldest {
+			if age := max(0, now.Sub(j.CreatedAt)); j.Seq == n.First && age >= q.Failing.Oldest {
 				t := operation.JobType(store, storage.TypeName(j.Type, j.Version))
-				q.Retrying.Oldest = age
-				q.Retrying.Error = scrub.Shown(j.Error, operation.ArgsOf(t), false)
+				q.Failing.Oldest = age
+				q.Failing.Error = scrub.Shown(j.Error, operation.ArgsOf(t), false)
 			}
 		}
 		if state == jobs.StateReady {
-			q.awaitingRetry = q.Retrying
+			q.awaitingRetry = q.Failing
 		}
 	}
 	return nil
@@ -203,8 +213,8 @@ func (q *Queue) readFailingHooks(ctx context.Context, store operation.JobStore) 
 		age := failing[0].Now.Sub(failing[0].AvailableAt)
 		q.failingHooks = Rows{Count: len(failing), Oldest: age}
 		q.failingHooks.Error = firstError(ctx, store, jobs.Filter{IDs: []outbox.ID{failing[0].ID}})
-		q.Retrying.Count += len(failing)
-		q.Retrying.Oldest = max(q.Retrying.Oldest, age)
+		q.Failing.Count += len(failing)
+		q.Failing.Oldest = max(q.Failing.Oldest, age)
 	}
 	return err
 }
@@ -233,7 +243,7 @@ func firstError(ctx context.Context, store operation.JobStore, f jobs.Filter) st
 const longPostponed = time.Hour
 
 func (q *Queue) readPostponed(ctx context.Context, db jobstore.DB) error {
-	if q.Ready+q.Delayed+q.Running+q.Blocked == 0 {
+	if q.Unfinished() == 0 {
 		return nil
 	}
 	seq, age, err := db.Editor().Postponed(ctx, q.Queue)
