@@ -20,13 +20,14 @@ type Filter struct {
 	Queue, Type, Key string // Type has no version
 	Version          int
 	State            State
-	Error            string    // text within the last error
-	Since, Before    time.Time // when the job died or, if it is not dead, was enqueued
-	Unfinished       bool      // only jobs that are waiting or running
-	Retrying         bool      // only jobs for which Status.Retrying is true
-	Cancelled        *bool     // only jobs whose Status.Cancelled has this value
-	After            int64     // a Seq
-	Payloads         bool      // also read Args, Result and Failure
+	Error            string         // text within the last error
+	Header           storage.Header // one of Status.Headers
+	Since, Before    time.Time      // when the job died or, if it is not dead, was enqueued
+	Unfinished       bool           // only jobs that are waiting or running
+	Retrying         bool           // only jobs for which Status.Retrying is true
+	Cancelled        *bool          // only jobs whose Status.Cancelled has this value
+	After            int64          // a Seq
+	Payloads         bool           // also read Args, Result and Failure
 	// MaxPayload, if it is positive, leaves those three out if they have more bytes together.
 	MaxPayload int
 }
@@ -40,6 +41,7 @@ func (f Filter) matches(j jobstore.Job) bool {
 		allows(f.Key, j.Key) && allows(f.State, state) && strings.Contains(j.Error, f.Error) &&
 		!at.Before(f.Since) && (f.Before.IsZero() || at.Before(f.Before)) && j.Seq > f.After &&
 		(!f.Unfinished || state.Unfinished()) &&
+		(f.Header == storage.Header{} || f.Header.Matches(statusOf(j).Headers)) &&
 		(!f.Retrying || statusOf(j).Retrying()) && (f.Cancelled == nil || *f.Cancelled == j.Cancel)
 }
 
@@ -167,7 +169,7 @@ func (f Filter) eachPage(
 func (f Filter) firstPage() jobstore.Page {
 	p := jobstore.Page{
 		Queue: f.Queue, Type: f.Type, Version: f.Version, State: f.State, After: f.After,
-		Limit: batchSize, Unfinished: f.Unfinished, Retrying: f.Retrying,
+		Limit: batchSize, Unfinished: f.Unfinished, Retrying: f.Retrying, Header: f.Header.Member(),
 	}
 	if f.Payloads {
 		p.Limit = 50

@@ -100,6 +100,7 @@ func matches(f storage.Filter, e *storage.EventStatus) bool {
 	return (len(f.IDs) == 0 || slices.Contains(f.IDs, e.ID)) &&
 		(f.Type == "" || f.Type == e.Type) && (f.Version == 0 || f.Version == e.Version) &&
 		(f.Topic == "" || f.Topic == e.Topic) && (f.Key == "" || f.Key == e.Key) &&
+		f.Header.Matches(e.Headers) &&
 		strings.Contains(e.Error, f.Error) && !e.At.Before(since) && e.At.Before(before)
 }
 

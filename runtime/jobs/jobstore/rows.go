@@ -150,7 +150,8 @@ type Page struct {
 
 	Through                   int64 // the last seq
 	Key, Error                string
-	SinceMicros, BeforeMicros int64 // since 1970
+	Header                    string // text within Job.Headers
+	SinceMicros, BeforeMicros int64  // since 1970
 	Unfinished, Retrying      bool
 	Cancelled, Uncancelled    bool
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/json"
 	"strings"
 	"time"
 )
@@ -23,10 +24,28 @@ type Filter struct {
 	Version int32
 	Topic   string
 	Key     string
+	Header  Header
 	Error   string // a case-sensitive substring of the last error
 	// Since (inclusive) and Before (exclusive) bound EventStatus.At. They use the database's clock;
 	// see InspectResult.Now.
 	Since, Before time.Time
+}
+
+// Header selects the rows that have a header with exactly this value. The zero value selects all.
+type Header struct{ Name, Value string }
+
+// Matches reports whether h selects a row with these headers.
+func (h Header) Matches(headers map[string]string) bool {
+	return h == Header{} || headers[h.Name] == h.Value
+}
+
+// Member returns the text that the header has in a stored JSON object, or "" for the zero value.
+func (h Header) Member() string {
+	if h == (Header{}) {
+		return ""
+	}
+	object, _ := json.Marshal(map[string]string{h.Name: h.Value}) // cannot fail on strings
+	return string(object[1 : len(object)-1])
 }
 
 // never is later than any time that a table accepts.
@@ -59,6 +78,9 @@ func (f Filter) String() string {
 		add("type", f.Type)
 	}
 	add("topic", f.Topic)
+	if f.Header != (Header{}) {
+		add("header", f.Header.Name+"="+f.Header.Value)
+	}
 	for _, term := range [][2]string{{"key", f.Key}, {"error", f.Error}} {
 		if term[1] != "" {
 			add(term[0], "[personal data]")
