@@ -53,6 +53,7 @@ type Handler struct {
 	inbox   inbox.Operator     // nil without consumers
 	jobs    operation.JobStore // nil without jobs
 	reader  *survey.Reader
+	headers operation.Propagated
 
 	directory *directory       // set by NewForStores, instead of a store
 	name      string           // of a store that is one of several
@@ -79,6 +80,7 @@ func New(store storage.Operator, types []outbox.PayloadType, config Config) (*Ha
 		h.types[t.String()] = t
 	}
 	h.reader = survey.NewReader(store, config.Consumers)
+	h.headers = operation.PropagatedBy(store)
 	h.inbox, _ = store.(inbox.Operator)
 	h.jobs, _ = store.(operation.JobStore)
 	h.queries.slots = make(chan struct{}, maxRunning)

@@ -42,7 +42,7 @@ func (r *request) filter(l *list, others ...string) (filter, error) {
 			return f, invalid("The filter %q is unknown here, or is repeated.", name)
 		}
 		for _, value := range values {
-			if err := f.set(name, value, r.reveal); errors.Is(err, errMasked) {
+			if err := f.set(name, value, r); errors.Is(err, errMasked) {
 				return f, err
 			} else if err != nil {
 				return f, invalid("The filter %q is not valid: %v.", name, err)
@@ -53,7 +53,7 @@ func (r *request) filter(l *list, others ...string) (filter, error) {
 	return f, nil
 }
 
-func (f *filter) set(name, value string, v *reveal) (err error) {
+func (f *filter) set(name, value string, r *request) (err error) {
 	switch name {
 	case "id", "row":
 		err = f.addID(value)
@@ -67,6 +67,8 @@ func (f *filter) set(name, value string, v *reveal) (err error) {
 		if f.Type, f.Version, err = operation.ParseType(value); err != nil {
 			err = errors.New("expected a name such as order.placed or order.placed@1")
 		}
+	case "header":
+		f.Header, err = r.headers.Parse(value)
 	case "topic":
 		f.Topic = value
 	case "consumer":
@@ -83,7 +85,7 @@ func (f *filter) set(name, value string, v *reveal) (err error) {
 		f.newer, err = operation.ParseAge(value)
 	case "private":
 		var terms url.Values
-		terms, err = v.open(value)
+		terms, err = r.reveal.open(value)
 		f.Key, f.Error = terms.Get("key"), terms.Get("error")
 		value = f.Key + f.Error
 	}

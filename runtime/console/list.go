@@ -184,6 +184,9 @@ func (h *Handler) names(list string) map[string][]string {
 			add("topic", t.Topic)
 		}
 	}
+	for _, name := range h.headers {
+		add("header", name+"=")
+	}
 	for filter, all := range names {
 		slices.Sort(all)
 		names[filter] = slices.Compact(all)

@@ -33,7 +33,8 @@ type record struct {
 	AtLabel            string // says what happened at At, such as Died
 	When, Next         string // At and the next attempt, relative to now
 	Blocking           bool
-	Facts, Headers     []fact
+	Facts              []fact
+	Headers            []header
 	Documents          []document
 	Actions            []action
 
@@ -58,6 +59,25 @@ func (v record) hasPublicKey() bool {
 }
 
 type fact struct{ Name, Value string }
+
+// header is one of a record's headers. The value of a propagated one is never masked.
+type header struct {
+	fact
+	IsPropagated bool
+}
+
+// headersOf masks a row's headers. Another system's message has no propagated ones, whatever their
+// names are.
+func (r *request) headersOf(headers map[string]string, isExternal bool) (all []header) {
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		h := header{fact{name, headers[name]}, !isExternal && slices.Contains(r.headers, name)}
+		if !h.IsPropagated {
+			h.Value = r.private(h.Value)
+		}
+		all = append(all, h)
+	}
+	return all
+}
 
 // readStored returns the rows of a list that the database selects.
 func (r *request) readStored(
@@ -191,9 +211,7 @@ func (r *request) recordOf(m *outbox.Message, payload bool) record {
 		return v
 	}
 	v.Facts = []fact{{"Size", strconv.Itoa(len(m.Payload)) + " bytes"}}
-	for _, name := range slices.Sorted(maps.Keys(m.Headers)) {
-		v.Headers = append(v.Headers, fact{name, r.private(m.Headers[name])})
-	}
+	v.Headers = r.headersOf(m.Headers, r.types[v.Type].External)
 	var d document
 	if t, known := r.types[v.Type]; !known {
 		d = r.document("Payload", m.Payload, nil)
@@ -222,6 +240,7 @@ func (r *request) readJobs(
 			Error: j.Error, Attempts: j.Attempts, At: j.CreatedAt, Created: j.CreatedAt,
 			Actions: l.actionsFor(j.State), Documents: r.jobDocuments(j),
 			Facts: []fact{{"Progress", r.private(j.Cursor)}}, job: &j,
+			Headers: r.headersOf(j.Headers, false),
 		}
 		if v.Blocking, err = holds.HoldsKey(ctx, j, now); err != nil {
 			return nil, err

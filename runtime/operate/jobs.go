@@ -66,6 +66,7 @@ func jobSelectionFlags(c *call) {
 	c.textFilter(&s.state, "state",
 		"select by `state`: ready, delayed, running, retrying, blocked, done, dead or cancelled")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	headerFlag(c)
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	c.ageFilter(&s.older, "older",
 		"select jobs that were enqueued or became dead over this `duration` ago")

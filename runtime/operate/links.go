@@ -3,11 +3,13 @@ package operate
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -15,6 +17,7 @@ import (
 
 // links lead from an event or job of a show command to related work.
 type links struct {
+	Headers   map[string]string  `json:"headers,omitempty"` // the propagated ones
 	Blocker   survey.Blocker     `json:"blocker,omitzero"`
 	Trace     string             `json:"trace_id,omitzero"`
 	Consumers []history.Delivery `json:"consumers,omitzero"`
@@ -43,7 +46,7 @@ func (c *call) linksOfEvent(ctx context.Context, e *storage.EventStatus, now tim
 	if err != nil {
 		l.Gaps = append(l.Gaps, err.Error())
 	}
-	l.Consumers = consumers
+	l.Consumers, l.Headers = consumers, c.propagated(e.Headers)
 	l.setBlocker(r.Survey.EventBlocker(ctx, e))
 	return l
 }
@@ -51,6 +54,17 @@ func (c *call) linksOfEvent(ctx context.Context, e *storage.EventStatus, now tim
 func (l *links) setBlocker(b survey.Blocker, err error) {
 	if l.Blocker = b; err != nil {
 		l.Gaps = append(l.Gaps, err.Error())
+	}
+}
+
+// propagated returns those of a row's headers that need no reveal.
+func (c *call) propagated(headers map[string]string) map[string]string {
+	return operation.PropagatedBy(c.Store).Among(headers)
+}
+
+func printHeaders(t table, headers map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(headers)) {
+		t.row("header", name+"="+headers[name])
 	}
 }
 
@@ -62,6 +76,7 @@ func printBlocker(t table, b survey.Blocker) {
 
 func (l links) print(t table, cause outbox.ID, now time.Time) {
 	printBlocker(t, l.Blocker)
+	printHeaders(t, l.Headers)
 	if cause != (outbox.ID{}) {
 		t.row("cause", cause)
 	}

@@ -148,7 +148,8 @@ type messageJSON struct {
 	Payload    json.RawMessage `json:"payload,omitempty"`
 	Original   []byte          `json:"original_base64,omitempty"` // the body that arrived
 
-	Blocker survey.Blocker `json:"blocker,omitzero"`
+	Blocker survey.Blocker    `json:"blocker,omitzero"`
+	Headers map[string]string `json:"headers,omitempty"` // the propagated ones
 }
 
 func messageJSONOf(d *inbox.DeadMessage) messageJSON {

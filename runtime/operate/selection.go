@@ -14,7 +14,7 @@ import (
 
 // selection has the flags that select events, messages or jobs.
 type selection struct {
-	typeName           string
+	typeName, header   string
 	filter             storage.Filter
 	consumer           string // of dead messages
 	older, newer       time.Duration
@@ -30,6 +30,7 @@ func selectionFlags(c *call) {
 		"select by `type`: order.placed, or order.placed@1 for one version")
 	c.textFilter(&s.filter.Topic, "topic", "select by `topic`")
 	c.textFilter(&s.filter.Key, "key", "select by `key`")
+	headerFlag(c)
 	c.textFilter(&s.filter.Error, "error", "select by `text` in the last error (case-sensitive)")
 	rows := "events that were enqueued, were published or became dead"
 	if strings.HasPrefix(c.command.name, "inbox ") {
@@ -37,6 +38,11 @@ func selectionFlags(c *call) {
 	}
 	c.ageFilter(&s.older, "older", "select "+rows+" more than this `duration` ago")
 	c.ageFilter(&s.newer, "newer", "select "+rows+" within this `duration`")
+}
+
+func headerFlag(c *call) {
+	c.textFilter(&c.args.selection.header, "header",
+		"select by a propagated header, given as `name=value`")
 }
 
 // changeFlags defines the flags of a command that changes the selected events or messages.
@@ -90,6 +96,12 @@ func (c *call) selected(ctx context.Context) (storage.Filter, time.Time, error) 
 		return storage.Filter{}, time.Time{}, err
 	}
 	f, err := c.args.selection.complete(now, c.args.positional)
+	if text := c.args.selection.header; text != "" && err == nil {
+		if f.Header, err = operation.PropagatedBy(c.Store).Parse(text); err != nil {
+			err = fmt.Errorf("--header: %w", err)
+		}
+	}
+
 	if table, _, _ := strings.Cut(c.command.name, " "); table == "events" || table == "dead" {
 		for _, id := range f.IDs {
 			if other := c.identity.EnqueuedID(id); !slices.Contains(f.IDs, other) {

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -51,6 +52,8 @@ type Story struct {
 	// ByArgument has the jobs that have neither the key nor a cause among the Entries, but name the
 	// key in an argument. It also has the work that they caused, and is in the same order.
 	ByArgument []*Entry
+	// Header names the propagated header that has the searched value, if nothing has it as a key.
+	Header string
 	// Problems are those of the whole service that may delay the entries.
 	Problems []survey.Problem
 	Bounds   []string // a sentence for each bound that the search has reached
@@ -100,7 +103,8 @@ func (r Reader) newSearch() *search {
 }
 
 // OfKey returns the events, messages and jobs of a key, and everything that they have caused. The
-// key may also be the id of an event that a consumer has handled.
+// key may also be the id of an event that a consumer has handled, or the value of a propagated
+// header, such as a request id.
 func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s, byKey := r.newSearch(), storage.Filter{Key: key}
 	s.key, s.keyFields = key, keyFieldsOf(r.Store)
@@ -116,6 +120,7 @@ func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 		s.takeHandledCauses(ctx)
 	} else {
 		s.takeHandledEvent(ctx)
+		s.takeByHeader(ctx)
 	}
 	s.followCauses(0)
 
@@ -131,6 +136,25 @@ func (r Reader) OfKey(ctx context.Context, key string) (*Story, error) {
 	s.addProblems(ctx)
 	s.Entries, s.ByArgument = s.Entries[:own], s.Entries[own:]
 	return s.finish()
+}
+
+// takeByHeader gives an empty story the rows of the first propagated header that equals the key. It
+// never adds to a key's history, because a tenant's id can equal an order's by chance.
+func (s *search) takeByHeader(ctx context.Context) {
+	for _, name := range operation.PropagatedBy(s.Store) {
+		if len(s.Entries) > 0 || s.TimedOut {
+			return
+		}
+		header, known := storage.Header{Name: name, Value: s.key}, len(s.order)
+		s.readEvents(ctx, storage.Filter{Header: header}, s.windowStart())
+		s.readMessages(ctx, storage.Filter{Header: header})
+		s.take(s.order[known:]...)
+		s.scanJobs(ctx, "jobs", jobs.Filter{Header: header}, "")
+
+		if len(s.Entries) > 0 {
+			s.Header = name
+		}
+	}
 }
 
 // takeNamed adds the jobs that name the key, unless a cause has already put them into the story.

@@ -61,7 +61,8 @@ func (s *search) scanJobs(
 		return true
 	}
 	f.Payloads = key != "" && f.Key == "" && len(s.keyFields) > 0
-	admit := s.counter(rows, f.Key)
+	isOwn := selectsOwn(storage.Filter{Key: f.Key, Header: f.Header})
+	admit := s.counter(rows, isOwn)
 	holds := survey.JobHolds{Store: store}
 
 	var own, named []*Entry
@@ -76,7 +77,7 @@ func (s *search) scanJobs(
 				return err
 			}
 
-			if key != "" && j.Key == key {
+			if isOwn || key != "" && j.Key == key {
 				own = append(own, e)
 			} else if names := s.keyArguments(j, t); names != nil {
 				e.keyFields, named = names, append(named, e)

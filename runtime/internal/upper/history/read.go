@@ -66,13 +66,16 @@ func (s *search) excuseBound() {
 	}
 }
 
+// selectsOwn reports whether every row of a filter belongs to the story.
+func selectsOwn(f storage.Filter) bool { return f.Key != "" || f.Header != storage.Header{} }
+
 // counter returns a function that reports whether a further row is within maxScanned. A search
-// by key reads all its rows, because the newest come last.
-func (s *search) counter(rows, key string) func() bool {
+// by key or header reads all its rows, because the newest come last.
+func (s *search) counter(rows string, isOwn bool) func() bool {
 	count := 0
 	return func() bool {
 		count++
-		if count <= maxScanned || s.All || key != "" {
+		if count <= maxScanned || s.All || isOwn {
 			return true
 		}
 		s.noteBound(stoppedAfter, maxScanned, rows)
@@ -97,7 +100,7 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 			p.Filter.Since = since
 		}
 		rows := string(state) + " events"
-		admit := s.counter(rows, f.Key)
+		admit := s.counter(rows, selectsOwn(f))
 		var found []storage.EventStatus
 		add := func(page []storage.EventStatus) (bool, error) {
 			for _, e := range page {
@@ -105,11 +108,11 @@ func (s *search) readEvents(ctx context.Context, f storage.Filter, since time.Ti
 					return false, nil
 				}
 				found = append(found, e)
-				if state == storage.StatePublished && f.IDs == nil && f.Key == "" {
+				if state == storage.StatePublished && f.IDs == nil && !selectsOwn(f) {
 					s.scannedUntil = e.At
 				}
 			}
-			if f.Key != "" {
+			if selectsOwn(f) {
 				found = newest(s, found, rows, state != storage.StatePublished)
 			}
 			return true, nil
@@ -143,7 +146,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 		return
 	}
 	const rows = "parked and waiting messages"
-	admit := s.counter(rows, f.Key)
+	admit := s.counter(rows, selectsOwn(f))
 	var found []inbox.DeadMessage
 	p := inboxstore.ListDeadMessagesParams{
 		Filter: inbox.Filter{Filter: f, State: inbox.StateAny}, Limit: pageSize,
@@ -157,7 +160,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 				}
 				found, p.After = append(found, d), d.Number
 			}
-			if f.Key != "" {
+			if selectsOwn(f) {
 				found = newest(s, found, rows, true)
 			}
 			if err != nil || len(page.Messages) < p.Limit {
@@ -168,7 +171,7 @@ func (s *search) readMessages(ctx context.Context, f storage.Filter) {
 
 	for _, d := range found {
 		var retry operation.Retry
-		isWanted := f.Key != "" || f.IDs != nil // a scan for effects has too many messages
+		isWanted := selectsOwn(f) || f.IDs != nil // a scan for effects has too many messages
 		if isWanted && d.Waiting() && d.Error != "" {
 			s.read(ctx, "retries", func(ctx context.Context) (err error) {
 				retry, err = operation.ReadRetry(ctx, s.Store, &d)
