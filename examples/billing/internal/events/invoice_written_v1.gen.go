@@ -22,7 +22,10 @@ type InvoiceWrittenV1 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceWrittenV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.written", Version: 1, Topic: "shop.billing", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "invoice.written", Version: 1, Topic: "shop.billing", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

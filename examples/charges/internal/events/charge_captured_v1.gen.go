@@ -20,7 +20,10 @@ type ChargeCapturedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeCapturedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.captured", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "charge.captured", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict,
+		KeyField: "charge_id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -20,7 +20,10 @@ type ChargeRefundedV1 struct {
 
 // EventType implements outbox.Event.
 func (ChargeRefundedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "charge.refunded", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "charge.refunded", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict,
+		KeyField: "charge_id",
+	}
 }
 
 // EventKey implements outbox.Event.

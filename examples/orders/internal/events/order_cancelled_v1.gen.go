@@ -23,7 +23,10 @@ type OrderCancelledV1 struct {
 
 // EventType implements outbox.Event.
 func (OrderCancelledV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.cancelled", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "order.cancelled", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

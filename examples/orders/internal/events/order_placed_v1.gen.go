@@ -34,7 +34,10 @@ type OrderPlacedV1 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "order.placed", Version: 1, Topic: "shop.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -21,6 +21,7 @@ type ChargeCapturedV1 struct {
 func (ChargeCapturedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "charge.captured", Version: 1, Topic: "charges", Ordering: outbox.OrderingStrict,
+		KeyField:  "charge_id",
 		Propagate: "request-id tenant",
 	}
 }

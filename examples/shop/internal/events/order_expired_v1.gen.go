@@ -21,6 +21,7 @@ type OrderExpiredV1 struct {
 func (OrderExpiredV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "order.expired", Version: 1, Topic: "orders", Ordering: outbox.OrderingStrict,
+		KeyField:  "order_id",
 		Propagate: "request-id tenant",
 	}
 }

@@ -23,6 +23,7 @@ type OrderPlacedV1 struct {
 func (OrderPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "order.placed", Version: 1, Topic: "orders", Ordering: outbox.OrderingStrict,
+		KeyField:  "order_id",
 		Propagate: "request-id tenant",
 	}
 }

@@ -21,6 +21,7 @@ type SaleCountedV1 struct {
 func (SaleCountedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "sale.counted", Version: 1, Topic: "sales", Ordering: outbox.OrderingStrict,
+		KeyField:  "order_id",
 		Propagate: "request-id tenant",
 	}
 }

@@ -21,6 +21,7 @@ type StockReservedV1 struct {
 func (StockReservedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "stock.reserved", Version: 1, Topic: "stock", Ordering: outbox.OrderingStrict,
+		KeyField:  "order_id",
 		Propagate: "request-id tenant",
 	}
 }

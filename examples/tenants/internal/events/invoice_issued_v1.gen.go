@@ -22,6 +22,7 @@ type InvoiceIssuedV1 struct {
 func (InvoiceIssuedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "invoice.issued", Version: 1, Topic: "invoices", Ordering: outbox.OrderingStrict,
+		KeyField:  "tenant_number",
 		Propagate: "request-id tenant",
 		Scope:     outbox.Scope{Header: "tenant", FirstTenant: "north"},
 	}

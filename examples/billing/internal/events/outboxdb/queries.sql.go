@@ -512,8 +512,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       UNION ALL
       SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error <> '' AS failed,
@@ -523,8 +524,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       ORDER BY 1 LIMIT ?1) AS c
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version
@@ -539,6 +541,7 @@ type CountDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -566,6 +569,7 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -611,8 +615,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'dead' AS state, e.shard, e.topic, e.type, e.version, e.died_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -621,8 +626,9 @@ FROM (
               AND e.died_at >= CAST(?2 AS INTEGER) AND e.died_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'pending' AS state, e.shard, e.topic, e.type, e.version, e.created_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -631,8 +637,9 @@ FROM (
               AND e.created_at >= CAST(?2 AS INTEGER) AND e.created_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'delayed' AS state, e.shard, e.topic, e.type, e.version, e.due_at AS at, 0 AS holds
@@ -642,8 +649,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -657,6 +665,7 @@ type CountEventsParams struct {
 	Version int64
 	Topic   string
 	Key     string
+	Header  string
 	Error   string
 	Most    int64
 }
@@ -684,6 +693,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Most,
 	)
@@ -1201,8 +1211,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1216,8 +1227,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1231,8 +1243,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1246,8 +1259,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1261,8 +1275,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1276,8 +1291,9 @@ FROM (
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1291,10 +1307,11 @@ FROM (
               AND e.due_at >= CAST(?6 AS INTEGER) AND e.due_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.due_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.due_at, e.seq LIMIT ?14) AS p
 ) AS f
-ORDER BY f.place, f.seq LIMIT ?13
+ORDER BY f.place, f.seq LIMIT ?14
 `
 
 type FindEventsParams struct {
@@ -1309,6 +1326,7 @@ type FindEventsParams struct {
 	Version    int64
 	Topic      string
 	Key        string
+	Header     string
 	Error      string
 	Count      int64
 }
@@ -1351,6 +1369,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Count,
 	)
@@ -1933,10 +1952,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -1948,10 +1968,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -1960,14 +1981,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -1976,14 +1998,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -1995,12 +2018,13 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
 ) AS f
-ORDER BY f.number LIMIT ?13
+ORDER BY f.number LIMIT ?14
 `
 
 type ListDeadMessagesParams struct {
@@ -2012,6 +2036,7 @@ type ListDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -2054,6 +2079,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,

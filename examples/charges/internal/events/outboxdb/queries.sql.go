@@ -336,8 +336,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'dead' AS state, e.shard, e.topic, e.type, e.version, e.died_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -346,8 +347,9 @@ FROM (
               AND e.died_at >= CAST(?2 AS INTEGER) AND e.died_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'pending' AS state, e.shard, e.topic, e.type, e.version, e.created_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -356,8 +358,9 @@ FROM (
               AND e.created_at >= CAST(?2 AS INTEGER) AND e.created_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'delayed' AS state, e.shard, e.topic, e.type, e.version, e.due_at AS at, 0 AS holds
@@ -367,8 +370,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -382,6 +386,7 @@ type CountEventsParams struct {
 	Version int64
 	Topic   string
 	Key     string
+	Header  string
 	Error   string
 	Most    int64
 }
@@ -409,6 +414,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Most,
 	)
@@ -444,9 +450,10 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 
 const countJobs = `-- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, CAST(sum(c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due,
-       CAST(sum(c.cancel) AS INTEGER) AS cancelled,
+       CAST(sum(c.cancel) AS INTEGER) AS cancelled, CAST(sum(c.attempts > 0) AS INTEGER) AS tried,
+       CAST(sum(c.attempts > 0 AND c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due_again,
        CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - min(c.available_at) AS INTEGER) AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
       ORDER BY j.priority, j.available_at LIMIT ?3) AS c
 GROUP BY c.type, c.version
 `
@@ -463,6 +470,8 @@ type CountJobsRow struct {
 	Jobs      int64
 	Due       int64
 	Cancelled int64
+	Tried     int64
+	DueAgain  int64
 	AgeUs     int64
 }
 
@@ -481,6 +490,8 @@ func (q *Queries) CountJobs(ctx context.Context, arg CountJobsParams) ([]*CountJ
 			&i.Jobs,
 			&i.Due,
 			&i.Cancelled,
+			&i.Tried,
+			&i.DueAgain,
 			&i.AgeUs,
 		); err != nil {
 			return nil, err
@@ -824,8 +835,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -839,8 +851,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -854,8 +867,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -869,8 +883,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -884,8 +899,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -899,8 +915,9 @@ FROM (
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -914,10 +931,11 @@ FROM (
               AND e.due_at >= CAST(?6 AS INTEGER) AND e.due_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.due_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.due_at, e.seq LIMIT ?14) AS p
 ) AS f
-ORDER BY f.place, f.seq LIMIT ?13
+ORDER BY f.place, f.seq LIMIT ?14
 `
 
 type FindEventsParams struct {
@@ -932,6 +950,7 @@ type FindEventsParams struct {
 	Version    int64
 	Topic      string
 	Key        string
+	Header     string
 	Error      string
 	Count      int64
 }
@@ -974,6 +993,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Count,
 	)
@@ -1100,11 +1120,12 @@ SELECT f.seq, f.id FROM (
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
     UNION ALL
     SELECT j.seq, j.id FROM "job" AS j INDEXED BY "job_key"
     WHERE j.key = CAST(?8 AS TEXT) AND j.key <> '' AND j.seq + 0 > CAST(?3 AS INTEGER)
@@ -1113,12 +1134,13 @@ SELECT f.seq, f.id FROM (
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
-) AS f ORDER BY f.seq + 0 LIMIT ?16
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
+) AS f ORDER BY f.seq + 0 LIMIT ?17
 `
 
 type FindJobsParams struct {
@@ -1131,6 +1153,7 @@ type FindJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  int64
 	Retrying    int64
 	Cancelled   int64
@@ -1158,6 +1181,7 @@ func (q *Queries) FindJobs(ctx context.Context, arg FindJobsParams) ([]*FindJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,
@@ -2584,12 +2608,13 @@ WHERE j.seq > CAST(?2 AS INTEGER) AND j.seq <= coalesce(nullif(CAST(?3 AS INTEGE
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
-ORDER BY j.seq LIMIT ?16
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
+ORDER BY j.seq LIMIT ?17
 `
 
 type ListJobsParams struct {
@@ -2602,6 +2627,7 @@ type ListJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  int64
 	Retrying    int64
 	Cancelled   int64
@@ -2645,6 +2671,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,

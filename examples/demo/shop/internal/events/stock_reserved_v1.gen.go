@@ -19,7 +19,10 @@ type StockReservedV1 struct {
 
 // EventType implements outbox.Event.
 func (StockReservedV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "stock.reserved", Version: 1, Topic: "shop.stock", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "stock.reserved", Version: 1, Topic: "shop.stock", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

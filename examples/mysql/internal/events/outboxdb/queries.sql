@@ -240,6 +240,7 @@ WHERE d.number IN (sqlc.slice(numbers)) ORDER BY d.due_at, d.number;
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED)
       AND e.died_at >= CAST(sqlc.arg(after_at) AS SIGNED)
       AND (e.died_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.seq > CAST(sqlc.arg(after_seq) AS SIGNED))
@@ -254,6 +255,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED)
       AND e.died_at >= CAST(sqlc.arg(after_at) AS SIGNED)
       AND (e.died_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.seq > CAST(sqlc.arg(after_seq) AS SIGNED))
@@ -269,6 +271,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.created_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.created_at < CAST(sqlc.arg('before') AS SIGNED)
       AND e.seq > CAST(sqlc.arg(after_seq) AS SIGNED)
     ORDER BY e.seq LIMIT ?)
@@ -282,6 +285,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.due_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.due_at < CAST(sqlc.arg('before') AS SIGNED)
       AND e.due_at >= CAST(sqlc.arg(after_at) AS SIGNED)
       AND (e.due_at > CAST(sqlc.arg(after_at) AS SIGNED) OR e.number > CAST(sqlc.arg(after_seq) AS SIGNED))
@@ -296,6 +300,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.sent_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.sent_at < CAST(sqlc.arg('before') AS SIGNED)
       AND e.number > CAST(sqlc.arg(after_seq) AS SIGNED)
     ORDER BY e.number LIMIT ?)
@@ -313,6 +318,7 @@ FROM (
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, COALESCE(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND e.key <> '' AND INSTR(CONCAT(' ', e.policy, ' '), ' unordered ') = 0, 0)
@@ -322,6 +328,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, COALESCE(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND e.key <> '' AND INSTR(CONCAT(' ', e.policy, ' '), ' unordered ') = 0, 0)
@@ -331,6 +338,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.created_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.created_at < CAST(sqlc.arg('before') AS SIGNED) ORDER BY e.seq LIMIT ?)
 UNION ALL
 (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, 0
@@ -340,6 +348,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.due_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.due_at < CAST(sqlc.arg('before') AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'published', e.shard, e.topic, e.type, e.version, e.sent_at, 0
@@ -349,6 +358,7 @@ UNION ALL
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.sent_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.sent_at < CAST(sqlc.arg('before') AS SIGNED) LIMIT ?)
 ) AS c WHERE CAST(sqlc.arg(most) AS SIGNED) > 0
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version;
@@ -600,6 +610,7 @@ FROM `inbox_dead` e WHERE e.number > sqlc.arg('after') AND (CAST(sqlc.arg(consum
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED)
       AND (CAST(sqlc.arg(message_state) AS SIGNED) <> 1 OR e.waiting = 1)
       AND (CAST(sqlc.arg(message_state) AS SIGNED) = 2 OR CAST(sqlc.arg(message_state) AS SIGNED) = (e.blocking AND e.replaying AND e.replays = 0))
@@ -615,6 +626,7 @@ FROM (SELECT e.consumer, e.type, e.version, e.blocking, e.died_at, e.last_error 
       AND (CAST(sqlc.arg(version) AS SIGNED) = 0 OR e.version = CAST(sqlc.arg(version) AS SIGNED))
       AND (CAST(sqlc.arg(topic) AS BINARY) = '' OR e.topic = CAST(sqlc.arg(topic) AS BINARY))
       AND (CAST(sqlc.arg('key') AS BINARY) = '' OR e.key = CAST(sqlc.arg('key') AS BINARY))
+      AND (CAST(sqlc.arg(header) AS BINARY) = '' OR INSTR(e.headers, CAST(sqlc.arg(header) AS BINARY)) > 0)
       AND e.died_at >= CAST(sqlc.arg('since') AS SIGNED) AND e.died_at < CAST(sqlc.arg('before') AS SIGNED)
       AND (CAST(sqlc.arg(message_state) AS SIGNED) <> 1 OR e.waiting = 1)
       AND (CAST(sqlc.arg(message_state) AS SIGNED) = 2 OR CAST(sqlc.arg(message_state) AS SIGNED) = (e.blocking AND e.replaying AND e.replays = 0)) ORDER BY e.number LIMIT ?) AS c

@@ -633,6 +633,7 @@ FROM (SELECT e.consumer, e.type, e.version, e.blocking, e.died_at, e.last_error 
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED)
       AND (CAST(? AS SIGNED) <> 1 OR e.waiting = 1)
       AND (CAST(? AS SIGNED) = 2 OR CAST(? AS SIGNED) = (e.blocking AND e.replaying AND e.replays = 0)) ORDER BY e.number LIMIT ?) AS c
@@ -649,6 +650,7 @@ type CountDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	MessageState int64
@@ -691,6 +693,8 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.MessageState)
@@ -764,6 +768,7 @@ FROM (
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, COALESCE(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND e.key <> '' AND INSTR(CONCAT(' ', e.policy, ' '), ' unordered ') = 0, 0)
@@ -773,6 +778,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, COALESCE(e.available_at > (UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6))) AND e.key <> '' AND INSTR(CONCAT(' ', e.policy, ' '), ' unordered ') = 0, 0)
@@ -782,6 +788,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.created_at >= CAST(? AS SIGNED) AND e.created_at < CAST(? AS SIGNED) ORDER BY e.seq LIMIT ?)
 UNION ALL
 (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, 0
@@ -791,6 +798,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.due_at >= CAST(? AS SIGNED) AND e.due_at < CAST(? AS SIGNED) LIMIT ?)
 UNION ALL
 (SELECT 'published', e.shard, e.topic, e.type, e.version, e.sent_at, 0
@@ -800,6 +808,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.sent_at >= CAST(? AS SIGNED) AND e.sent_at < CAST(? AS SIGNED) LIMIT ?)
 ) AS c WHERE CAST(? AS SIGNED) > 0
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
@@ -814,6 +823,7 @@ type CountEventsParams struct {
 	Version int64
 	Topic   string
 	Key     string
+	Header  string
 	Since   int64
 	Before  int64
 	Count   int64
@@ -860,6 +870,8 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.Count)
@@ -884,6 +896,8 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.Count_2)
@@ -908,6 +922,8 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.Count_3)
@@ -931,6 +947,8 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.Count_4)
@@ -954,6 +972,8 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.Count_5)
@@ -1449,6 +1469,7 @@ const findEvents = `-- name: FindEvents :many
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED)
       AND e.died_at >= CAST(? AS SIGNED)
       AND (e.died_at > CAST(? AS SIGNED) OR e.seq > CAST(? AS SIGNED))
@@ -1463,6 +1484,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED)
       AND e.died_at >= CAST(? AS SIGNED)
       AND (e.died_at > CAST(? AS SIGNED) OR e.seq > CAST(? AS SIGNED))
@@ -1478,6 +1500,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.created_at >= CAST(? AS SIGNED) AND e.created_at < CAST(? AS SIGNED)
       AND e.seq > CAST(? AS SIGNED)
     ORDER BY e.seq LIMIT ?)
@@ -1491,6 +1514,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.due_at >= CAST(? AS SIGNED) AND e.due_at < CAST(? AS SIGNED)
       AND e.due_at >= CAST(? AS SIGNED)
       AND (e.due_at > CAST(? AS SIGNED) OR e.number > CAST(? AS SIGNED))
@@ -1505,6 +1529,7 @@ UNION ALL
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.sent_at >= CAST(? AS SIGNED) AND e.sent_at < CAST(? AS SIGNED)
       AND e.number > CAST(? AS SIGNED)
     ORDER BY e.number LIMIT ?)
@@ -1521,6 +1546,7 @@ type FindEventsParams struct {
 	Version    int64
 	Topic      string
 	Key        string
+	Header     string
 	Since      int64
 	Before     int64
 	AfterAt    int64
@@ -1583,6 +1609,8 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterAt)
@@ -1611,6 +1639,8 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterAt)
@@ -1639,6 +1669,8 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterSeq)
@@ -1664,6 +1696,8 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterAt)
@@ -1691,6 +1725,8 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.AfterSeq)
@@ -2498,6 +2534,7 @@ FROM ` + "`" + `inbox_dead` + "`" + ` e WHERE e.number > ? AND (CAST(? AS BINARY
       AND (CAST(? AS SIGNED) = 0 OR e.version = CAST(? AS SIGNED))
       AND (CAST(? AS BINARY) = '' OR e.topic = CAST(? AS BINARY))
       AND (CAST(? AS BINARY) = '' OR e.key = CAST(? AS BINARY))
+      AND (CAST(? AS BINARY) = '' OR INSTR(e.headers, CAST(? AS BINARY)) > 0)
       AND e.died_at >= CAST(? AS SIGNED) AND e.died_at < CAST(? AS SIGNED)
       AND (CAST(? AS SIGNED) <> 1 OR e.waiting = 1)
       AND (CAST(? AS SIGNED) = 2 OR CAST(? AS SIGNED) = (e.blocking AND e.replaying AND e.replays = 0))
@@ -2515,6 +2552,7 @@ type ListDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	MessageState int64
@@ -2571,6 +2609,8 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 	queryParams = append(queryParams, arg.Topic)
 	queryParams = append(queryParams, arg.Key)
 	queryParams = append(queryParams, arg.Key)
+	queryParams = append(queryParams, arg.Header)
+	queryParams = append(queryParams, arg.Header)
 	queryParams = append(queryParams, arg.Since)
 	queryParams = append(queryParams, arg.Before)
 	queryParams = append(queryParams, arg.MessageState)

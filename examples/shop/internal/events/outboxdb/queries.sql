@@ -208,6 +208,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -223,6 +224,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -238,6 +240,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -253,6 +256,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -268,6 +272,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -283,6 +288,7 @@ FROM (
               AND e.created_at >= CAST(@since AS INTEGER) AND e.created_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @count) AS p
     UNION ALL
@@ -298,6 +304,7 @@ FROM (
               AND e.due_at >= CAST(@since AS INTEGER) AND e.due_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.due_at, e.seq LIMIT @count) AS p
 ) AS f
@@ -316,6 +323,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
     UNION ALL
@@ -326,6 +334,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
     UNION ALL
@@ -336,6 +345,7 @@ FROM (
               AND e.created_at >= CAST(@since AS INTEGER) AND e.created_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @most) AS p
     UNION ALL
@@ -347,6 +357,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
 ) AS c
@@ -584,6 +595,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -599,6 +611,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -615,6 +628,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -631,6 +645,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -646,6 +661,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -663,6 +679,7 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -674,6 +691,7 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -1092,6 +1110,7 @@ WHERE j.seq > CAST(@after AS INTEGER) AND j.seq <= coalesce(nullif(CAST(@through
   AND (CAST(@state AS TEXT) = '' OR j.state = CAST(@state AS TEXT) OR j.outcome = CAST(@state AS TEXT))
   AND (CAST(@key AS TEXT) = '' OR j.key = CAST(@key AS TEXT))
   AND (CAST(@error AS TEXT) = '' OR instr(j.last_error, CAST(@error AS TEXT)) > 0)
+  AND (CAST(@header AS TEXT) = '' OR instr(j.headers, CAST(@header AS TEXT)) > 0)
   AND (CAST(@unfinished AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
   AND (CAST(@retrying AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (CAST(@cancelled AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(@uncancelled AS INTEGER) = 0 OR j.cancel = 0)
@@ -1111,6 +1130,7 @@ SELECT f.seq, f.id FROM (
   AND (CAST(@state AS TEXT) = '' OR j.state = CAST(@state AS TEXT) OR j.outcome = CAST(@state AS TEXT))
   AND (CAST(@key AS TEXT) = '' OR j.key = CAST(@key AS TEXT))
   AND (CAST(@error AS TEXT) = '' OR instr(j.last_error, CAST(@error AS TEXT)) > 0)
+  AND (CAST(@header AS TEXT) = '' OR instr(j.headers, CAST(@header AS TEXT)) > 0)
   AND (CAST(@unfinished AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
   AND (CAST(@retrying AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (CAST(@cancelled AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(@uncancelled AS INTEGER) = 0 OR j.cancel = 0)
@@ -1124,6 +1144,7 @@ SELECT f.seq, f.id FROM (
   AND (CAST(@state AS TEXT) = '' OR j.state = CAST(@state AS TEXT) OR j.outcome = CAST(@state AS TEXT))
   AND (CAST(@key AS TEXT) = '' OR j.key = CAST(@key AS TEXT))
   AND (CAST(@error AS TEXT) = '' OR instr(j.last_error, CAST(@error AS TEXT)) > 0)
+  AND (CAST(@header AS TEXT) = '' OR instr(j.headers, CAST(@header AS TEXT)) > 0)
   AND (CAST(@unfinished AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
   AND (CAST(@retrying AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (CAST(@cancelled AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(@uncancelled AS INTEGER) = 0 OR j.cancel = 0)
@@ -1133,9 +1154,10 @@ SELECT f.seq, f.id FROM (
 
 -- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, CAST(sum(c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due,
-       CAST(sum(c.cancel) AS INTEGER) AS cancelled,
+       CAST(sum(c.cancel) AS INTEGER) AS cancelled, CAST(sum(c.attempts > 0) AS INTEGER) AS tried,
+       CAST(sum(c.attempts > 0 AND c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due_again,
        CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - min(c.available_at) AS INTEGER) AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS TEXT)
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = CAST(@queue AS TEXT) AND j.state = CAST(@state AS TEXT)
       ORDER BY j.priority, j.available_at LIMIT @count) AS c
 GROUP BY c.type, c.version;
 

@@ -643,8 +643,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       UNION ALL
       SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error <> '' AS failed,
@@ -654,8 +655,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       ORDER BY 1 LIMIT ?1) AS c
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version
@@ -670,6 +672,7 @@ type CountDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -697,6 +700,7 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -742,8 +746,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'dead' AS state, e.shard, e.topic, e.type, e.version, e.died_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -752,8 +757,9 @@ FROM (
               AND e.died_at >= CAST(?2 AS INTEGER) AND e.died_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'pending' AS state, e.shard, e.topic, e.type, e.version, e.created_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -762,8 +768,9 @@ FROM (
               AND e.created_at >= CAST(?2 AS INTEGER) AND e.created_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'delayed' AS state, e.shard, e.topic, e.type, e.version, e.due_at AS at, 0 AS holds
@@ -773,8 +780,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -788,6 +796,7 @@ type CountEventsParams struct {
 	Version int64
 	Topic   string
 	Key     string
+	Header  string
 	Error   string
 	Most    int64
 }
@@ -815,6 +824,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Most,
 	)
@@ -905,9 +915,10 @@ func (q *Queries) CountHandled(ctx context.Context, retentionUs int64) ([]*Count
 
 const countJobs = `-- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, CAST(sum(c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due,
-       CAST(sum(c.cancel) AS INTEGER) AS cancelled,
+       CAST(sum(c.cancel) AS INTEGER) AS cancelled, CAST(sum(c.attempts > 0) AS INTEGER) AS tried,
+       CAST(sum(c.attempts > 0 AND c.available_at <= CAST(unixepoch('subsec') * 1000000 AS INTEGER)) AS INTEGER) AS due_again,
        CAST(CAST(unixepoch('subsec') * 1000000 AS INTEGER) - min(c.available_at) AS INTEGER) AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = CAST(?1 AS TEXT) AND j.state = CAST(?2 AS TEXT)
       ORDER BY j.priority, j.available_at LIMIT ?3) AS c
 GROUP BY c.type, c.version
 `
@@ -924,6 +935,8 @@ type CountJobsRow struct {
 	Jobs      int64
 	Due       int64
 	Cancelled int64
+	Tried     int64
+	DueAgain  int64
 	AgeUs     int64
 }
 
@@ -942,6 +955,8 @@ func (q *Queries) CountJobs(ctx context.Context, arg CountJobsParams) ([]*CountJ
 			&i.Jobs,
 			&i.Due,
 			&i.Cancelled,
+			&i.Tried,
+			&i.DueAgain,
 			&i.AgeUs,
 		); err != nil {
 			return nil, err
@@ -1399,8 +1414,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1414,8 +1430,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1429,8 +1446,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1444,8 +1462,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1459,8 +1478,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1474,8 +1494,9 @@ FROM (
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1489,10 +1510,11 @@ FROM (
               AND e.due_at >= CAST(?6 AS INTEGER) AND e.due_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.due_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.due_at, e.seq LIMIT ?14) AS p
 ) AS f
-ORDER BY f.place, f.seq LIMIT ?13
+ORDER BY f.place, f.seq LIMIT ?14
 `
 
 type FindEventsParams struct {
@@ -1507,6 +1529,7 @@ type FindEventsParams struct {
 	Version    int64
 	Topic      string
 	Key        string
+	Header     string
 	Error      string
 	Count      int64
 }
@@ -1549,6 +1572,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Count,
 	)
@@ -1675,11 +1699,12 @@ SELECT f.seq, f.id FROM (
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
     UNION ALL
     SELECT j.seq, j.id FROM "job" AS j INDEXED BY "job_key"
     WHERE j.key = CAST(?8 AS TEXT) AND j.key <> '' AND j.seq + 0 > CAST(?3 AS INTEGER)
@@ -1688,12 +1713,13 @@ SELECT f.seq, f.id FROM (
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
-) AS f ORDER BY f.seq + 0 LIMIT ?16
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
+) AS f ORDER BY f.seq + 0 LIMIT ?17
 `
 
 type FindJobsParams struct {
@@ -1706,6 +1732,7 @@ type FindJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  int64
 	Retrying    int64
 	Cancelled   int64
@@ -1733,6 +1760,7 @@ func (q *Queries) FindJobs(ctx context.Context, arg FindJobsParams) ([]*FindJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,
@@ -2785,10 +2813,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2800,10 +2829,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2812,14 +2842,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2828,14 +2859,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2847,12 +2879,13 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
 ) AS f
-ORDER BY f.number LIMIT ?13
+ORDER BY f.number LIMIT ?14
 `
 
 type ListDeadMessagesParams struct {
@@ -2864,6 +2897,7 @@ type ListDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -2906,6 +2940,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -3804,12 +3839,13 @@ WHERE j.seq > CAST(?2 AS INTEGER) AND j.seq <= coalesce(nullif(CAST(?3 AS INTEGE
   AND (CAST(?7 AS TEXT) = '' OR j.state = CAST(?7 AS TEXT) OR j.outcome = CAST(?7 AS TEXT))
   AND (CAST(?8 AS TEXT) = '' OR j.key = CAST(?8 AS TEXT))
   AND (CAST(?9 AS TEXT) = '' OR instr(j.last_error, CAST(?9 AS TEXT)) > 0)
-  AND (CAST(?10 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
-  AND (CAST(?11 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (CAST(?12 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 0)
-  AND (CAST(?14 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?14 AS INTEGER))
-  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?15 AS INTEGER))
-ORDER BY j.seq LIMIT ?16
+  AND (CAST(?10 AS TEXT) = '' OR instr(j.headers, CAST(?10 AS TEXT)) > 0)
+  AND (CAST(?11 AS INTEGER) = 0 OR j.state IN ('ready', 'running', 'blocked'))
+  AND (CAST(?12 AS INTEGER) = 0 OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (CAST(?13 AS INTEGER) = 0 OR j.cancel = 1) AND (CAST(?14 AS INTEGER) = 0 OR j.cancel = 0)
+  AND (CAST(?15 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= CAST(?15 AS INTEGER))
+  AND (CAST(?16 AS INTEGER) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < CAST(?16 AS INTEGER))
+ORDER BY j.seq LIMIT ?17
 `
 
 type ListJobsParams struct {
@@ -3822,6 +3858,7 @@ type ListJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  int64
 	Retrying    int64
 	Cancelled   int64
@@ -3865,6 +3902,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,

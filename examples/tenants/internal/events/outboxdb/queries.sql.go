@@ -646,10 +646,11 @@ FROM (SELECT d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error 
       WHERE ($1::text = '' OR d.consumer = $1::text) AND ($2::text[] IS NULL OR d.event_id = ANY (($2::text[])::uuid[]))
   AND ($3::text = '' OR d.type = $3::text) AND ($4::integer = 0 OR d.version = $4::integer)
   AND ($5::text = '' OR d.topic = $5::text) AND ($6::text = '' OR d.key = $6::text)
-  AND d.died_at >= $7::timestamptz AND d.died_at < $8::timestamptz
-  AND ($9::text = '' OR strpos(d.last_error, $9::text) > 0)
-  AND ($10::integer <> 1 OR d.blocking)
-  AND ($10::integer = 2 OR $10::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer) ORDER BY d.number LIMIT NULLIF($11::bigint, 0)) AS c
+  AND ($7::text = '' OR d.headers @> ('{' || $7::text || '}')::jsonb)
+  AND d.died_at >= $8::timestamptz AND d.died_at < $9::timestamptz
+  AND ($10::text = '' OR strpos(d.last_error, $10::text) > 0)
+  AND ($11::integer <> 1 OR d.blocking)
+  AND ($11::integer = 2 OR $11::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer) ORDER BY d.number LIMIT NULLIF($12::bigint, 0)) AS c
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version
 `
 
@@ -660,6 +661,7 @@ type CountDeadMessagesParams struct {
 	Version      int32
 	Topic        string
 	Key          string
+	Header       string
 	Since        time.Time
 	Before       time.Time
 	Error        string
@@ -686,6 +688,7 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -729,7 +732,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -740,7 +744,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -748,7 +753,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     ORDER BY e.seq LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, false
      FROM "outbox_delayed" e
@@ -756,7 +762,8 @@ FROM (
            AND $4::text = '' AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -771,6 +778,7 @@ type CountEventsParams struct {
 	Version int32
 	Topic   string
 	Key     string
+	Header  string
 	Most    int64
 }
 
@@ -798,6 +806,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Most,
 	)
 	if err != nil {
@@ -909,9 +918,10 @@ func (q *Queries) CountJobIndexReads(ctx context.Context) (int64, error) {
 
 const CountJobs = `-- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, count(*) FILTER (WHERE c.available_at <= statement_timestamp()) AS due,
-       count(*) FILTER (WHERE c.cancel) AS cancelled,
+       count(*) FILTER (WHERE c.cancel) AS cancelled, count(*) FILTER (WHERE c.attempts > 0) AS tried,
+       count(*) FILTER (WHERE c.attempts > 0 AND c.available_at <= statement_timestamp()) AS due_again,
        (extract(epoch FROM statement_timestamp() - min(c.available_at)) * 1000000)::bigint AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.unique_while <> 'shadow'
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.unique_while <> 'shadow'
       ORDER BY j.priority, j.available_at LIMIT $3::integer) AS c
 GROUP BY c.type, c.version
 `
@@ -928,6 +938,8 @@ type CountJobsRow struct {
 	Jobs      int64
 	Due       int64
 	Cancelled int64
+	Tried     int64
+	DueAgain  int64
 	AgeUs     int64
 }
 
@@ -946,6 +958,8 @@ func (q *Queries) CountJobs(ctx context.Context, arg CountJobsParams) ([]*CountJ
 			&i.Jobs,
 			&i.Due,
 			&i.Cancelled,
+			&i.Tried,
+			&i.DueAgain,
 			&i.AgeUs,
 		); err != nil {
 			return nil, err
@@ -1500,7 +1514,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1512,7 +1527,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1527,7 +1543,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1539,7 +1556,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1550,9 +1568,10 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.due_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.due_at, e.seq LIMIT $14::integer)
 ) AS f
-ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $13::integer
+ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $14::integer
 `
 
 type FindEventsParams struct {
@@ -1568,6 +1587,7 @@ type FindEventsParams struct {
 	Version    int32
 	Topic      string
 	Key        string
+	Header     string
 	Count      int32
 }
 
@@ -1611,6 +1631,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Count,
 	)
 	if err != nil {
@@ -1792,11 +1813,12 @@ SELECT f.seq, f.id FROM (
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow' OFFSET 0) AS r
     UNION ALL
     SELECT j.seq, j.id FROM "job" j WHERE j.key = ($8::text) AND j.key <> '' AND j.seq + 0 > ($3::bigint)
@@ -1805,13 +1827,14 @@ SELECT f.seq, f.id FROM (
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow'
-) AS f ORDER BY f.seq + 0 LIMIT $16::integer
+) AS f ORDER BY f.seq + 0 LIMIT $17::integer
 `
 
 type FindJobsParams struct {
@@ -1824,6 +1847,7 @@ type FindJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  bool
 	Retrying    bool
 	Cancelled   bool
@@ -1851,6 +1875,7 @@ func (q *Queries) FindJobs(ctx context.Context, arg FindJobsParams) ([]*FindJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,
@@ -3149,11 +3174,12 @@ FROM "inbox_dead" d
 WHERE d.number > $2::bigint AND ($3::text = '' OR d.consumer = $3::text) AND ($4::text[] IS NULL OR d.event_id = ANY (($4::text[])::uuid[]))
   AND ($5::text = '' OR d.type = $5::text) AND ($6::integer = 0 OR d.version = $6::integer)
   AND ($7::text = '' OR d.topic = $7::text) AND ($8::text = '' OR d.key = $8::text)
-  AND d.died_at >= $9::timestamptz AND d.died_at < $10::timestamptz
-  AND ($11::text = '' OR strpos(d.last_error, $11::text) > 0)
-  AND ($12::integer <> 1 OR d.blocking)
-  AND ($12::integer = 2 OR $12::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer)
-ORDER BY d.number LIMIT $13::integer
+  AND ($9::text = '' OR d.headers @> ('{' || $9::text || '}')::jsonb)
+  AND d.died_at >= $10::timestamptz AND d.died_at < $11::timestamptz
+  AND ($12::text = '' OR strpos(d.last_error, $12::text) > 0)
+  AND ($13::integer <> 1 OR d.blocking)
+  AND ($13::integer = 2 OR $13::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer)
+ORDER BY d.number LIMIT $14::integer
 `
 
 type ListDeadMessagesParams struct {
@@ -3165,6 +3191,7 @@ type ListDeadMessagesParams struct {
 	Version      int32
 	Topic        string
 	Key          string
+	Header       string
 	Since        time.Time
 	Before       time.Time
 	Error        string
@@ -3208,6 +3235,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -4028,13 +4056,14 @@ WHERE j.seq > ($2::bigint) AND j.seq <= coalesce(nullif(($3::bigint), 0), 922337
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow'
-ORDER BY j.seq LIMIT $16::integer
+ORDER BY j.seq LIMIT $17::integer
 `
 
 type ListJobsParams struct {
@@ -4047,6 +4076,7 @@ type ListJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  bool
 	Retrying    bool
 	Cancelled   bool
@@ -4090,6 +4120,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,

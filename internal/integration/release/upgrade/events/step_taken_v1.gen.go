@@ -20,7 +20,10 @@ type StepTakenV1 struct {
 
 // EventType implements outbox.Event.
 func (StepTakenV1) EventType() outbox.EventType {
-	return outbox.EventType{Name: "step.taken", Version: 1, Topic: "steps", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "step.taken", Version: 1, Topic: "steps", Ordering: outbox.OrderingStrict,
+		KeyField: "walk",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -23,6 +23,7 @@ type AvroGivenV1 struct {
 func (AvroGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "avro.given", Version: 1, Topic: "avro.gifts", Ordering: outbox.OrderingStrict,
+		KeyField: "order.id",
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "avro",

@@ -25,6 +25,7 @@ type AvroPlacedV1 struct {
 func (AvroPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "avro.placed", Version: 1, Topic: "avro.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order.id",
 		Schema: outbox.Schema{
 			Codec:   "avro",
 			Subject: "avro.orders-value",

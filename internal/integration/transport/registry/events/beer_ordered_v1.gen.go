@@ -21,6 +21,7 @@ type BeerOrderedV1 struct {
 func (BeerOrderedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "beer.ordered", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingStrict,
+		KeyField: "room_id",
 		Wire: outbox.Wire{
 			Type:       "hotel.BeerOrdered",
 			Envelope:   "plain",

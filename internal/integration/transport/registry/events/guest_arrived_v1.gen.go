@@ -15,6 +15,7 @@ type GuestArrivedV1 struct {
 func (GuestArrivedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "guest.arrived", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingStrict,
+		KeyField: "room_id",
 		External: true,
 	}
 }

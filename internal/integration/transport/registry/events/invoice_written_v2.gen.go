@@ -20,7 +20,10 @@ type InvoiceWrittenV2 struct {
 
 // EventType implements outbox.Event.
 func (InvoiceWrittenV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "invoice.written", Version: 2, Topic: "orders.invoiced", Ordering: outbox.OrderingStrict}
+	return outbox.EventType{
+		Name: "invoice.written", Version: 2, Topic: "orders.invoiced", Ordering: outbox.OrderingStrict,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

@@ -31,6 +31,7 @@ type JSONGivenV1 struct {
 func (JSONGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "json.given", Version: 1, Topic: "json.gifts", Ordering: outbox.OrderingStrict,
+		KeyField: "id",
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "json_schema",

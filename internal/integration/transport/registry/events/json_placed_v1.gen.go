@@ -20,6 +20,7 @@ type JSONPlacedV1 struct {
 func (JSONPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "json.placed", Version: 1, Topic: "json.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order.id",
 		Schema: outbox.Schema{
 			Codec:   "json_schema",
 			Subject: "json.orders-value",

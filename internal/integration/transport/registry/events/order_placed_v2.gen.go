@@ -22,7 +22,10 @@ type OrderPlacedV2 struct {
 
 // EventType implements outbox.Event.
 func (OrderPlacedV2) EventType() outbox.EventType {
-	return outbox.EventType{Name: "order.placed", Version: 2, Topic: "orders.placed", Ordering: outbox.OrderingKey}
+	return outbox.EventType{
+		Name: "order.placed", Version: 2, Topic: "orders.placed", Ordering: outbox.OrderingKey,
+		KeyField: "order_id",
+	}
 }
 
 // EventKey implements outbox.Event.

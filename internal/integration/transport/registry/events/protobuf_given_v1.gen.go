@@ -24,6 +24,7 @@ type ProtobufGivenV1 struct {
 func (ProtobufGivenV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "protobuf.given", Version: 1, Topic: "protobuf.gifts", Ordering: outbox.OrderingStrict,
+		KeyField: "order.id",
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "protobuf",

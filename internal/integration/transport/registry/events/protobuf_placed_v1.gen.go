@@ -26,6 +26,7 @@ type ProtobufPlacedV1 struct {
 func (ProtobufPlacedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "protobuf.placed", Version: 1, Topic: "protobuf.orders", Ordering: outbox.OrderingStrict,
+		KeyField: "order.id",
 		Wire: outbox.Wire{
 			Envelope:   "plain",
 			IDHeader:   "id",

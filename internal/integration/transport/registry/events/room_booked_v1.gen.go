@@ -26,6 +26,7 @@ type RoomBookedV1 struct {
 func (RoomBookedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "room.booked", Version: 1, Topic: "hotel.events", Ordering: outbox.OrderingStrict,
+		KeyField: "room_id",
 		External: true,
 		Schema: outbox.Schema{
 			Codec:   "protobuf",

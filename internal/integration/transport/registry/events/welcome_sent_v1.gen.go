@@ -20,6 +20,7 @@ type WelcomeSentV1 struct {
 func (WelcomeSentV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "welcome.sent", Version: 1, Topic: "hotel.mail", Ordering: outbox.OrderingStrict,
+		KeyField: "room_id",
 		Wire: outbox.Wire{
 			Type:       "hotel.WelcomeSent",
 			Envelope:   "plain",

@@ -215,6 +215,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -230,6 +231,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -245,6 +247,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -260,6 +263,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -275,6 +279,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.died_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -290,6 +295,7 @@ FROM (
               AND e.created_at >= CAST(@since AS INTEGER) AND e.created_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @count) AS p
     UNION ALL
@@ -305,6 +311,7 @@ FROM (
               AND e.due_at >= CAST(@since AS INTEGER) AND e.due_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.due_at, e.seq LIMIT @count) AS p
     UNION ALL
@@ -321,6 +328,7 @@ FROM (
               AND e.sent_at >= CAST(@since AS INTEGER) AND e.sent_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @count) AS p
 ) AS f
@@ -339,6 +347,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
     UNION ALL
@@ -349,6 +358,7 @@ FROM (
               AND e.died_at >= CAST(@since AS INTEGER) AND e.died_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
     UNION ALL
@@ -359,6 +369,7 @@ FROM (
               AND e.created_at >= CAST(@since AS INTEGER) AND e.created_at < CAST(@before AS INTEGER) AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         ORDER BY e.seq LIMIT @most) AS p
     UNION ALL
@@ -370,6 +381,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
     UNION ALL
@@ -381,6 +393,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR e.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR e.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR e.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR e.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(e.headers, CAST(@header AS TEXT)) > 0)
               AND (CAST(@error AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(@error AS TEXT)) > 0)
         LIMIT @most) AS p
 ) AS c
@@ -659,6 +672,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -674,6 +688,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -690,6 +705,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -706,6 +722,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -721,6 +738,7 @@ FROM (
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -738,6 +756,7 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
@@ -749,6 +768,7 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(@ids AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(@ids AS TEXT)) AS i))
               AND (CAST(@type AS TEXT) = '' OR d.type = CAST(@type AS TEXT)) AND (CAST(@version AS INTEGER) = 0 OR d.version = CAST(@version AS INTEGER))
               AND (CAST(@topic AS TEXT) = '' OR d.topic = CAST(@topic AS TEXT)) AND (CAST(@key AS TEXT) = '' OR d.key = CAST(@key AS TEXT))
+              AND (CAST(@header AS TEXT) = '' OR instr(d.headers, CAST(@header AS TEXT)) > 0)
               AND d.died_at >= CAST(@since AS INTEGER) AND d.died_at < CAST(@before AS INTEGER)
               AND (CAST(@error AS TEXT) = '' OR instr(d.last_error, CAST(@error AS TEXT)) > 0)
               AND (CAST(@message_state AS INTEGER) = 2 OR CAST(@message_state AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))

@@ -558,8 +558,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       UNION ALL
       SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error <> '' AS failed,
@@ -569,8 +570,9 @@ FROM (SELECT d.number, d.consumer, d.type, d.version, d.blocking, d.died_at, d.l
               AND (CAST(?4 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
               AND (CAST(?2 AS INTEGER) = 2 OR CAST(?2 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
       ORDER BY 1 LIMIT ?1) AS c
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version
@@ -585,6 +587,7 @@ type CountDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -612,6 +615,7 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -657,8 +661,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'dead' AS state, e.shard, e.topic, e.type, e.version, e.died_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -667,8 +672,9 @@ FROM (
               AND e.died_at >= CAST(?2 AS INTEGER) AND e.died_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'pending' AS state, e.shard, e.topic, e.type, e.version, e.created_at AS at, coalesce(e.available_at > CAST(unixepoch('subsec') * 1000000 AS INTEGER) AND e.key <> '' AND ' ' || coalesce(e.policy, '') || ' ' NOT LIKE '% unordered %', 0) AS holds
@@ -677,8 +683,9 @@ FROM (
               AND e.created_at >= CAST(?2 AS INTEGER) AND e.created_at < CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'delayed' AS state, e.shard, e.topic, e.type, e.version, e.due_at AS at, 0 AS holds
@@ -688,8 +695,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
     UNION ALL
     SELECT p.state, p.shard, p.topic, p.type, p.version, p.at, p.holds FROM (
         SELECT 'published' AS state, e.shard, e.topic, e.type, e.version, e.sent_at AS at, 0 AS holds
@@ -699,8 +707,9 @@ FROM (
               AND (CAST(?4 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?4 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR e.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR e.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR e.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR e.key = CAST(?8 AS TEXT))
-              AND (CAST(?9 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?9 AS TEXT)) > 0)
-        LIMIT ?10) AS p
+              AND (CAST(?9 AS TEXT) = '' OR instr(e.headers, CAST(?9 AS TEXT)) > 0)
+              AND (CAST(?10 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?10 AS TEXT)) > 0)
+        LIMIT ?11) AS p
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -714,6 +723,7 @@ type CountEventsParams struct {
 	Version int64
 	Topic   string
 	Key     string
+	Header  string
 	Error   string
 	Most    int64
 }
@@ -741,6 +751,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Most,
 	)
@@ -1218,8 +1229,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1233,8 +1245,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1248,8 +1261,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1263,8 +1277,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1278,8 +1293,9 @@ FROM (
               AND e.died_at >= CAST(?6 AS INTEGER) AND e.died_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.died_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.died_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1293,8 +1309,9 @@ FROM (
               AND e.created_at >= CAST(?6 AS INTEGER) AND e.created_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1308,8 +1325,9 @@ FROM (
               AND e.due_at >= CAST(?6 AS INTEGER) AND e.due_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.due_at, e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.due_at, e.seq LIMIT ?14) AS p
     UNION ALL
     SELECT p.shard, p.seq, p.id, p.type, p.version, p.topic, p.key, p.payload, p.size, p.content_type, p.headers, p.causation_id,
            p.attempts, p.replays, p.last_error, p.at, p.created_at, p.next_at, p.blocking, p.place, p.outbox_seq FROM (
@@ -1319,15 +1337,16 @@ FROM (
                0 AS next_at, 0 AS blocking, 0 AS place, e.outbox_seq -- published events come by number alone
         FROM (SELECT s.number AS seq, s.shard, s.id, s.type, s.version, s.topic, s.key, s.payload, s.content_type, s.headers, s.causation_id, s.attempts,
                     s.created_at, s.sent_at, NULL AS last_error, s.seq AS outbox_seq FROM "outbox_sent" s) AS e
-        WHERE CAST(?2 AS TEXT) = 'published' AND e.seq > CAST(?5 AS INTEGER) AND e.seq >= CAST(?14 AS INTEGER)
-              AND e.seq < CAST(?15 AS INTEGER)
+        WHERE CAST(?2 AS TEXT) = 'published' AND e.seq > CAST(?5 AS INTEGER) AND e.seq >= CAST(?15 AS INTEGER)
+              AND e.seq < CAST(?16 AS INTEGER)
               AND e.sent_at >= CAST(?6 AS INTEGER) AND e.sent_at < CAST(?7 AS INTEGER) AND (CAST(?3 AS TEXT) = '[]' OR e.id IN (SELECT unhex(i.value) FROM json_each(CAST(?3 AS TEXT)) AS i))
               AND (CAST(?8 AS TEXT) = '' OR e.type = CAST(?8 AS TEXT)) AND (CAST(?9 AS INTEGER) = 0 OR e.version = CAST(?9 AS INTEGER))
               AND (CAST(?10 AS TEXT) = '' OR e.topic = CAST(?10 AS TEXT)) AND (CAST(?11 AS TEXT) = '' OR e.key = CAST(?11 AS TEXT))
-              AND (CAST(?12 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?12 AS TEXT)) > 0)
-        ORDER BY e.seq LIMIT ?13) AS p
+              AND (CAST(?12 AS TEXT) = '' OR instr(e.headers, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS TEXT) = '' OR instr(coalesce(e.last_error, ''), CAST(?13 AS TEXT)) > 0)
+        ORDER BY e.seq LIMIT ?14) AS p
 ) AS f
-ORDER BY f.place, f.seq LIMIT ?13
+ORDER BY f.place, f.seq LIMIT ?14
 `
 
 type FindEventsParams struct {
@@ -1342,6 +1361,7 @@ type FindEventsParams struct {
 	Version    int64
 	Topic      string
 	Key        string
+	Header     string
 	Error      string
 	Count      int64
 	SentFrom   int64
@@ -1386,6 +1406,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Error,
 		arg.Count,
 		arg.SentFrom,
@@ -2019,10 +2040,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2034,10 +2056,11 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2046,14 +2069,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) <> 1 AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2062,14 +2086,15 @@ FROM (
                d.causation_id, d.created_at, d.attempts, d.last_error, d.died_at, d.blocking, d.replaying, d.replays, d.replay_id
         FROM "inbox_dead" d
         WHERE CAST(?2 AS TEXT) = '[]' AND CAST(?8 AS TEXT) = '' AND CAST(?4 AS TEXT) <> '' AND d.consumer = CAST(?4 AS TEXT)
-              AND CAST(?12 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
+              AND CAST(?13 AS INTEGER) = 1 AND (d.replaying OR d.blocking) AND d.number > CAST(?3 AS INTEGER) AND (CAST(?4 AS TEXT) = '' OR d.consumer = CAST(?4 AS TEXT))
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
     UNION ALL
     SELECT consumer, number, event_id, type, version, source, topic, "key", payload, size, content_type, headers, causation_id, created_at, attempts, last_error, died_at, blocking, replaying, replays, replay_id FROM (
         SELECT d.consumer, d.number, d.event_id, d.type, d.version, d.source, d.topic, d.key,
@@ -2081,12 +2106,13 @@ FROM (
               AND (CAST(?2 AS TEXT) = '[]' OR d.event_id IN (SELECT unhex(i.value) FROM json_each(CAST(?2 AS TEXT)) AS i))
               AND (CAST(?5 AS TEXT) = '' OR d.type = CAST(?5 AS TEXT)) AND (CAST(?6 AS INTEGER) = 0 OR d.version = CAST(?6 AS INTEGER))
               AND (CAST(?7 AS TEXT) = '' OR d.topic = CAST(?7 AS TEXT)) AND (CAST(?8 AS TEXT) = '' OR d.key = CAST(?8 AS TEXT))
-              AND d.died_at >= CAST(?9 AS INTEGER) AND d.died_at < CAST(?10 AS INTEGER)
-              AND (CAST(?11 AS TEXT) = '' OR instr(d.last_error, CAST(?11 AS TEXT)) > 0)
-              AND (CAST(?12 AS INTEGER) = 2 OR CAST(?12 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
-        ORDER BY d.number LIMIT ?13)
+              AND (CAST(?9 AS TEXT) = '' OR instr(d.headers, CAST(?9 AS TEXT)) > 0)
+              AND d.died_at >= CAST(?10 AS INTEGER) AND d.died_at < CAST(?11 AS INTEGER)
+              AND (CAST(?12 AS TEXT) = '' OR instr(d.last_error, CAST(?12 AS TEXT)) > 0)
+              AND (CAST(?13 AS INTEGER) = 2 OR CAST(?13 AS INTEGER) = (d.blocking AND d.replaying AND d.replays = 0))
+        ORDER BY d.number LIMIT ?14)
 ) AS f
-ORDER BY f.number LIMIT ?13
+ORDER BY f.number LIMIT ?14
 `
 
 type ListDeadMessagesParams struct {
@@ -2098,6 +2124,7 @@ type ListDeadMessagesParams struct {
 	Version      int64
 	Topic        string
 	Key          string
+	Header       string
 	Since        int64
 	Before       int64
 	Error        string
@@ -2140,6 +2167,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,

@@ -442,6 +442,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -454,6 +455,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -469,6 +471,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -481,6 +484,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -492,6 +496,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.due_at, e.seq LIMIT @count::integer)
 ) AS f
 ORDER BY CASE WHEN @state::text <> 'pending' THEN f.at END, f.seq LIMIT @count::integer;
@@ -508,6 +513,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
@@ -519,6 +525,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
@@ -527,6 +534,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.seq LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, false
@@ -535,6 +543,7 @@ FROM (
            AND @error::text = '' AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version;
@@ -1016,6 +1025,7 @@ WHERE j.seq > (@after::bigint) AND j.seq <= coalesce(nullif((@through::bigint), 
   AND ((@state::text) = '' OR j.state = (@state::text) OR j.outcome = (@state::text))
   AND ((@key::text) = '' OR j.key = (@key::text))
   AND ((@error::text) = '' OR strpos(j.last_error, (@error::text)) > 0)
+  AND ((@header::text) = '' OR strpos(j.headers, (@header::text)) > 0)
   AND (NOT (@unfinished::boolean) OR j.state IN ('ready', 'running', 'blocked'))
   AND (NOT (@retrying::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (NOT (@cancelled::boolean) OR j.cancel) AND (NOT (@uncancelled::boolean) OR NOT j.cancel)
@@ -1036,6 +1046,7 @@ SELECT f.seq, f.id FROM (
   AND ((@state::text) = '' OR j.state = (@state::text) OR j.outcome = (@state::text))
   AND ((@key::text) = '' OR j.key = (@key::text))
   AND ((@error::text) = '' OR strpos(j.last_error, (@error::text)) > 0)
+  AND ((@header::text) = '' OR strpos(j.headers, (@header::text)) > 0)
   AND (NOT (@unfinished::boolean) OR j.state IN ('ready', 'running', 'blocked'))
   AND (NOT (@retrying::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (NOT (@cancelled::boolean) OR j.cancel) AND (NOT (@uncancelled::boolean) OR NOT j.cancel)
@@ -1049,6 +1060,7 @@ SELECT f.seq, f.id FROM (
   AND ((@state::text) = '' OR j.state = (@state::text) OR j.outcome = (@state::text))
   AND ((@key::text) = '' OR j.key = (@key::text))
   AND ((@error::text) = '' OR strpos(j.last_error, (@error::text)) > 0)
+  AND ((@header::text) = '' OR strpos(j.headers, (@header::text)) > 0)
   AND (NOT (@unfinished::boolean) OR j.state IN ('ready', 'running', 'blocked'))
   AND (NOT (@retrying::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
   AND (NOT (@cancelled::boolean) OR j.cancel) AND (NOT (@uncancelled::boolean) OR NOT j.cancel)
@@ -1059,9 +1071,10 @@ SELECT f.seq, f.id FROM (
 
 -- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, count(*) FILTER (WHERE c.available_at <= statement_timestamp()) AS due,
-       count(*) FILTER (WHERE c.cancel) AS cancelled,
+       count(*) FILTER (WHERE c.cancel) AS cancelled, count(*) FILTER (WHERE c.attempts > 0) AS tried,
+       count(*) FILTER (WHERE c.attempts > 0 AND c.available_at <= statement_timestamp()) AS due_again,
        (extract(epoch FROM statement_timestamp() - min(c.available_at)) * 1000000)::bigint AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = (@queue::text) AND j.state = (@state::text) AND j.unique_while <> 'shadow'
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = (@queue::text) AND j.state = (@state::text) AND j.unique_while <> 'shadow'
       ORDER BY j.priority, j.available_at LIMIT @count::integer) AS c
 GROUP BY c.type, c.version;
 

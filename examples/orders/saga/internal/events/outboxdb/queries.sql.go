@@ -283,7 +283,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -294,7 +295,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -302,7 +304,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     ORDER BY e.seq LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, false
      FROM "outbox_delayed" e
@@ -310,7 +313,8 @@ FROM (
            AND $4::text = '' AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -325,6 +329,7 @@ type CountEventsParams struct {
 	Version int32
 	Topic   string
 	Key     string
+	Header  string
 	Most    int64
 }
 
@@ -352,6 +357,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Most,
 	)
 	if err != nil {
@@ -411,9 +417,10 @@ func (q *Queries) CountJobIndexReads(ctx context.Context) (int64, error) {
 
 const CountJobs = `-- name: CountJobs :many
 SELECT c.type, c.version, count(*) AS jobs, count(*) FILTER (WHERE c.available_at <= statement_timestamp()) AS due,
-       count(*) FILTER (WHERE c.cancel) AS cancelled,
+       count(*) FILTER (WHERE c.cancel) AS cancelled, count(*) FILTER (WHERE c.attempts > 0) AS tried,
+       count(*) FILTER (WHERE c.attempts > 0 AND c.available_at <= statement_timestamp()) AS due_again,
        (extract(epoch FROM statement_timestamp() - min(c.available_at)) * 1000000)::bigint AS age_us
-FROM (SELECT j.type, j.version, j.cancel, j.available_at FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.unique_while <> 'shadow'
+FROM (SELECT j.type, j.version, j.cancel, j.attempts, j.available_at FROM "job" j WHERE j.queue = ($1::text) AND j.state = ($2::text) AND j.unique_while <> 'shadow'
       ORDER BY j.priority, j.available_at LIMIT $3::integer) AS c
 GROUP BY c.type, c.version
 `
@@ -430,6 +437,8 @@ type CountJobsRow struct {
 	Jobs      int64
 	Due       int64
 	Cancelled int64
+	Tried     int64
+	DueAgain  int64
 	AgeUs     int64
 }
 
@@ -448,6 +457,8 @@ func (q *Queries) CountJobs(ctx context.Context, arg CountJobsParams) ([]*CountJ
 			&i.Jobs,
 			&i.Due,
 			&i.Cancelled,
+			&i.Tried,
+			&i.DueAgain,
 			&i.AgeUs,
 		); err != nil {
 			return nil, err
@@ -837,7 +848,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -849,7 +861,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -864,7 +877,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -876,7 +890,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -887,9 +902,10 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.due_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.due_at, e.seq LIMIT $14::integer)
 ) AS f
-ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $13::integer
+ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $14::integer
 `
 
 type FindEventsParams struct {
@@ -905,6 +921,7 @@ type FindEventsParams struct {
 	Version    int32
 	Topic      string
 	Key        string
+	Header     string
 	Count      int32
 }
 
@@ -948,6 +965,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Count,
 	)
 	if err != nil {
@@ -1067,11 +1085,12 @@ SELECT f.seq, f.id FROM (
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow' OFFSET 0) AS r
     UNION ALL
     SELECT j.seq, j.id FROM "job" j WHERE j.key = ($8::text) AND j.key <> '' AND j.seq + 0 > ($3::bigint)
@@ -1080,13 +1099,14 @@ SELECT f.seq, f.id FROM (
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow'
-) AS f ORDER BY f.seq + 0 LIMIT $16::integer
+) AS f ORDER BY f.seq + 0 LIMIT $17::integer
 `
 
 type FindJobsParams struct {
@@ -1099,6 +1119,7 @@ type FindJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  bool
 	Retrying    bool
 	Cancelled   bool
@@ -1126,6 +1147,7 @@ func (q *Queries) FindJobs(ctx context.Context, arg FindJobsParams) ([]*FindJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,
@@ -2679,13 +2701,14 @@ WHERE j.seq > ($2::bigint) AND j.seq <= coalesce(nullif(($3::bigint), 0), 922337
   AND (($7::text) = '' OR j.state = ($7::text) OR j.outcome = ($7::text))
   AND (($8::text) = '' OR j.key = ($8::text))
   AND (($9::text) = '' OR strpos(j.last_error, ($9::text)) > 0)
-  AND (NOT ($10::boolean) OR j.state IN ('ready', 'running', 'blocked'))
-  AND (NOT ($11::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
-  AND (NOT ($12::boolean) OR j.cancel) AND (NOT ($13::boolean) OR NOT j.cancel)
-  AND (($14::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($14::bigint) * interval '1 microsecond')
-  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($10::text) = '' OR strpos(j.headers, ($10::text)) > 0)
+  AND (NOT ($11::boolean) OR j.state IN ('ready', 'running', 'blocked'))
+  AND (NOT ($12::boolean) OR j.state = 'ready' AND j.attempts > 0 OR j.state = 'running' AND j.attempts > 1)
+  AND (NOT ($13::boolean) OR j.cancel) AND (NOT ($14::boolean) OR NOT j.cancel)
+  AND (($15::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END >= 'epoch'::timestamptz + ($15::bigint) * interval '1 microsecond')
+  AND (($16::bigint) = 0 OR CASE WHEN j.state = 'dead' OR j.outcome = 'dead' THEN j.available_at ELSE j.created_at END < 'epoch'::timestamptz + ($16::bigint) * interval '1 microsecond')
   AND j.unique_while <> 'shadow'
-ORDER BY j.seq LIMIT $16::integer
+ORDER BY j.seq LIMIT $17::integer
 `
 
 type ListJobsParams struct {
@@ -2698,6 +2721,7 @@ type ListJobsParams struct {
 	State       string
 	Key         string
 	Error       string
+	Header      string
 	Unfinished  bool
 	Retrying    bool
 	Cancelled   bool
@@ -2741,6 +2765,7 @@ func (q *Queries) ListJobs(ctx context.Context, arg ListJobsParams) ([]*ListJobs
 		arg.State,
 		arg.Key,
 		arg.Error,
+		arg.Header,
 		arg.Unfinished,
 		arg.Retrying,
 		arg.Cancelled,

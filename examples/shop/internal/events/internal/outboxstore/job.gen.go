@@ -248,7 +248,7 @@ func (q jobQueries) List(ctx context.Context, p jobstore.Page) ([]jobstore.Job, 
 	rows, err := q.db.ListJobs(ctx, outboxdb.ListJobsParams{
 		Queue: p.Queue, Type: p.Type, Version: toInt(p.Version), State: string(p.State),
 		Key: p.Key, Error: p.Error, SinceUs: p.SinceMicros, BeforeUs: p.BeforeMicros,
-		Unfinished: toBool(p.Unfinished), Retrying: toBool(p.Retrying),
+		Unfinished: toBool(p.Unfinished), Retrying: toBool(p.Retrying), Header: p.Header,
 		Cancelled: toBool(p.Cancelled), Uncancelled: toBool(p.Uncancelled),
 		After: p.After, Count: toInt(p.Limit),
 		Through: p.Through, Payloads: toBool(p.Payloads),
@@ -262,7 +262,7 @@ func (q jobQueries) Find(
 	rows, err := q.db.FindJobs(ctx, outboxdb.FindJobsParams{
 		Queue: p.Queue, Type: p.Type, Version: toInt(p.Version), State: string(p.State),
 		Key: p.Key, Error: p.Error, SinceUs: p.SinceMicros, BeforeUs: p.BeforeMicros,
-		Unfinished: toBool(p.Unfinished), Retrying: toBool(p.Retrying),
+		Unfinished: toBool(p.Unfinished), Retrying: toBool(p.Retrying), Header: p.Header,
 		Cancelled: toBool(p.Cancelled), Uncancelled: toBool(p.Uncancelled),
 		After: p.After, Count: toInt(p.Limit),
 		Queues: toList(queues), States: toList(states),
@@ -292,6 +292,7 @@ func (q jobQueries) Count(ctx context.Context, s jobstore.Scan) ([]jobstore.Coun
 		return jobstore.Count{
 			Type: r.Type, Version: int(r.Version), Jobs: int(r.Jobs), Due: int(r.Due),
 			Cancelled: int(r.Cancelled), Age: fromMicros(r.AgeUs),
+			Tried: int(r.Tried), DueAgain: int(r.DueAgain),
 		}
 	}), failed("jobs: count", err)
 }

@@ -458,6 +458,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -470,6 +471,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -485,6 +487,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.died_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -497,6 +500,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -508,6 +512,7 @@ FROM (
            AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.due_at, e.seq LIMIT @count::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
@@ -519,6 +524,7 @@ FROM (
            AND @error::text = '' AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.sent_at, e.seq LIMIT @count::integer)
 ) AS f
 ORDER BY CASE WHEN @state::text <> 'pending' THEN f.at END, f.seq LIMIT @count::integer;
@@ -535,6 +541,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
@@ -546,6 +553,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
@@ -554,6 +562,7 @@ FROM (
            AND (@error::text = '' OR strpos(COALESCE(e.last_error, ''), @error::text) > 0) AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      ORDER BY e.seq LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, false
@@ -562,6 +571,7 @@ FROM (
            AND @error::text = '' AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
     UNION ALL
     (SELECT 'published', e.shard, e.topic, e.type, e.version, e.sent_at, false
@@ -570,6 +580,7 @@ FROM (
            AND @error::text = '' AND (@ids::text[] IS NULL OR e.id = ANY ((@ids::text[])::uuid[]))
            AND (@type::text = '' OR e.type = @type::text) AND (@version::integer = 0 OR e.version = @version::integer)
            AND (@topic::text = '' OR e.topic = @topic::text) AND (@key::text = '' OR e.key = @key::text)
+           AND (@header::text = '' OR e.headers @> ('{' || @header::text || '}')::jsonb)
      LIMIT NULLIF(@most::bigint, 0))
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version;
@@ -1024,6 +1035,7 @@ FROM "inbox_dead" d
 WHERE d.number > @after::bigint AND (@consumer::text = '' OR d.consumer = @consumer::text) AND (@ids::text[] IS NULL OR d.event_id = ANY ((@ids::text[])::uuid[]))
   AND (@type::text = '' OR d.type = @type::text) AND (@version::integer = 0 OR d.version = @version::integer)
   AND (@topic::text = '' OR d.topic = @topic::text) AND (@key::text = '' OR d.key = @key::text)
+  AND (@header::text = '' OR d.headers @> ('{' || @header::text || '}')::jsonb)
   AND d.died_at >= @since::timestamptz AND d.died_at < @before::timestamptz
   AND (@error::text = '' OR strpos(d.last_error, @error::text) > 0)
   AND (@message_state::integer <> 1 OR d.blocking)
@@ -1037,6 +1049,7 @@ FROM (SELECT d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error 
       WHERE (@consumer::text = '' OR d.consumer = @consumer::text) AND (@ids::text[] IS NULL OR d.event_id = ANY ((@ids::text[])::uuid[]))
   AND (@type::text = '' OR d.type = @type::text) AND (@version::integer = 0 OR d.version = @version::integer)
   AND (@topic::text = '' OR d.topic = @topic::text) AND (@key::text = '' OR d.key = @key::text)
+  AND (@header::text = '' OR d.headers @> ('{' || @header::text || '}')::jsonb)
   AND d.died_at >= @since::timestamptz AND d.died_at < @before::timestamptz
   AND (@error::text = '' OR strpos(d.last_error, @error::text) > 0)
   AND (@message_state::integer <> 1 OR d.blocking)

@@ -534,10 +534,11 @@ FROM (SELECT d.consumer, d.type, d.version, d.blocking, d.died_at, d.last_error 
       WHERE ($1::text = '' OR d.consumer = $1::text) AND ($2::text[] IS NULL OR d.event_id = ANY (($2::text[])::uuid[]))
   AND ($3::text = '' OR d.type = $3::text) AND ($4::integer = 0 OR d.version = $4::integer)
   AND ($5::text = '' OR d.topic = $5::text) AND ($6::text = '' OR d.key = $6::text)
-  AND d.died_at >= $7::timestamptz AND d.died_at < $8::timestamptz
-  AND ($9::text = '' OR strpos(d.last_error, $9::text) > 0)
-  AND ($10::integer <> 1 OR d.blocking)
-  AND ($10::integer = 2 OR $10::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer) ORDER BY d.number LIMIT NULLIF($11::bigint, 0)) AS c
+  AND ($7::text = '' OR d.headers @> ('{' || $7::text || '}')::jsonb)
+  AND d.died_at >= $8::timestamptz AND d.died_at < $9::timestamptz
+  AND ($10::text = '' OR strpos(d.last_error, $10::text) > 0)
+  AND ($11::integer <> 1 OR d.blocking)
+  AND ($11::integer = 2 OR $11::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer) ORDER BY d.number LIMIT NULLIF($12::bigint, 0)) AS c
 GROUP BY c.consumer, c.type, c.version ORDER BY c.consumer, c.type, c.version
 `
 
@@ -548,6 +549,7 @@ type CountDeadMessagesParams struct {
 	Version      int32
 	Topic        string
 	Key          string
+	Header       string
 	Since        time.Time
 	Before       time.Time
 	Error        string
@@ -574,6 +576,7 @@ func (q *Queries) CountDeadMessages(ctx context.Context, arg CountDeadMessagesPa
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,
@@ -617,7 +620,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'dead', e.shard, e.topic, e.type, e.version, e.died_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -628,7 +632,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'pending', e.shard, e.topic, e.type, e.version, e.created_at, (e.available_at > now() AND e.key <> '' AND 'unordered' <> ALL (string_to_array(COALESCE(e.policy, ''), ' '))) IS TRUE
      FROM "outbox" e
@@ -636,7 +641,8 @@ FROM (
            AND ($4::text = '' OR strpos(COALESCE(e.last_error, ''), $4::text) > 0) AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     ORDER BY e.seq LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'delayed', e.shard, e.topic, e.type, e.version, e.due_at, false
      FROM "outbox_delayed" e
@@ -644,7 +650,8 @@ FROM (
            AND $4::text = '' AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
     UNION ALL
     (SELECT 'published', e.shard, e.topic, e.type, e.version, e.sent_at, false
      FROM "outbox_sent" e
@@ -652,7 +659,8 @@ FROM (
            AND $4::text = '' AND ($5::text[] IS NULL OR e.id = ANY (($5::text[])::uuid[]))
            AND ($6::text = '' OR e.type = $6::text) AND ($7::integer = 0 OR e.version = $7::integer)
            AND ($8::text = '' OR e.topic = $8::text) AND ($9::text = '' OR e.key = $9::text)
-     LIMIT NULLIF($10::bigint, 0))
+           AND ($10::text = '' OR e.headers @> ('{' || $10::text || '}')::jsonb)
+     LIMIT NULLIF($11::bigint, 0))
 ) AS c
 GROUP BY c.state, c.shard, c.topic, c.type, c.version ORDER BY c.state, c.shard, c.topic, c.type, c.version
 `
@@ -667,6 +675,7 @@ type CountEventsParams struct {
 	Version int32
 	Topic   string
 	Key     string
+	Header  string
 	Most    int64
 }
 
@@ -694,6 +703,7 @@ func (q *Queries) CountEvents(ctx context.Context, arg CountEventsParams) ([]*Co
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Most,
 	)
 	if err != nil {
@@ -1305,7 +1315,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1317,7 +1328,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1332,7 +1344,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.died_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.died_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1344,7 +1357,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1355,7 +1369,8 @@ FROM (
            AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.due_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.due_at, e.seq LIMIT $14::integer)
     UNION ALL
     (SELECT e.shard, e.seq, e.id, e.type, e.version, e.topic, e.key,
             (CASE WHEN octet_length(e.payload) <= $1::bigint THEN e.payload ELSE '' END)::bytea AS payload, octet_length(e.payload) AS size,
@@ -1366,9 +1381,10 @@ FROM (
            AND $8::text = '' AND ($3::text[] IS NULL OR e.id = ANY (($3::text[])::uuid[]))
            AND ($9::text = '' OR e.type = $9::text) AND ($10::integer = 0 OR e.version = $10::integer)
            AND ($11::text = '' OR e.topic = $11::text) AND ($12::text = '' OR e.key = $12::text)
-     ORDER BY e.sent_at, e.seq LIMIT $13::integer)
+           AND ($13::text = '' OR e.headers @> ('{' || $13::text || '}')::jsonb)
+     ORDER BY e.sent_at, e.seq LIMIT $14::integer)
 ) AS f
-ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $13::integer
+ORDER BY CASE WHEN $2::text <> 'pending' THEN f.at END, f.seq LIMIT $14::integer
 `
 
 type FindEventsParams struct {
@@ -1384,6 +1400,7 @@ type FindEventsParams struct {
 	Version    int32
 	Topic      string
 	Key        string
+	Header     string
 	Count      int32
 }
 
@@ -1427,6 +1444,7 @@ func (q *Queries) FindEvents(ctx context.Context, arg FindEventsParams) ([]*Find
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Count,
 	)
 	if err != nil {
@@ -2252,11 +2270,12 @@ FROM "inbox_dead" d
 WHERE d.number > $2::bigint AND ($3::text = '' OR d.consumer = $3::text) AND ($4::text[] IS NULL OR d.event_id = ANY (($4::text[])::uuid[]))
   AND ($5::text = '' OR d.type = $5::text) AND ($6::integer = 0 OR d.version = $6::integer)
   AND ($7::text = '' OR d.topic = $7::text) AND ($8::text = '' OR d.key = $8::text)
-  AND d.died_at >= $9::timestamptz AND d.died_at < $10::timestamptz
-  AND ($11::text = '' OR strpos(d.last_error, $11::text) > 0)
-  AND ($12::integer <> 1 OR d.blocking)
-  AND ($12::integer = 2 OR $12::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer)
-ORDER BY d.number LIMIT $13::integer
+  AND ($9::text = '' OR d.headers @> ('{' || $9::text || '}')::jsonb)
+  AND d.died_at >= $10::timestamptz AND d.died_at < $11::timestamptz
+  AND ($12::text = '' OR strpos(d.last_error, $12::text) > 0)
+  AND ($13::integer <> 1 OR d.blocking)
+  AND ($13::integer = 2 OR $13::integer = (d.blocking AND d.replaying AND d.replays = 0)::integer)
+ORDER BY d.number LIMIT $14::integer
 `
 
 type ListDeadMessagesParams struct {
@@ -2268,6 +2287,7 @@ type ListDeadMessagesParams struct {
 	Version      int32
 	Topic        string
 	Key          string
+	Header       string
 	Since        time.Time
 	Before       time.Time
 	Error        string
@@ -2311,6 +2331,7 @@ func (q *Queries) ListDeadMessages(ctx context.Context, arg ListDeadMessagesPara
 		arg.Version,
 		arg.Topic,
 		arg.Key,
+		arg.Header,
 		arg.Since,
 		arg.Before,
 		arg.Error,

@@ -21,6 +21,7 @@ type BasketChangedV1 struct {
 func (BasketChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "basket.changed", Version: 1, Topic: "acme.baskets", Ordering: outbox.OrderingKey,
+		KeyField: "order_id",
 		Wire: outbox.Wire{
 			Type: "com.acme.BasketChanged",
 		},

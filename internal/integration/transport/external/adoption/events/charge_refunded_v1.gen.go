@@ -14,6 +14,7 @@ type ChargeRefundedV1 struct {
 func (ChargeRefundedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "charge.refunded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
+		KeyField: "customer",
 		External: true,
 	}
 }

@@ -22,6 +22,7 @@ type ChargeSucceededV1 struct {
 func (ChargeSucceededV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "charge.succeeded", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
+		KeyField: "customer",
 		External: true,
 	}
 }

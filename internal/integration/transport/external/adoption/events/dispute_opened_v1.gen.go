@@ -14,6 +14,7 @@ type DisputeOpenedV1 struct {
 func (DisputeOpenedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "dispute.opened", Version: 1, Topic: "acme.payments", Ordering: outbox.OrderingStrict,
+		KeyField: "customer",
 		External: true,
 	}
 }

@@ -21,6 +21,7 @@ type InvoiceChangedV1 struct {
 func (InvoiceChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "invoice.changed", Version: 1, Topic: "acme.invoices", Ordering: outbox.OrderingKey,
+		KeyField: "order_id",
 		Wire: outbox.Wire{
 			Type:     "com.acme.InvoiceChanged",
 			Envelope: "structured",

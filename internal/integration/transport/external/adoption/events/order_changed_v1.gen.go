@@ -21,6 +21,7 @@ type OrderChangedV1 struct {
 func (OrderChangedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "order.changed", Version: 1, Topic: "acme.orders", Ordering: outbox.OrderingKey,
+		KeyField: "order_id",
 		Wire: outbox.Wire{
 			Type:       "com.acme.OrderChanged",
 			Envelope:   "plain",

@@ -65,8 +65,8 @@ func (s *Store) ListDeadMessages(
 	rows, err := s.search.ListDeadMessages(ctx, outboxdb.ListDeadMessagesParams{
 		Consumer: f.Consumer, Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version),
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Since: toTime(since), Before: toTime(before),
-		MessageState: toInt(int(f.State)),
-		After:        p.After, Count: toInt(p.Limit),
+		MessageState: toInt(int(f.State)), Header: f.Header.Member(),
+		After: p.After, Count: toInt(p.Limit),
 		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	return inboxstore.ListDeadMessagesResult{Messages: adapter.Map(rows, deadMessageOf)},
@@ -82,8 +82,8 @@ func (s *Store) CountDeadMessages(
 	rows, err := s.search.CountDeadMessages(ctx, outboxdb.CountDeadMessagesParams{
 		Consumer: f.Consumer, Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version),
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Since: toTime(since), Before: toTime(before),
-		MessageState: toInt(int(f.State)),
-		Most:         toOptionalLimit(p.Limit),
+		MessageState: toInt(int(f.State)), Header: f.Header.Member(),
+		Most: toOptionalLimit(p.Limit),
 	})
 	counts := adapter.Map(rows, func(r *outboxdb.CountDeadMessagesRow) inbox.DeadMessageCount {
 		return inbox.DeadMessageCount{

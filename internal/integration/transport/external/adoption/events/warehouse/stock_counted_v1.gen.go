@@ -16,6 +16,7 @@ type StockCountedV1 struct {
 func (StockCountedV1) EventType() outbox.EventType {
 	return outbox.EventType{
 		Name: "stock.counted", Version: 1, Topic: "acme.stock", Ordering: outbox.OrderingStrict,
+		KeyField: "sku",
 		Wire: outbox.Wire{
 			Type:       "com.acme.StockCounted",
 			Envelope:   "plain",

@@ -22,7 +22,8 @@ func (s *Store) FindEvents(
 		State: string(p.State), AfterAt: toTime(p.After.At),
 		AfterSeq: p.After.Seq, Since: toTime(since), Before: toTime(before), Error: f.Error,
 		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
-		Key: f.Key, Count: toInt(p.Limit), MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
+		Header: f.Header.Member(),
+		Key:    f.Key, Count: toInt(p.Limit), MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	events := adapter.Map(rows, func(r *outboxdb.FindEventsRow) storage.EventStatus {
 		i := itemOf(&eventRow{
@@ -49,7 +50,8 @@ func (s *Store) CountEvents(
 	rows, err := s.search.CountEvents(ctx, outboxdb.CountEventsParams{
 		State: string(p.State), Since: toTime(since), Before: toTime(before), Error: f.Error,
 		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
-		Key: f.Key, Most: toOptionalLimit(p.Limit),
+		Header: f.Header.Member(),
+		Key:    f.Key, Most: toOptionalLimit(p.Limit),
 	})
 	counts := adapter.Map(rows, func(r *outboxdb.CountEventsRow) storage.EventCount {
 		return storage.EventCount{
