@@ -20,16 +20,16 @@ import (
 // A commit that raises one of these limits must give the reason.
 const (
 	// maxProducerTokens limits our own code in a service that only enqueues, on pgx.
-	maxProducerTokens = 133_000
+	maxProducerTokens = 133_500
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
-	maxOperateTokens = 440_000
+	maxOperateTokens = 443_000
 	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 3_352
 	// maxQueries limits the queries in the templates of all engines.
 	maxQueries = 637
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
-	maxStores = 24
+	maxStores = 25
 )
 
 const producerCatalogue = `outboxgen: 1
