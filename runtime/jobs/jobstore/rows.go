@@ -161,7 +161,8 @@ type Count struct {
 	Type                          string
 	Version, Jobs, Due, Cancelled int
 	Age                           time.Duration // since the earliest AvailableAt
-	Tried, DueAgain               int           // the jobs that have had an attempt, and those of them that are due
+
+	Tried, DueAgain int // the jobs that have had an attempt, and those of them that are due
 }
 
 // Retrying describes the jobs of a Scan that have failed before.
