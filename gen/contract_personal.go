@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/exporter"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 )
 
 // personalBlock returns the section of the contract that lists the pii fields and how long each is

@@ -8,8 +8,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/internal/exporter"
 )
 
 // addExports adds the files that the catalogue's export key asks for. The lock lists them without

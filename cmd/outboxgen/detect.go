@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/gomod"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 

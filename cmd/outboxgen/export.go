@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/exporter"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 )
 
 const exportHelp = `

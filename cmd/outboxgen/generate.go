@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 

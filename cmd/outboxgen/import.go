@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/internal/importer"
 )
 
 const importHelp = `

@@ -11,8 +11,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 const listHelp = `

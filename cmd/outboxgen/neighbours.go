@@ -11,8 +11,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/mod/semver"
 
-	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen/gomod"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 

@@ -13,11 +13,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/cmd/outboxgen/internal/layout"
 	"github.com/outboxgen/outboxgen/gen/compat"
+	"github.com/outboxgen/outboxgen/gen/escape"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 const retireHelp = `

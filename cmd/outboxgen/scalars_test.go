@@ -11,7 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 // A type with an incomplete row gives invalid exports and wrong verdicts, but no error.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/escape"
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // Contract returns the catalogue's contract for review, with a line for each declaration

@@ -7,7 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 // overlap reports whether some request matches two routes. If so, it returns the values that such a

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 // valueSet describes the JSON values of a scalar or an enum. Readers accept exactly these values,

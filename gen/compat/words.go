@@ -6,7 +6,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // noChange is the text that is printed if there are no changes.

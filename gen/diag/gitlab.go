@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 type gitlabFinding struct {

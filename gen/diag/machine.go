@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // WriteJSON prints the sorted list as one JSON object: {"diagnostics": [...]}. Lines and columns

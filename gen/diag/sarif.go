@@ -6,7 +6,7 @@ import (
 	"net/url"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // WriteSARIF prints the sorted list as a SARIF 2.1.0 log, for code scanning.

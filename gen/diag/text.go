@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // Terminal is a Writer that supports ECMA-48 colours, which WriteText then uses.

@@ -4,8 +4,9 @@ import (
 	"strconv"
 
 	"github.com/dave/jennifer/jen"
+
 	"github.com/outboxgen/outboxgen/gen/dialect"
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // This file has small helpers that build pieces of Go syntax with jennifer.

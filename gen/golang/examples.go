@@ -6,8 +6,9 @@ import (
 	"time"
 
 	"github.com/dave/jennifer/jen"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // examplesSource returns example_gen_test.go, which has a runnable example of each payload. It

@@ -13,8 +13,9 @@ import (
 	"unicode"
 
 	"github.com/dave/jennifer/jen"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 // sample is an example value of a catalogue's type, as Go code and as the JSON that it encodes to.

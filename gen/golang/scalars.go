@@ -2,10 +2,11 @@ package golang
 
 import (
 	"github.com/dave/jennifer/jen"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// scalars has the Go code for each type in package internal/scalar. The types' codecs are in
+// scalars has the Go code for each type in package gen/scalar. The types' codecs are in
 // runtime/payload.
 var scalars = map[catalogue.Scalar]scalarRow{
 	catalogue.Bool:    {goType: jen.Bool},

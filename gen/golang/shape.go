@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 	"github.com/outboxgen/outboxgen/internal/shape"
 )
 

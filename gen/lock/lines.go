@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/escape"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 // A lock is a JSON object with one member on each line:

@@ -26,8 +26,8 @@ var allowed = map[string]bool{
 	"golang.org/x/sys":                true, // of go-internal
 	"golang.org/x/tools":              true, // of go-internal
 
-	"github.com/santhosh-tekuri/jsonschema/v6": true, // internal/importer
-	"golang.org/x/text":                        true, // internal/importer
+	"github.com/santhosh-tekuri/jsonschema/v6": true, // gen/importer
+	"golang.org/x/text":                        true, // gen/importer
 
 	"github.com/jackc/pgx/v5":        true, // runtime/adapter/pgxtx
 	"github.com/jackc/pgpassfile":    true, // of pgx
@@ -105,32 +105,26 @@ var imports = []struct {
 		root + "/internal/testutil/eventually", root + "/internal/testutil/tier"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
-	{"gen/diag", []string{root + "/internal/escape"}},
-	{"gen/gomod", []string{"golang.org/x/mod/modfile"}},
+	{"gen/escape", nil},
+	{"gen/scalar", nil},
 	{"gen/dialect", nil},
+	{"gen/diag", []string{root + "/gen/escape"}},
+	{"gen/gomod", []string{"golang.org/x/mod/modfile"}},
 	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/",
-		root + "/internal/escape", root + "/internal/shape", root + "/internal/scalar"}},
+		root + "/internal/shape"}},
 	// Only this package reads the templates, so that their line endings never reach the output.
 	{"gen/internal/embedded", []string{root + "/templates"}},
-	{"internal/shape", nil},
-	{"internal/scalar", nil},
-	{"internal/protoscan", []string{root + "/internal/googletype"}},
-	{"gen/internal/openapi", []string{root + "/gen/", root + "/internal/payloadschema"}},
-	{"internal/payloadschema", []string{root + "/gen/catalogue", root + "/internal/scalar"}},
-	{"internal/exporter", []string{root + "/gen/", root + "/internal/"}},
-	{"internal/importer", []string{root + "/gen/", root + "/internal/", "gopkg.in/yaml.v3",
+	{"gen/internal/payloadschema", []string{root + "/gen/catalogue", root + "/gen/scalar"}},
+	{"gen/importer", []string{root + "/gen/", root + "/internal/", "gopkg.in/yaml.v3",
 		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text/unicode/norm"}},
-	{"gen", []string{root + "/internal/cron", root + "/gen/",
-		root + "/internal/escape", root + "/internal/exporter", root + "/internal/shape",
-		root + "/internal/protoscan", root + "/internal/scalar"}},
-	{"cmd/outboxgen/internal/organisation", []string{root + "/gen/", root + "/internal/exporter",
-		root + "/internal/importer", root + "/internal/escape"}},
-	{"cmd/outboxgen/internal/layout", []string{root + "/gen/", "gopkg.in/yaml.v3"}},
-	{"cmd", []string{root + "/gen", root + "/internal/escape", root + "/internal/exporter",
-		root + "/internal/importer", root + "/cmd/outboxgen/internal/",
-		"golang.org/x/mod/module", "golang.org/x/mod/semver"}},
-	{"internal/escape", nil},
+	{"gen/layout", []string{root + "/gen/", "gopkg.in/yaml.v3"}},
+	{"gen", []string{root + "/gen/", root + "/internal/cron", root + "/internal/shape",
+		root + "/internal/protoscan", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
+	{"cmd", []string{root + "/gen", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
+	// The generator and the runtime share these packages, so they import neither.
+	{"internal/shape", nil},
+	{"internal/protoscan", []string{root + "/internal/googletype"}},
 	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/"}},
 	{"internal/testutil/servicetest", []string{root + "/runtime/", root + "/internal/testutil/"}},

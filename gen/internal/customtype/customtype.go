@@ -19,7 +19,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/beside"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 var directive = regexp.MustCompile(`(?m)^//go:generate .*`)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
 )
 
 type object = map[string]any

@@ -9,11 +9,12 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/internal/testutil/corpus"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 func TestExportedSchemaAgreesWithGeneratedReader(t *testing.T) {
@@ -54,7 +55,7 @@ func TestExportedSchemaAgreesWithGeneratedReader(t *testing.T) {
 // committed returns the catalogues of the examples and golden files, by path.
 func committed(t *testing.T) map[string]project {
 	all := map[string]project{}
-	for _, dir := range []string{"examples", "gen/golang/testdata", "internal/exporter/testdata"} {
+	for _, dir := range []string{"examples", "gen/golang/testdata", "gen/exporter/testdata"} {
 		files, _ := filepath.Glob(filepath.Join(repository, dir, "*", "outbox.yaml"))
 		if len(files) == 0 {
 			t.Fatalf("no catalogues in %s", dir)

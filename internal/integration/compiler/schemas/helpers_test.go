@@ -17,13 +17,14 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 	"github.com/outboxgen/outboxgen/gen/golang"
-	"github.com/outboxgen/outboxgen/internal/exporter"
-	"github.com/outboxgen/outboxgen/internal/importer"
+	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/internal/testutil/corpus"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 const repository = "../../../.."

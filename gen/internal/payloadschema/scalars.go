@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/scalar"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 )
 
 const decimalPattern = `^-?(0|[1-9][0-9]*)(\.[0-9]+)?`

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
 	"github.com/outboxgen/outboxgen/gen/output"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
 )
 
 // jsonSchema returns a schema that accepts the payload of any event, with a definition for each.

@@ -3,7 +3,7 @@ package organisation
 import (
 	"slices"
 
-	"github.com/outboxgen/outboxgen/internal/exporter"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 )
 
 // Markdown returns a page with a graph of the services and tables of events and personal data.

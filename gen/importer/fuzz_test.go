@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/importer"
 )
 
 func FuzzImportSchema(f *testing.F) {

@@ -14,8 +14,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/outboxgen/outboxgen/gen/diag"
 	"gopkg.in/yaml.v3"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
 // parser builds the nodes of one document.

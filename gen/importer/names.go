@@ -7,8 +7,9 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
 // maxName leaves room for a number and a version within the catalogue's 100 characters.

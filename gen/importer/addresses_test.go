@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/importer"
+	"github.com/outboxgen/outboxgen/gen/importer"
 )
 
 func TestAnAddressStandsForEveryTopicThatItMatches(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/escape"
+	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/gen/lock"
-	"github.com/outboxgen/outboxgen/internal/escape"
-	"github.com/outboxgen/outboxgen/internal/importer"
 )
 
 var asyncAPIVersion = regexp.MustCompile(`\basyncapi["']?\s*:\s*["']?\d`)

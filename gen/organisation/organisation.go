@@ -14,9 +14,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/remote"
-	"github.com/outboxgen/outboxgen/internal/importer"
 )
 
 // Fetching mostly waits for the network, so its concurrency does not depend on the processors.

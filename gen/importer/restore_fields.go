@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
+	"github.com/outboxgen/outboxgen/gen/scalar"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
-	"github.com/outboxgen/outboxgen/internal/scalar"
 )
 
 func (r *restorer) fields(n *node) *source.Node {

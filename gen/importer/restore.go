@@ -8,8 +8,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/escape"
 )
 
 // hintKey is the extension in which package exporter writes the catalogue keys that JSON Schema has

@@ -17,7 +17,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/internal/importer"
+	"github.com/outboxgen/outboxgen/gen/importer"
 )
 
 var seeds = flag.Uint64("seeds", 12, "the number of random schema sets in each format")

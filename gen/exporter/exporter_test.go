@@ -9,8 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/exporter"
+	"github.com/outboxgen/outboxgen/gen/exporter"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected results in testdata")

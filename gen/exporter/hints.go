@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
 )
 
 // hintKey is the extension that holds the catalogue keys for which JSON Schema has no keyword.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/escape"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
+	"github.com/outboxgen/outboxgen/gen/escape"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
 )
 
 // asyncAPI returns an AsyncAPI 3 document with a channel for each topic, an operation that sends to

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/internal/importer"
+	"github.com/outboxgen/outboxgen/gen/importer"
 )
 
 // importSchemas updates a catalogue from JSON Schemas, in a directory that has no others. schemas

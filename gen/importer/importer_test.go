@@ -10,10 +10,11 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/outboxgen/outboxgen/internal/importer"
 	"github.com/rogpeppe/go-internal/txtar"
+
+	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/importer"
+	"github.com/outboxgen/outboxgen/gen/source"
 )
 
 var update = flag.Bool("update", false, "rewrite the expected results in testdata")

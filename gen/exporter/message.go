@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/internal/escape"
-	"github.com/outboxgen/outboxgen/internal/payloadschema"
+	"github.com/outboxgen/outboxgen/gen/escape"
+	"github.com/outboxgen/outboxgen/gen/internal/payloadschema"
 )
 
 // headerCarriers describes the transports that do not send an event's header under its own name.

@@ -5,8 +5,9 @@ import (
 	"encoding/json"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
 func TestMessageDescribesAPayloadInAList(t *testing.T) {

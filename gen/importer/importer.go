@@ -6,11 +6,12 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/source"
-	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 // The limits of one import. docs/guides/import.md lists them.
