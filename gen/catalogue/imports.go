@@ -3,7 +3,6 @@ package catalogue
 import (
 	"cmp"
 	"io/fs"
-	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -204,14 +203,6 @@ func (t *Text) eventsOf(name string) []string {
 	return slices.Compact(events)
 }
 
-// ReadCopy reads the output of Cut.
-func ReadCopy(name string, data []byte) *Text {
-	t := &Text{Name: name, Files: map[string][]byte{}, isCopy: true}
-	t.root = t.load(name, data)
-	t.Imports = t.nestedCopies()
-	return t
-}
-
 // contracts parses the local copy of each import, sets the import's Contract, and adds its types to
 // c. It reports a copy that is needed but missing.
 func (d *decoder) contracts(c *draft, custom customTypes) {
@@ -245,25 +236,6 @@ func (d *decoder) contracts(c *draft, custom customTypes) {
 	}
 }
 
-// contractKeys are the top-level keys that define events and types, which a copy keeps.
-var contractKeys = []string{
-	"outboxgen", "service", "json", "defaults", "topics", "types", "events", "schemas",
-}
-
-// contract returns a copy of t that has only the contractKeys.
-func (t *Text) contract() *Text {
-	c := *t
-	c.isCopy, c.directives = true, nil
-	if t.root != nil {
-		root := *t.root
-		root.Pairs = slices.DeleteFunc(slices.Clone(root.Pairs), func(p source.Pair) bool {
-			return !slices.Contains(contractKeys, p.Key.Text)
-		})
-		c.root = &root
-	}
-	return &c
-}
-
 // EventNames returns the names of the events that the text declares, such as order.placed@1.
 func (t *Text) EventNames() []string { return t.namesIn("events") }
 
@@ -283,28 +255,6 @@ func (t *Text) namesIn(section string) []string {
 	return names
 }
 
-// OfferedComment starts the line of a copy that lists the result of Text.Offered.
-const OfferedComment = "# All events of the service: "
-
-// Offered returns the sorted names, without versions, of all events of the service, former names
-// included. For a copy these are the names when it was fetched, or nil if it does not list them.
-func (t *Text) Offered() []string {
-	if t.isCopy {
-		for line := range strings.Lines(string(t.Files[t.Name])) {
-			if names, ok := strings.CutPrefix(line, OfferedComment); ok {
-				return strings.Fields(names)
-			}
-		}
-		return nil
-	}
-	names := slices.AppendSeq(t.EventNames(), maps.Keys(t.Renamed()))
-	for n := range names {
-		names[n], _, _ = strings.Cut(names[n], "@")
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
 // Renamed maps former event names to current ones.
 func (t *Text) Renamed() map[string]string {
 	names := map[string]string{}
@@ -321,94 +271,4 @@ func (t *Text) Renamed() map[string]string {
 		}
 	}
 	return names
-}
-
-// readersKeys are the keys of an event that its consumers need. The other keys matter only to the
-// service that enqueues it.
-var readersKeys = []string{
-	"doc", "topic", "key", "ordering", "payload", "deprecated", "previous_names", "stability",
-	"wire_type", "external", "schema", "subject",
-}
-
-// only returns a copy of pairs with just the given keys.
-func only(pairs []source.Pair, keys []string) []source.Pair {
-	return slices.DeleteFunc(slices.Clone(pairs), func(p source.Pair) bool {
-		return !slices.Contains(keys, p.Key.Text)
-	})
-}
-
-// Cut returns a canonical catalogue containing only the named events and types, and the types that
-// they use, with the catalogue's diagnostics. It skips unknown names.
-func (t *Text) Cut(names []string) ([]byte, diag.List) {
-	root, list := t.cut(names)
-	if root == nil || list.HasErrors() {
-		return nil, list
-	}
-	return source.Marshal(root), nil
-}
-
-// needed returns the entries that a copy of some events and types needs, such as "types Money", and
-// the types that it needs of each import.
-func (c *Catalogue) needed(names []string) (kept map[string]bool, imported map[*Import][]string) {
-	kept, imported = map[string]bool{}, map[*Import][]string{}
-	used := typeSet{}
-	for _, e := range c.Events {
-		if slices.Contains(names, e.TypeName()) {
-			kept["events "+e.TypeName()], kept["topics "+e.Topic] = true, true
-			for _, file := range e.schemaFiles {
-				kept["schemas "+file] = true
-			}
-			used.add(e.Payload)
-			used.addFields(e.Fields)
-		}
-	}
-	for _, t := range c.Types {
-		if slices.Contains(names, t.Name) {
-			used.add(t)
-		}
-	}
-	for t := range used {
-		kept["types "+t.Name] = true
-		if i := t.Import; i != nil {
-			imported[i] = append(imported[i], strings.TrimPrefix(t.Name, i.Name+"."))
-		}
-	}
-	return kept, imported
-}
-
-func (t *Text) cut(names []string) (*source.Node, diag.List) {
-	whole := t.contract()
-	c, list := whole.Parse()
-	if c == nil {
-		return nil, list
-	}
-	kept, imported := c.needed(names)
-	root := &source.Node{Kind: source.Mapping}
-	for _, key := range contractKeys {
-		p := whole.root.Get(key)
-		if p == nil {
-			continue
-		}
-		value := *p.Value
-		switch key {
-		case "defaults":
-			value.Pairs = only(value.Pairs, readersKeys)
-		case "topics", "types", "events", "schemas":
-			value.Pairs = slices.DeleteFunc(slices.Clone(value.Pairs), func(p source.Pair) bool {
-				return !kept[key+" "+p.Key.Text]
-			})
-		}
-		if key == "events" {
-			for i, p := range value.Pairs {
-				event := *p.Value
-				event.Pairs = only(event.Pairs, readersKeys)
-				value.Pairs[i].Value = c.withSubject(p.Key.Text, &event)
-			}
-		}
-		if value.Kind == source.Mapping && len(value.Pairs) == 0 {
-			continue
-		}
-		root.Pairs = append(root.Pairs, source.Pair{Key: p.Key, Value: &value})
-	}
-	return root, c.appendNestedCopies(root, imported)
 }
