@@ -55,6 +55,8 @@ type Input struct {
 	// *sqlc.CompileError. If it is nil, the embedded output of sqlc.TestedVersion is used.
 	SQLC func(ctx context.Context, files map[string][]byte) (map[string][]byte, error)
 	Seen sqlc.Seen // remembers what SQLC has produced on this machine
+	// StarterModel, if set, returns the model of the catalogue that init writes for a service.
+	StarterModel func(service string) lock.Model
 }
 
 // Result holds the files to write and the catalogue's diagnostics.

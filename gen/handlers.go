@@ -22,8 +22,8 @@ import (
 
 const handlersFile = "outbox_handlers.gen.go"
 
-// handlersView describes the generated Handlers type.
-type handlersView struct {
+// HandlersView describes the generated Handlers type.
+type HandlersView struct {
 	Package, Type     string
 	Consumers, Queues []handlerField
 	Routes            []*catalogue.Endpoint
@@ -54,10 +54,10 @@ func (taken takenNames) free(names ...string) string {
 	}
 }
 
-// newHandlersView describes the Handlers type of a catalogue. others holds the sources of the
+// NewHandlersView describes the Handlers type of a catalogue. others holds the sources of the
 // package's other files, and the view avoids the names that they declare.
-func newHandlersView(c *catalogue.Catalogue, others [][]byte) handlersView {
-	v := handlersView{Package: c.Go.Package, Imported: importedTypes(c), taken: takenNames{}}
+func NewHandlersView(c *catalogue.Catalogue, others [][]byte) HandlersView {
+	v := HandlersView{Package: c.Go.Package, Imported: importedTypes(c), taken: takenNames{}}
 	v.Tx = dialect.Of(c.Database.Engine).Driver(c.Database.Driver).Tx
 	v.HasHandlers = len(c.Consumers)+len(c.Jobs)+len(c.Endpoints) > 0
 	for _, source := range others {
@@ -110,7 +110,7 @@ func importedTypes(c *catalogue.Catalogue) []string {
 
 // importSpec returns the import spec for a path. The spec has an alias if the generated package
 // declares the name that the import would otherwise have.
-func (v handlersView) importSpec(importPath string) string {
+func (v HandlersView) importSpec(importPath string) string {
 	if name := path.Base(importPath); v.taken[name] {
 		return v.taken.free(name) + " " + strconv.Quote(importPath)
 	}
@@ -121,7 +121,7 @@ func (v handlersView) importSpec(importPath string) string {
 // have been planned, because it avoids the names that they declare.
 func (g *generator) addHandlers() error {
 	dir := g.catalogue.Go.Dir
-	others := slices.DeleteFunc(goSources(g.Dir, dir),
+	others := slices.DeleteFunc(GoSources(g.Dir, dir),
 		func(source []byte) bool { return output.HasMarker(source, output.Marker) })
 	for _, f := range g.plan.Files {
 		if path.Dir(f.Path) == dir && path.Ext(f.Path) == ".go" &&
@@ -129,7 +129,7 @@ func (g *generator) addHandlers() error {
 			others = append(others, f.Data)
 		}
 	}
-	v, name := newHandlersView(g.catalogue, others), path.Join(dir, handlersFile)
+	v, name := NewHandlersView(g.catalogue, others), path.Join(dir, handlersFile)
 	// Fields follow the catalogue's order, so that branches merge. If the existing file differs
 	// only in the order of its fields, that order is kept.
 	before, _ := fs.ReadFile(g.Dir, name)
@@ -145,7 +145,7 @@ func (g *generator) addHandlers() error {
 }
 
 // orderedAs returns v with its fields in the order that they have in source.
-func (v handlersView) orderedAs(source []byte) handlersView {
+func (v HandlersView) orderedAs(source []byte) HandlersView {
 	places := map[string]int{}
 	for i, word := range bytes.Split(source, []byte(`"`)) {
 		places[string(word)] = i
@@ -156,7 +156,7 @@ func (v handlersView) orderedAs(source []byte) handlersView {
 	return v
 }
 
-func (v handlersView) render() ([]byte, error) {
+func (v HandlersView) render() ([]byte, error) {
 	t, err := template.New("handlers.go.tmpl").
 		Funcs(template.FuncMap{"free": v.taken.free, "import": v.importSpec}).
 		ParseFS(embedded.Templates, "handlers/handlers.go.tmpl")
@@ -170,8 +170,8 @@ func (v handlersView) render() ([]byte, error) {
 	return format.Source(text.Bytes())
 }
 
-// goSources returns the readable Go files in dir, except handlersFile.
-func goSources(files fs.FS, dir string) (sources [][]byte) {
+// GoSources returns the readable Go files in dir, except handlersFile.
+func GoSources(files fs.FS, dir string) (sources [][]byte) {
 	entries, _ := fs.ReadDir(files, dir) // it may not exist yet
 	for _, e := range entries {
 		name := path.Join(dir, e.Name())

@@ -4,9 +4,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
 // The event in the starter catalogue.
@@ -21,7 +18,7 @@ func (g *generator) forgetSample() {
 	removed := g.next.Model.Removed
 	event, wasDeclared := g.old.Model.Events[sampleEvent]
 	if _, isRemoved := removed[sampleEvent]; !wasDeclared || !isRemoved ||
-		!slices.Contains(g.next.FormerEvents, sampleName) {
+		g.StarterModel == nil || !slices.Contains(g.next.FormerEvents, sampleName) {
 		return
 	}
 	for name := range removed {
@@ -29,7 +26,7 @@ func (g *generator) forgetSample() {
 			return
 		}
 	}
-	sample := sampleModel(g.old.Model.Service)
+	sample := g.StarterModel(g.old.Model.Service)
 	if !reflect.DeepEqual(event, sample.Events[sampleEvent]) ||
 		!reflect.DeepEqual(removed[sampleEvent].Types, sample.TypesOf(sampleEvent)) {
 		return
@@ -38,16 +35,4 @@ func (g *generator) forgetSample() {
 	g.next.FormerEvents = slices.DeleteFunc(g.next.FormerEvents,
 		func(name string) bool { return name == sampleName })
 	g.catalogue.FormerEvents = g.next.FormerEvents
-}
-
-// sampleModel returns the model of a service's starter catalogue, or an empty model if the
-// service's name is invalid.
-func sampleModel(service string) lock.Model {
-	s := Scaffold{Service: service, Package: "events", Dir: ".", Engine: "sqlite", Format: "plain"}
-	data, err := s.Catalogue()
-	if err != nil {
-		return lock.Model{}
-	}
-	c, _ := catalogue.Parse("outbox.yaml", data) // Catalogue has checked it.
-	return lock.Normalise(c)
 }

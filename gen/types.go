@@ -41,7 +41,7 @@ func (g *generator) checkCustomTypes() {
 	}
 	sources := func(importPath string) [][]byte {
 		if dir := g.Package(importPath); dir != nil {
-			return goSources(dir, ".")
+			return GoSources(dir, ".")
 		}
 		return nil
 	}

@@ -5,13 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"strings"
-	"time"
 
-	"github.com/outboxgen/outboxgen/gen"
-	"github.com/outboxgen/outboxgen/gen/catalogue"
-	"github.com/outboxgen/outboxgen/gen/compat"
-	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
@@ -54,113 +49,20 @@ func (s *session) breaking(ctx context.Context, against string) (int, error) {
 		return exitFailed, err
 	}
 	if s.services != nil {
-		result.list.Add(s.placeInRepository(s.unread(), s.file, result.sources)...)
-		maps.Copy(result.sources, s.services.Sources)
+		result.List.Add(s.placeInRepository(s.unread(), s.file, result.Sources)...)
+		maps.Copy(result.Sources, s.services.Sources)
 	}
-	if err := s.report(result.list, result.sources); err != nil {
+	if err := s.report(result.List, result.Sources); err != nil {
 		return exitFailed, err
 	}
-	if against == "" && result.catalogue != nil {
+	if against == "" && result.Catalogue != nil {
 		fmt.Fprintf(s.progress(), "compared with %s, which records the last generate; to check "+
 			"changes that are already generated, add --against main\n", s.Display(lock.Name))
 	}
-	if result.list.HasErrors() {
+	if result.List.HasErrors() {
 		return exitProblems, nil
 	}
 	return exitOK, nil
-}
-
-// comparison is the result of comparing a catalogue with its baseline.
-type comparison struct {
-	catalogue *catalogue.Catalogue // nil if the catalogue has errors
-	base      *release             // nil if the baseline has no catalogue
-	changes   []compat.Change
-	list      diag.List // the catalogue's errors, or else the broken rules and bad exceptions
-	sources   map[string][]byte
-}
-
-// compare compares the catalogue with an earlier state of it.
-func (s *session) compare(ctx context.Context, against string) (comparison, error) {
-	text, err := s.read()
-	if err != nil {
-		return comparison{}, err
-	}
-	result := comparison{sources: text.Files}
-	c, mistakes := text.Parse()
-	if c == nil {
-		result.list = mistakes
-		return result, nil
-	}
-	result.catalogue = c
-	old, err := s.earlier(ctx, against, c.Service)
-	if err != nil {
-		return comparison{}, err
-	}
-	if old == nil {
-		fmt.Fprintf(s.env.Stderr, "outboxgen: %s has no catalogue for %s; nothing to compare "+
-			"with\n", against, c.Service)
-		return result, nil
-	}
-	result.base = old
-	if s.mergeBase {
-		if old, err = s.mergeBaseOf(ctx, old, against, c.Service); err != nil {
-			return comparison{}, err
-		}
-	}
-	c.KeepRemoved(old.model.Definitions())
-	next := lock.Normalise(c)
-	if s.services != nil {
-		s.services.NoteDeprecations(old.model)
-	}
-	result.changes = compat.Compare(old.model, next)
-	if s.services != nil {
-		s.services.AllowPreparedMoves(result.changes, old.model, next)
-		compat.NameConsumers(result.changes, old.model, next,
-			s.services.Consumers(old.model, c.Service))
-	}
-	if old.text != nil {
-		result.changes = append(result.changes, gen.ImportChanges(old.text, text)...)
-	}
-	if locked, err := s.earlier(ctx, "", c.Service); err == nil {
-		result.changes = append(compat.Migrations(old.migrations, locked.migrations),
-			result.changes...)
-	}
-	suggestExceptions(result.changes)
-	if !s.mergeBase {
-		s.markBehind(ctx, result, against)
-	}
-	compat.Since(old.model, result.changes)
-	for _, d := range compat.Accept(result.changes, c.Exceptions, time.Now()) {
-		// Without --against, the baseline is the lock. It already includes any accepted change that
-		// has been generated, so the exception for that change would look unused.
-		if against != "" || d.Rule != diag.ExceptionUnused {
-			result.list.Add(d)
-		}
-	}
-	result.list.Add(compat.Diagnose(result.changes, old.text, text)...)
-	if old.text != nil {
-		maps.Copy(result.sources, old.text.Files)
-	}
-	return result, nil
-}
-
-// suggestExceptions spells out the exception in each help that advises one. It also adds one to the
-// help of each change that breaks only Go code. The comparison cannot see whether that code has
-// been updated, so following the usual advice alone would never make the command pass.
-func suggestExceptions(changes []compat.Change) {
-	const mention = "(breaking.allow)"
-	for i, c := range changes {
-		entry := fmt.Sprintf("breaking.allow: {rule: %s, subject: %q, reason: WHY}", c.Rule,
-			c.Subject)
-		switch {
-		case !c.Breaking():
-		case strings.Contains(c.Help, mention):
-			changes[i].Help = strings.Replace(c.Help, mention, "to "+entry, 1)
-		case c.Breaks == compat.Source:
-			help := c.Help + "; to accept the change, add to " + entry
-			changes[i].Help = strings.TrimPrefix(help, "; ")
-		}
-	}
 }
 
 // warnOfEmptyBaseline reports --against "", which usually comes from an unset variable in CI.
@@ -171,4 +73,16 @@ func (f flags) warnOfEmptyBaseline() {
 				"are already generated are not checked")
 		}
 	})
+}
+
+const mergeBaseUsage = "compare contracts with the last commit that this branch shares with " +
+	"the baseline,\nso that the baseline's later changes are not reported"
+
+// compare compares the catalogue with its baseline.
+func (s *session) compare(ctx context.Context, against string) (baseline.Comparison, error) {
+	text, err := s.read()
+	if err != nil {
+		return baseline.Comparison{}, err
+	}
+	return s.branch().Compare(ctx, text, against)
 }

@@ -8,9 +8,9 @@ import (
 	"path"
 
 	"github.com/outboxgen/outboxgen/gen"
+	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/escape"
-	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -78,9 +78,9 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 	if against != "" {
 		compared, err := s.compareWithBase(ctx, against)
 		failed = errors.Join(failed, err)
-		result.Diagnostics.Add(compared.list...)
-		maps.Copy(result.Sources, compared.sources)
-		pointAtNewMigrations(result.Diagnostics)
+		result.Diagnostics.Add(compared.List...)
+		maps.Copy(result.Sources, compared.Sources)
+		baseline.PointAtNewMigrations(result.Diagnostics)
 	}
 	if err := s.report(result.Diagnostics, result.Sources); err != nil {
 		return exitFailed, err
@@ -93,7 +93,7 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 	}
 	if stale && s.format.value == "text" {
 		fmt.Fprintf(s.env.Stderr, "Run \"outboxgen generate%s\" and commit the changes.\n",
-			fileArgument(s.file))
+			layout.FileArgument(s.file))
 	}
 	if result.Diagnostics.HasErrors() {
 		return exitProblems, nil
@@ -104,93 +104,24 @@ func (s *session) check(ctx context.Context, against string) (int, error) {
 // checkContract is check without the generated files, which depend on the module's outboxgen.
 func (s *session) checkContract(ctx context.Context, against string) (int, error) {
 	compared, failed := s.compareWithBase(ctx, against)
-	if err := errors.Join(failed, s.report(compared.list, compared.sources)); err != nil {
+	if err := errors.Join(failed, s.report(compared.List, compared.Sources)); err != nil {
 		return exitFailed, err
 	}
-	if compared.list.HasErrors() {
+	if compared.List.HasErrors() {
 		return exitProblems, nil
 	}
 	return exitOK, nil
 }
 
 // compareWithBase compares the catalogue, its migrations and its lock with a baseline.
-func (s *session) compareWithBase(ctx context.Context, against string) (comparison, error) {
-	compared, err := s.compare(ctx, against)
-	if compared.catalogue == nil {
-		return compared, err
-	}
-	list, err := s.diagnoseMigrations(ctx, compared, against)
-	compared.list.Add(list...)
-	compared.list.Add(s.diagnoseLock(compared, against)...)
-	return compared, err
-}
-
-// pointAtNewMigrations moves each report of two migrations with one number to the file that is new
-// on the branch. Generating cannot tell which that is, but the comparison with the base has.
-func pointAtNewMigrations(list diag.List) {
-	behind := map[string]diag.Diagnostic{}
-	for _, d := range list {
-		if d.Rule == diag.MigrationBehind {
-			behind[d.Pos.File] = d
-		}
-	}
-	for i, d := range list {
-		for _, related := range d.Related {
-			moved, isNew := behind[related.Pos.File]
-			if d.Rule == diag.MigrationDuplicate && isNew {
-				list[i].Pos, list[i].Help, list[i].Related = moved.Pos, moved.Help, nil
-			}
-		}
-	}
-}
-
-// diagnoseMigrations compares the branch's migrations with those of the base. It only warns if it
-// cannot, because the rest of the check does not depend on them.
-func (s *session) diagnoseMigrations(
-	ctx context.Context, compared comparison, against string,
-) (diag.List, error) {
-	var deleted []output.File
-	listed, err := s.listMigrations(ctx, against, compared.catalogue, compared.base)
-	if err == nil {
-		deleted, err = s.deletedMigrations(listed)
-	}
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
+func (s *session) compareWithBase(
+	ctx context.Context, against string,
+) (baseline.Comparison, error) {
+	text, err := s.read()
 	if err != nil {
-		fmt.Fprintf(s.env.Stderr,
-			"outboxgen: warning: could not compare the migrations with those of %s: %v\n",
-			against, err)
-		return nil, nil
+		return baseline.Comparison{}, err
 	}
-
-	list := s.diagnoseMoves(listed.moves(), against)
-	if len(deleted) > 0 && listed.lacksHistory {
-		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: %s has %s, which this branch lacks; to "+
-			"tell a revert from a branch that is behind, a shallow clone needs more history\n",
-			against, escape.Line(s.Display(deleted[0].Path)))
-		return list, nil
-	}
-	list.Add(s.diagnoseDeleted(deleted, listed.branch.Format, against)...)
-	return list, nil
-}
-
-// diagnoseLock warns of what the lock records but the base never had: steps that were squashed into
-// a baseline migration, and drafts that were generated and then removed on this branch.
-func (s *session) diagnoseLock(compared comparison, against string) diag.List {
-	locked, _ := place{files: s.FS()}.lockOnly() // Generating has reported any error.
-	if locked == nil {
-		return nil
-	}
-	list := s.diagnoseSquash(locked.lock, compared.base, against)
-	for _, draft := range removeDrafts(locked.lock, compared.catalogue, compared.base) {
-		list.Add(diag.New(diag.OutputDraft, diag.Pos{File: s.Display(lock.Name)},
-			"the lock remembers %s, which the catalogue no longer has and %s never had", draft,
-			against).
-			WithHelp("if the draft was never deployed, run: outboxgen forget --against %s%s",
-				against, fileArgument(s.file)))
-	}
-	return list
+	return s.branch().Check(ctx, text, against)
 }
 
 // describe adds a diagnostic for each file that generate would write or remove, and reports whether

@@ -9,21 +9,20 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/outboxgen/outboxgen/gen"
+	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
-	"github.com/outboxgen/outboxgen/gen/gomod"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/migrate"
+	"github.com/outboxgen/outboxgen/gen/modules"
 	"github.com/outboxgen/outboxgen/gen/organisation"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/remote"
+	"github.com/outboxgen/outboxgen/gen/scaffold"
 	"github.com/outboxgen/outboxgen/gen/sqlc"
 )
-
-const defaultFile = "outbox.yaml"
 
 // compile holds the flags and settings of a command that reads a catalogue.
 type compile struct {
@@ -137,6 +136,15 @@ func (s *session) read() (*catalogue.Text, error) {
 	return catalogue.Read(s.file, data, s.FS()), nil
 }
 
+// branch returns the catalogue for comparisons with a baseline.
+func (s *session) branch() *baseline.Branch {
+	return &baseline.Branch{
+		Dir: s.Dir, File: s.file, Path: s.path, WorkDir: absolute(s.env, "."), Within: s.within,
+		UsesMergeBase: s.mergeBase, Services: s.services,
+		Progress: s.progress(), Warnings: s.env.Stderr,
+	}
+}
+
 // input returns the input of gen.Generate. If sqlc is run, it works in the directory that temp
 // returns.
 func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.Input, error) {
@@ -150,12 +158,13 @@ func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.I
 			return remote.Fetch(ctx, filepath.Dir(s.path), l)
 		},
 		ImportPath: func(below string) (string, error) {
-			return packagePath(filepath.Join(filepath.Dir(s.path), below))
+			return layout.ImportPath(filepath.Join(filepath.Dir(s.path), below))
 		},
-		Package:    func(importPath string) fs.FS { return s.packageFiles(ctx, importPath) },
-		Neighbours: s.neighbourhood().neighbours,
+		Package:      func(importPath string) fs.FS { return s.packageFiles(ctx, importPath) },
+		Neighbours:   layout.Neighbours(filepath.Dir(s.path), s.nameOf),
+		StarterModel: scaffold.StarterModel,
 		OwnSQLC: func(dir string) []migrate.SQLCPackage {
-			return layout.SQLCReading(below(filepath.Dir(s.path), dir))
+			return layout.SQLCReading(layout.Below(filepath.Dir(s.path), dir))
 		},
 	}
 	if s.sqlc == "" {
@@ -180,11 +189,11 @@ func (s *session) input(ctx context.Context, temp func() (string, error)) (gen.I
 // module, the directory follows from the import path. For any other, it asks the go command.
 func (s *session) packageFiles(ctx context.Context, importPath string) fs.FS {
 	home := filepath.Dir(s.path)
-	own, _ := packagePath(home)
+	own, _ := layout.ImportPath(home)
 	relative, _ := filepath.Rel(own, importPath)
 	dir := filepath.Join(home, relative)
-	if found, _ := packagePath(dir); found != importPath { // also after any error
-		dir = findPackage(ctx, home, importPath)
+	if found, _ := layout.ImportPath(dir); found != importPath { // also after any error
+		dir = modules.FindPackage(ctx, home, importPath)
 	}
 	if dir == "" {
 		return nil
@@ -237,30 +246,11 @@ func absolute(env Env, file string) string {
 	return file
 }
 
-// packagePath returns the import path of a directory's package, by the go.mod in it or above it.
-// The directory need not exist.
-func packagePath(dir string) (string, error) {
-	var below []string // the names of the directories between the go.mod and the package
-	for root := dir; ; root = filepath.Dir(root) {
-		data, err := output.ReadFile(filepath.Join(root, "go.mod"))
-		if err == nil {
-			module := gomod.Parse(data).Module
-			if module == "" {
-				return "", fmt.Errorf("%s: no module directive", filepath.Join(root, "go.mod"))
-			}
-			return path.Join(append([]string{module}, below...)...), nil
-		}
-		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			return "", fmt.Errorf("%s: %w", filepath.ToSlash(filepath.Join(root, "go.mod")), err)
-		}
-		if root == filepath.Dir(root) {
-			return "", errors.New("no go.mod in the catalogue's directory or any parent: run " +
-				"\"go mod init\" first")
-		}
-		if help := gomod.ImportPathProblem(filepath.Base(root)); help != "" {
-			return "", fmt.Errorf("%s: the go command cannot import packages under a directory "+
-				"named %s", filepath.ToSlash(root), help)
-		}
-		below = append([]string{filepath.Base(root)}, below...)
+// nameOf returns the path that messages show for a file. If possible, the path is relative to the
+// directory that the command runs in.
+func (c *compile) nameOf(file string) string {
+	if relative, err := filepath.Rel(layout.RealPath(absolute(c.env, ".")), file); err == nil {
+		return filepath.ToSlash(relative)
 	}
+	return filepath.ToSlash(file)
 }

@@ -39,22 +39,22 @@ func runDiff(ctx context.Context, args []string, env Env) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
-	if result.catalogue == nil {
-		return exitProblems, s.report(result.list, result.sources)
+	if result.Catalogue == nil {
+		return exitProblems, s.report(result.List, result.Sources)
 	}
 	// The output is often pasted elsewhere, so it must itself say that consumers may be missing.
 	for _, d := range c.unread() {
-		result.changes = append(result.changes, compat.Change{
+		result.Changes = append(result.Changes, compat.Change{
 			Subject: "services", Text: d.Message, Rule: d.Rule, Severity: diag.Warning,
 		})
 	}
 	switch format.value {
 	case "markdown":
-		err = compat.WriteMarkdown(env.Stdout, result.catalogue.Service, result.changes)
+		err = compat.WriteMarkdown(env.Stdout, result.Catalogue.Service, result.Changes)
 	case "json":
-		err = compat.WriteJSON(env.Stdout, result.changes)
+		err = compat.WriteJSON(env.Stdout, result.Changes)
 	default:
-		err = compat.WriteText(env.Stdout, result.changes)
+		err = compat.WriteText(env.Stdout, result.Changes)
 	}
 	if err != nil {
 		return exitFailed, err

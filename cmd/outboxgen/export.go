@@ -60,8 +60,8 @@ func runExport(ctx context.Context, args []string, env Env) (int, error) {
 		return c.printOverview()
 	}
 	if !slices.Contains(catalogue.ExportFormats(), args[0]) {
-		if locked, err := s.earlier(ctx, "", parsed.Service); err == nil {
-			parsed.KeepRemoved(locked.model.Definitions())
+		if locked, err := s.branch().Find(ctx, "", parsed.Service); err == nil {
+			parsed.KeepRemoved(locked.Model.Definitions())
 		}
 		return failedIf(printSchema(env, parsed, args[0], *event))
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
@@ -76,7 +77,7 @@ func (s *session) formatFiles(ctx context.Context, check bool) (int, error) {
 	case check:
 		for _, w := range changes.Write {
 			fmt.Fprintf(s.env.Stderr, "%s:%d: not formatted: run \"outboxgen fmt%s\"\n",
-				s.Display(w.Path), w.Line(), fileArgument(s.file))
+				s.Display(w.Path), w.Line(), layout.FileArgument(s.file))
 		}
 		return exitProblems, nil
 	}

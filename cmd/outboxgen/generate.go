@@ -5,13 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/layout"
+	"github.com/outboxgen/outboxgen/gen/modules"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/scaffold"
 )
 
 const generateHelp = `
@@ -37,7 +41,7 @@ func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
 	}
 
 	c.env.Dir = absolute(env, *dir)
-	if !exists(c.env.Dir) {
+	if !layout.Exists(c.env.Dir) {
 		return exitFailed, fmt.Errorf("-C %s: no such directory", *dir)
 	}
 	return c.each(ctx, args, true, func(s *session) (int, error) { return s.write(ctx, nil) })
@@ -87,8 +91,8 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 		return s.write(ctx, chosen)
 	})
 	if code == exitOK && name != "all" && !slices.Contains(known, name) {
-		return exitFailed, fmt.Errorf("%s has no import %q%s", append(files, defaultFile)[0], name,
-			didYouMean(name, known))
+		file := append(files, layout.DefaultFile)[0]
+		return exitFailed, fmt.Errorf("%s has no import %q%s", file, name, didYouMean(name, known))
 	}
 	return code, err
 }
@@ -96,7 +100,7 @@ func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
 // write compiles the catalogue and writes the files that differ. update names the imports to fetch
 // again.
 func (s *session) write(ctx context.Context, update []string) (code int, err error) {
-	if err := s.checkModules(ctx); err != nil {
+	if err := modules.CheckVersions(ctx, s.path, s.nameOf); err != nil {
 		return exitFailed, err
 	}
 	if err := s.Clean(); err != nil {
@@ -115,7 +119,7 @@ func (s *session) write(ctx context.Context, update []string) (code int, err err
 	}
 	in.Update = update
 	in.AlsoUpdates = func(file string) bool {
-		return slices.Contains(s.updated, below(filepath.Dir(s.path), file))
+		return slices.Contains(s.updated, layout.Below(filepath.Dir(s.path), file))
 	}
 
 	result, err := gen.Generate(ctx, in)
@@ -193,4 +197,20 @@ func (c *compile) progress() io.Writer {
 		return c.env.Stderr
 	}
 	return c.env.Stdout
+}
+
+// warnOfEarlyDirective explains the error that go generate is about to report, if it started this
+// run before reading a Go file that the run has removed.
+func (s *session) warnOfEarlyDirective(removed []string) {
+	directive := os.Getenv("GOFILE")
+	here, err := os.Getwd()
+	isUnread := func(name string) bool {
+		dir := layout.Below(filepath.Dir(s.path), path.Dir(name))
+		return path.Ext(name) == ".go" && (dir > here || dir == here && path.Base(name) > directive)
+	}
+	if directive != "" && err == nil && slices.ContainsFunc(removed, isUnread) {
+		fmt.Fprintf(s.progress(), "note: if go generate now misses a removed file, run it again; "+
+			"to avoid that, move the directive in %s to a package that sorts last, such as %s\n",
+			directive, scaffold.DirectiveDir)
+	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/importer"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -44,7 +45,7 @@ func runImport(ctx context.Context, args []string, env Env) (int, error) {
 		"the `names` of the messages that become events, separated by commas")
 	files, err := f.parse(args, len(args))
 	if err == nil && *update {
-		*out = cmp.Or(*out, defaultFile)
+		*out = cmp.Or(*out, layout.DefaultFile)
 		o.Existing, err = os.ReadFile(absolute(env, *out))
 		o.ExistingDir = output.DirFS(filepath.Dir(absolute(env, *out)))
 	}
@@ -64,8 +65,8 @@ func runImport(ctx context.Context, args []string, env Env) (int, error) {
 	case *out == "" && c.format.value != "text":
 		return exitFailed, errors.New("--format prints to standard output, so it needs --out")
 	}
-	o.Files, o.Name = files, filepath.Base(cmp.Or(*out, defaultFile))
-	o.OutDir = filepath.Dir(absolute(env, cmp.Or(*out, defaultFile)))
+	o.Files, o.Name = files, filepath.Base(cmp.Or(*out, layout.DefaultFile))
+	o.OutDir = filepath.Dir(absolute(env, cmp.Or(*out, layout.DefaultFile)))
 	o.RecordsPaths = *byPath || !o.Record // Plain Protobuf is recorded even without a flag.
 	if *messages != "" {
 		o.Messages = strings.Split(strings.ReplaceAll(*messages, " ", ""), ",")

@@ -5,16 +5,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/scaffold"
 )
 
 const initHelp = `
@@ -32,7 +33,7 @@ the operator commands. Add --stores for a service on several databases or schema
 
 func runInit(ctx context.Context, args []string, env Env) (int, error) {
 	f := newFlags(env, "init [FLAGS] [FILE]", initHelp)
-	s := gen.Scaffold{}
+	s := scaffold.Settings{}
 	f.StringVar(&s.Service, "service", "",
 		"the service `name`, used as the source of events (default from go.mod)")
 	f.StringVar(&s.Package, "package", "",
@@ -54,21 +55,23 @@ func runInit(ctx context.Context, args []string, env Env) (int, error) {
 	relay := f.String("relay", "",
 		"write the relay program into this `directory`, such as cmd/outbox")
 	stores := f.Bool("stores", false, "with --relay, run on several databases or schemas")
-	broker := newChoice(gen.Brokers...)
-	f.Var(broker, "broker", "the relay's `kind` of broker: "+strings.Join(gen.Brokers, ", "))
-	telemetry := newChoice("all", "prometheus", "otlp", none)
+	broker := newChoice(scaffold.Brokers...)
+	f.Var(broker, "broker", "the relay's `kind` of broker: "+strings.Join(scaffold.Brokers, ", "))
+	telemetry := newChoice("all", "prometheus", "otlp", scaffold.None)
 	f.Var(telemetry, "telemetry", "the relay's `exporters`: all, prometheus, otlp or none;\n"+
 		"OTLP makes the module depend on gRPC")
 	args, err := f.parse(args, 1)
 	if err != nil {
 		return exitFailed, err
 	}
-	file := defaultFile
+	file := layout.DefaultFile
 	if len(args) > 0 {
 		file = args[0]
 	}
 	if *relay != "" {
-		p := program{dir: *relay, broker: broker.value, telemetry: telemetry.value, stores: *stores}
+		p := scaffold.ProgramOptions{
+			Dir: *relay, Broker: broker.value, Telemetry: telemetry.value, Stores: *stores,
+		}
 		if err := writeRelay(ctx, env, file, p); err != nil {
 			return exitFailed, fmt.Errorf("init: %w", err)
 		}
@@ -91,104 +94,61 @@ func runInit(ctx context.Context, args []string, env Env) (int, error) {
 		}
 		s.Engine, s.Format = cmp.Or(s.Engine, "sqlite"), "plain"
 	}
-	if err := setDefaults(env, &s, filepath.Dir(absolute(env, file)), *sqlcFile); err != nil {
+	if *sqlcFile != "" && *sqlcFile != scaffold.None {
+		*sqlcFile = absolute(env, *sqlcFile)
+	}
+	if err := s.Detect(filepath.Dir(absolute(env, file)), *sqlcFile, env.Stdout); err != nil {
 		return exitFailed, err
 	}
 	if err := writeScaffold(ctx, env, file, s, *example); err != nil {
 		return exitFailed, fmt.Errorf("init: %w", err)
 	}
 	if *example {
-		return prepareExample(ctx, env, file, s.Engine)
+		return prepareExample(ctx, env, file, s)
 	}
 	return exitOK, nil
 }
 
 // writeScaffold writes the catalogue and the example's files, all or none of them.
 func writeScaffold(
-	ctx context.Context, env Env, file string, s gen.Scaffold, example bool,
+	ctx context.Context, env Env, file string, s scaffold.Settings, withExample bool,
 ) error {
-	home := filepath.Dir(absolute(env, file))
-	data, err := s.Catalogue()
+	r, err := s.Starter(ctx, absolute(env, file), withExample)
 	if err != nil {
 		return err
 	}
-	for _, dir := range []string{s.Dir, s.Migrations} {
-		if !contains(layout.Top(home), below(home, dir)) {
-			return fmt.Errorf("%s is outside the repository or module", dir)
-		}
-	}
-	if s.Import, err = packagePath(below(home, s.Dir)); err != nil {
-		return err
-	}
-	files := append([]output.Write{{Path: filepath.Base(file), Data: data}},
-		directiveFiles(absolute(env, file), below(home, s.Dir))...)
-	if _, err := os.Stat(filepath.Join(home, schemaName)); err != nil {
-		files = append(files, output.Write{Path: schemaName, Data: catalogue.Schema()})
-	}
-	var advice string
-	if example {
-		more, err := s.Example()
-		if err != nil {
-			return err
-		}
-		files = append(files, more...)
-		if needs := requirementsOf(ctx, home, more); needs.upgrade() != "" {
-			advice = needs.notes() + "Run: " + needs.upgrade() + "go mod tidy\n"
-		}
-		ignore := filepath.Join(home, ".gitignore")
-		switch _, err := os.Lstat(ignore); {
-		case s.Engine != "sqlite":
-		case err == nil:
-			advice += "Add these lines to .gitignore:\n" + exampleIgnore
-		default:
-			files = append(files, output.Write{Path: ".gitignore", Data: []byte(exampleIgnore)})
-		}
-	}
-	if err := create(ctx, env, file, files); err != nil {
-		return err
-	}
-	for _, f := range files {
-		fmt.Fprintln(env.Stdout, "wrote", path.Join(filepath.ToSlash(filepath.Dir(file)), f.Path))
-	}
-	if !example {
-		migrate := "Apply the new migration in " + s.Migrations + " with your own migrations."
-		if s.Migrations == none {
-			migrate = "Call Migrate on the generated Store when the service starts."
-		}
-		advice += fmt.Sprintf(nextSteps, s.Engine, fileArgument(filepath.Base(file)), s.Import,
-			toolStep(home), filepath.Base(file), migrate)
-	}
-	fmt.Fprint(env.Stdout, advice)
-	return nil
+	return create(ctx, env, file, r)
 }
 
-const exampleIgnore = "# The example's SQLite database\n/*.db\n/*.db-shm\n/*.db-wal\n"
-
-const nextSteps = `
-Next:
-  1. Describe your events in the catalogue. It uses the database engine %[1]s.
-  2. Generate the code and fetch its dependencies:
-       %[4]sgo generate ./... && go mod tidy
-  3. Commit the generated files, outboxgen.lock included, and import %[3]s.
-  4. %[6]s
-
-For AGENTS.md or CONTRIBUTING.md:
-  %[5]s is the catalogue of this service's events. After changing it, run "go generate ./..." and
-  commit everything that it writes. Never edit a file that says "Code generated by outboxgen", a
-  migration that was committed, or outboxgen.lock. CONTRACT.md beside the generated code says what
-  other services rely on; "go tool outboxgen breaking --against main%[2]s" says what a change breaks.
-`
-
-// fileArgument returns the argument that names a catalogue, which the default name does not need.
-func fileArgument(file string) string {
-	if file == defaultFile {
-		return ""
+// writeRelay writes the relay program for an existing catalogue.
+func writeRelay(ctx context.Context, env Env, file string, o scaffold.ProgramOptions) error {
+	data, err := output.ReadFile(absolute(env, file))
+	if err != nil {
+		return fmt.Errorf("--relay needs a catalogue: %s: %w", file, err)
 	}
-	return " " + file
+	home := filepath.Dir(absolute(env, file))
+	r, err := scaffold.NewProgram(ctx, catalogue.Read(file, data, os.DirFS(home)), home, o)
+	if err != nil {
+		return err
+	}
+	return create(ctx, env, file, r)
 }
 
-// create writes files into the directory of file. None of them may exist yet.
-func create(ctx context.Context, env Env, file string, files []output.Write) error {
+// prepareExample generates the example's code, fetches its dependencies and prints how to run it.
+func prepareExample(ctx context.Context, env Env, file string, s scaffold.Settings) (int, error) {
+	quiet := env
+	quiet.Stdout = io.Discard
+	if code, err := runGenerate(ctx, []string{file}, quiet); code != exitOK {
+		return code, err
+	}
+	fmt.Fprintln(env.Stdout, "generated the code and migrations")
+	fmt.Fprint(env.Stdout, s.FetchExample(ctx, filepath.Dir(absolute(env, file)), env.Stderr))
+	return exitOK, nil
+}
+
+// create writes a scaffold into the directory of file, and prints its advice. None of the
+// scaffold's files may exist yet.
+func create(ctx context.Context, env Env, file string, r scaffold.Result) error {
 	dir, err := openBeside(absolute(env, file), filepath.ToSlash(file))
 	if err != nil {
 		return fmt.Errorf("%s: %w", path.Dir(filepath.ToSlash(file)), output.Reason(err))
@@ -199,9 +159,18 @@ func create(ctx context.Context, env Env, file string, files []output.Write) err
 		return err
 	}
 	defer release()
-	err = dir.Create(ctx, files...)
+
+	err = dir.Create(ctx, r.Files...)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%w; not overwritten", err)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+
+	for _, f := range r.Files {
+		fmt.Fprintln(env.Stdout, "wrote", dir.Display(f.Path))
+	}
+	fmt.Fprint(env.Stdout, r.Advice)
+	return nil
 }

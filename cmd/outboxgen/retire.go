@@ -2,21 +2,16 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/lock"
+	"github.com/outboxgen/outboxgen/gen/organisation"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -88,43 +83,17 @@ type retirement struct {
 	unknownSubscriptions []string
 }
 
-// readStored reads the output of verify --json, from a file or, for "-", from standard input. Only
-// some of its lines count stored events. The check "payloads" is the last that verify prints, so if
-// any store lacks it, verify failed before counting all events and readStored returns an error.
+// readStored reads the output of verify --json from a file or, for "-", from standard input.
 func readStored(env Env, file string) ([]compat.Stored, error) {
-	in := env.Stdin
-	if file != "-" {
-		f, err := os.Open(absolute(env, file))
-		if err != nil {
-			return nil, output.Reason(err)
-		}
-		defer func() { _ = f.Close() }()
-		in = f
+	if file == "-" {
+		return compat.ReadStored(env.Stdin)
 	}
-	var all []compat.Stored
-	whole := map[string]bool{} // by store
-	for lines := json.NewDecoder(in); ; {
-		var line struct {
-			compat.Stored
-			Check string `json:"check"`
-			Store string `json:"store"`
-		}
-		err := lines.Decode(&line)
-		switch {
-		case errors.Is(err, io.EOF) &&
-			(len(whole) == 0 || slices.Contains(slices.Collect(maps.Values(whole)), false)):
-			return nil, errors.New("incomplete output from verify --json; check that command for " +
-				"errors")
-		case errors.Is(err, io.EOF):
-			return all, nil
-		case err != nil:
-			return nil, fmt.Errorf("not the output of verify --json: %w", err)
-		}
-		all = append(all, line.Stored)
-		if line.Store != "" || line.Check == "payloads" {
-			whole[line.Store] = whole[line.Store] || line.Check == "payloads"
-		}
+	f, err := os.Open(absolute(env, file))
+	if err != nil {
+		return nil, output.Reason(err)
 	}
+	defer func() { _ = f.Close() }()
+	return compat.ReadStored(f)
 }
 
 // otherConsumers returns an obstacle for each consumer of an event in another service, and for each
@@ -134,7 +103,8 @@ func (s *session) otherConsumers(m lock.Model, event string) []compat.Obstacle {
 	if s.services != nil {
 		listed = s.services.Consumers(m, m.Service)[event]
 	}
-	found := s.importers(m.Service, event, listed)
+	top := layout.Top(filepath.Dir(s.path))
+	found := organisation.Importers(top, m.Service, event, listed, s.nameOf)
 	for _, consumer := range listed {
 		found = append(found,
 			compat.Obstacle{Text: consumer.String() + " handles it", Help: "talk to its team"})
@@ -142,47 +112,6 @@ func (s *session) otherConsumers(m lock.Model, event string) []compat.Obstacle {
 	for _, d := range s.unread() {
 		found = append(found, compat.Obstacle{Text: escape.Line(d.Message), Help: d.Help})
 	}
-	return found
-}
-
-// importers returns the consumers of an event in the repository's other catalogues, apart from the
-// known ones.
-func (s *session) importers(service, event string, known []compat.Consumer) []compat.Obstacle {
-	top := layout.Top(filepath.Dir(s.path))
-	var found []compat.Obstacle
-	_ = filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil: // Skip it: the team's own catalogues are readable.
-			return nil
-		case d.IsDir() && (d.Name() == ".git" || d.Name() == "node_modules"):
-			return filepath.SkipDir
-		case d.Name() != lock.Name:
-			return nil
-		}
-		l, err := lockIn(filepath.Dir(path))
-		if err != nil || l == nil {
-			return nil
-		}
-		for name, i := range l.Model.Imports {
-			for consumer, c := range l.Model.Consumers {
-				id := compat.Consumer{Service: l.Model.Service, Name: consumer}
-				if slices.Contains(known, id) {
-					continue
-				}
-				if i.Service == service && slices.Contains(slices.Concat(c.Handles, c.Lifts),
-					name+":"+event) {
-					found = append(found, compat.Obstacle{
-						Text: fmt.Sprintf("%s of %s handles it", consumer,
-							s.nameOf(filepath.Join(filepath.Dir(path), l.Catalogue))),
-						Help: "talk to its team",
-					})
-				}
-			}
-		}
-		return nil
-	})
-	slices.SortFunc(found,
-		func(a, b compat.Obstacle) int { return strings.Compare(a.Text, b.Text) })
 	return found
 }
 

@@ -6,10 +6,6 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-// schemaName is the file that init writes the schema to, and that the first line of a catalogue
-// names.
-const schemaName = "outbox.schema.json"
-
 const schemaHelp = `
 Prints the catalogue's JSON Schema, which editors use for completion and help. "outboxgen init"
 writes it next to the catalogue and refers to it in the catalogue's first line. After upgrading

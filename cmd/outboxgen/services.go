@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/organisation"
 	"github.com/outboxgen/outboxgen/gen/output"
@@ -62,7 +63,7 @@ func (c *compile) loadServices(ctx context.Context, file string) (int, error) {
 
 // hasCatalogue reports whether the command has a catalogue of its own, apart from the listed ones.
 func (c *compile) hasCatalogue(args []string) bool {
-	_, err := os.Lstat(absolute(c.env, defaultFile))
+	_, err := os.Lstat(absolute(c.env, layout.DefaultFile))
 	return len(args) > 0 || !errors.Is(err, fs.ErrNotExist)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/layout"
+	"github.com/outboxgen/outboxgen/gen/modules"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -27,23 +28,23 @@ func (c *compile) catalogueFile(args []string) (string, error) {
 		return args[0], nil
 	}
 	here := absolute(c.env, ".")
-	if _, err := os.Lstat(filepath.Join(here, defaultFile)); !errors.Is(err, fs.ErrNotExist) {
-		return defaultFile, nil
+	if _, err := os.Lstat(absolute(c.env, layout.DefaultFile)); !errors.Is(err, fs.ErrNotExist) {
+		return layout.DefaultFile, nil
 	}
 	top := layout.Top(here)
 	for _, dir := range layout.Parents(here) {
-		if file := layout.CatalogueIn(dir); file != "" && contains(top, dir) {
+		if file := layout.CatalogueIn(dir); file != "" && layout.Contains(top, dir) {
 			return filepath.Rel(here, file)
 		}
 	}
 	advice := `, or run "outboxgen init" to create one`
 	// Outside a repository or module, the search could cover a whole disk.
-	if _, err := packagePath(here); err == nil || isRepository(top) {
+	if _, err := layout.ImportPath(here); err == nil || layout.IsRepository(top) {
 		if files, _ := layout.Catalogues(top); len(files) > 0 {
-			advice = ", such as " + c.nameOf(realPath(files[0]))
+			advice = ", such as " + c.nameOf(layout.RealPath(files[0]))
 		}
 	}
-	return "", fmt.Errorf("%s: no such file; specify the catalogue%s", defaultFile, advice)
+	return "", fmt.Errorf("%s: no such file; specify the catalogue%s", layout.DefaultFile, advice)
 }
 
 // each runs work on the catalogue that args names, or on every catalogue below DIR if the argument
@@ -103,4 +104,29 @@ func (c *compile) each(
 		return exitFailed, err
 	}
 	return highest, nil
+}
+
+// findSkipped returns the catalogues that this generator must leave alone, and warns of each. Each
+// module of a repository has its own version of outboxgen, so a team can upgrade one at a time.
+func (c *compile) findSkipped(catalogues []string) map[string]bool {
+	mismatched := modules.FindMismatched(absolute(c.env, "."), catalogues, Version)
+	what := "%s is skipped"
+	if c.comparesSkipped {
+		what = "the generated code of %s is skipped"
+	}
+
+	isSkipped := map[string]bool{}
+	for _, file := range catalogues {
+		if mismatched[file] == 0 {
+			continue
+		}
+		reason := "an older outboxgen; upgrade that, or run the command in that module"
+		if mismatched[file] > 0 {
+			reason = "a newer outboxgen; run the command in that module"
+		}
+		isSkipped[file] = true
+		fmt.Fprintf(c.env.Stderr, "outboxgen: warning: %s, because its module requires %s\n",
+			fmt.Sprintf(what, c.nameOf(layout.RealPath(file))), reason)
+	}
+	return isSkipped
 }

@@ -118,10 +118,10 @@ var imports = []struct {
 	{"gen/internal/payloadschema", []string{root + "/gen/catalogue", root + "/gen/scalar"}},
 	{"gen/importer", []string{root + "/gen/", root + "/internal/", "gopkg.in/yaml.v3",
 		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text/unicode/norm"}},
-	{"gen/layout", []string{root + "/gen/", "gopkg.in/yaml.v3"}},
-	{"gen", []string{root + "/gen/", root + "/internal/cron", root + "/internal/shape",
+	{"gen/layout", []string{root + "/gen", "gopkg.in/yaml.v3"}},
+	{"gen", []string{root + "/gen", root + "/internal/cron", root + "/internal/shape",
 		root + "/internal/protoscan", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
-	{"cmd", []string{root + "/gen", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
+	{"cmd", []string{root + "/gen"}},
 	// The generator and the runtime share these packages, so they import neither.
 	{"internal/shape", nil},
 	{"internal/protoscan", []string{root + "/internal/googletype"}},

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/scaffold"
 )
 
 // cloudBrokers have a test of their own, because their clients are slow to compile.
@@ -22,7 +22,7 @@ var cloudBrokers = []string{"sqs", "pubsub"}
 // broker, as if it stood in this module.
 func TestWrittenProgramsCompile(t *testing.T) {
 	isCloud := func(broker string) bool { return slices.Contains(cloudBrokers, broker) }
-	compileWrittenPrograms(t, slices.DeleteFunc(slices.Clone(gen.Brokers), isCloud)...)
+	compileWrittenPrograms(t, slices.DeleteFunc(slices.Clone(scaffold.Brokers), isCloud)...)
 }
 
 func compileWrittenPrograms(t *testing.T, brokers ...string) {
@@ -39,7 +39,7 @@ func compileWrittenPrograms(t *testing.T, brokers ...string) {
 			t.Fatal(err)
 		}
 		text := catalogue.Read("outbox.yaml", data, os.DirFS(dir))
-		s, err := gen.ScaffoldOf(text)
+		s, err := scaffold.SettingsOf(text)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,9 +19,9 @@ import (
 	"github.com/google/uuid"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/scaffold"
 	"github.com/outboxgen/outboxgen/internal/fixtures/migrate"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/natsenv"
@@ -90,7 +90,7 @@ func build(t *testing.T, broker string) string {
 	text := catalogue.Read("outbox.yaml", read(t, repository+fixture+"/outbox.yaml"),
 		os.DirFS(repository+fixture))
 	c, _ := text.Parse()
-	s, err := gen.ScaffoldOf(text)
+	s, err := scaffold.SettingsOf(text)
 	check(t, err)
 	s.Import = "github.com/outboxgen/outboxgen/" + fixture + "/events"
 	files, err := s.RelayWithHandlers("cmd", broker, c.Consumers, c.Queues)

@@ -1,7 +1,8 @@
-package main
+package modules
 
 import (
 	"context"
+	"io"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -30,9 +31,9 @@ func runGo(ctx context.Context, dir string, variables []string, args ...string) 
 	return strings.TrimSpace(string(out)), err
 }
 
-// findPackage returns the directory from which the module around dir imports a package. It returns
+// FindPackage returns the directory from which the module around dir imports a package. It returns
 // "" if that is unknown, as when the package has not been downloaded.
-func findPackage(ctx context.Context, dir, importPath string) string {
+func FindPackage(ctx context.Context, dir, importPath string) string {
 	found, err := runGo(ctx, dir, offline,
 		"list", "-e", "-find", "-f", "{{.Dir}}", "--", importPath)
 	if err != nil || !filepath.IsAbs(found) {
@@ -41,9 +42,9 @@ func findPackage(ctx context.Context, dir, importPath string) string {
 	return found
 }
 
-// buildList returns the version that the module around dir selects of each module, including those
+// BuildList returns the version that the module around dir selects of each module, including those
 // that its go.mod does not list. It returns nil if the go command cannot tell.
-func buildList(ctx context.Context, dir string) map[string]string {
+func BuildList(ctx context.Context, dir string) map[string]string {
 	// Unlike "go list", this command needs no go.sum. The workspace is turned off because "go get",
 	// whose effect the caller predicts, ignores it too.
 	graph, err := runGo(ctx, dir, []string{"GOWORK=off"}, "mod", "graph")
@@ -59,4 +60,25 @@ func buildList(ctx context.Context, dir string) map[string]string {
 		}
 	}
 	return selected
+}
+
+// Fetch adds further modules of outboxgen at the root module's version, and tidies go.mod.
+// It reports whether it succeeded; the go command prints its own errors.
+func Fetch(ctx context.Context, dir string, modules []string, stderr io.Writer) bool {
+	run := func(args ...string) (string, bool) {
+		cmd := exec.CommandContext(ctx, "go", args...)
+		cmd.Dir, cmd.Stderr = dir, stderr
+		out, err := cmd.Output()
+		return strings.TrimSpace(string(out)), err == nil
+	}
+	version, ok := run("list", "-m", "-f", "{{if not .Replace}}{{.Version}}{{end}}", Root)
+	for _, module := range modules {
+		if ok && version != "" {
+			_, ok = run("get", module+"@"+version)
+		}
+	}
+	if ok {
+		_, ok = run("mod", "tidy")
+	}
+	return ok
 }

@@ -1,4 +1,4 @@
-package main
+package baseline
 
 import (
 	"context"
@@ -13,16 +13,13 @@ import (
 	"github.com/outboxgen/outboxgen/gen/remote"
 )
 
-const mergeBaseUsage = "compare contracts with the last commit that this branch shares with " +
-	"the baseline,\nso that the baseline's later changes are not reported"
-
 // sharedCommit returns the last commit that the working tree shares with the given one. It returns
 // "" if that commit is unknown, as in a shallow clone.
-func (s *session) sharedCommit(ctx context.Context, commit string) string {
+func (b *Branch) sharedCommit(ctx context.Context, commit string) string {
 	if commit == "" {
 		return ""
 	}
-	here := remote.Repository(filepath.Dir(s.path))
+	here := remote.Repository(filepath.Dir(b.Path))
 	// During a merge, the working tree already has the changes of MERGE_HEAD.
 	out, err := here.Git(ctx, "merge-base", commit, "HEAD", "MERGE_HEAD")
 	if err != nil {
@@ -47,16 +44,16 @@ func precedesShallowHistory(ctx context.Context, here remote.Repository, commit 
 
 // mergeBaseOf returns the catalogue as it was when the branch left the baseline. If that is
 // unknown, or the catalogue did not exist then, it returns the baseline itself.
-func (s *session) mergeBaseOf(
-	ctx context.Context, base *release, against, service string,
-) (*release, error) {
-	switch shared := s.sharedCommit(ctx, base.commit); shared {
+func (b *Branch) mergeBaseOf(
+	ctx context.Context, base *Release, against, service string,
+) (*Release, error) {
+	switch shared := b.sharedCommit(ctx, base.commit); shared {
 	case "":
-		fmt.Fprintf(s.env.Stderr, "outboxgen: warning: --merge-base is ignored, because no commit "+
+		fmt.Fprintf(b.Warnings, "outboxgen: warning: --merge-base is ignored, because no commit "+
 			"is known to be shared with %q; a shallow clone needs more history\n", against)
 	case base.commit:
 	default:
-		fork, err := s.revision(ctx, shared, path.Base(s.file), service)
+		fork, err := b.revision(ctx, shared, path.Base(b.File), service)
 		if fork != nil || err != nil {
 			return fork, err
 		}
@@ -66,28 +63,28 @@ func (s *session) mergeBaseOf(
 
 // markBehind explains the changes that appear only because the baseline has gained commits since
 // the branch left it. They keep their severity, because deploying the branch would make them.
-func (s *session) markBehind(ctx context.Context, result comparison, against string) {
-	if len(result.changes) == 0 {
+func (b *Branch) markBehind(ctx context.Context, result Comparison, against string) {
+	if len(result.Changes) == 0 {
 		return
 	}
-	shared := s.sharedCommit(ctx, result.base.commit)
+	shared := b.sharedCommit(ctx, result.base.commit)
 	if shared == "" || shared == result.base.commit {
 		return
 	}
-	fork, err := s.revision(ctx, shared, path.Base(s.file), result.catalogue.Service)
+	fork, err := b.revision(ctx, shared, path.Base(b.File), result.Catalogue.Service)
 	if err != nil || fork == nil {
 		return // The findings are still right without the explanation.
 	}
 	isBehind := map[string]bool{} // by the subject of a change
-	next := lock.Normalise(result.catalogue)
-	for _, c := range compat.Compare(result.base.model, next) {
+	next := lock.Normalise(result.Catalogue)
+	for _, c := range compat.Compare(result.base.Model, next) {
 		isBehind[c.Subject] = true
 	}
-	for _, c := range compat.Compare(fork.model, next) {
+	for _, c := range compat.Compare(fork.Model, next) {
 		isBehind[c.Subject] = false
 	}
-	for i := range result.changes {
-		if c := &result.changes[i]; isBehind[c.Subject] {
+	for i := range result.Changes {
+		if c := &result.Changes[i]; isBehind[c.Subject] {
 			c.Text += " (this branch is behind " + against + ")"
 			c.Help = "merge " + against + ", or pass --merge-base to see only the branch's changes"
 		}

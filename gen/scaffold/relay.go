@@ -1,4 +1,4 @@
-package gen
+package scaffold
 
 import (
 	"cmp"
@@ -11,20 +11,21 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
 // Program returns a program that runs and operates the whole service. Its handlers return errors
-// until they are implemented. s must come from ScaffoldOf. files is the catalogue's directory. dir
+// until they are implemented. s must come from SettingsOf. files is the catalogue's directory. dir
 // is the program's directory relative to the catalogue, and importPath returns the import path of
 // any such directory.
-func (s Scaffold) Program(
+func (s Settings) Program(
 	dir, broker string, files fs.FS, importPath func(dir string) (string, error),
 ) ([]output.Write, error) {
 	c := s.catalogue
 	if c == nil {
-		return nil, errors.New("scaffold: a program needs a catalogue; use ScaffoldOf")
+		return nil, errors.New("scaffold: a program needs a catalogue; use SettingsOf")
 	}
 	if s.Stores && c.Relay.Debezium {
 		return nil, errors.New("scaffold: relay.mode: debezium needs a service for each database")
@@ -33,16 +34,16 @@ func (s Scaffold) Program(
 	if err != nil {
 		return nil, err
 	}
-	h := newHandlersView(c, goSources(files, c.Go.Dir))
-	v := relayView{Scaffold: s, migrationsView: migrations, Routes: h.Routes, Scoped: h.Scoped}
+	h := gen.NewHandlersView(c, gen.GoSources(files, c.Go.Dir))
+	v := relayView{Settings: s, migrationsView: migrations, Routes: h.Routes, Scoped: h.Scoped}
 	return v.files(dir, broker, h, c.Consumers, c.Queues)
 }
 
 // Relay returns a program of one file that runs the service's relay and operator commands. Its
 // directory is relative to the catalogue.
-func (s Scaffold) Relay(dir, broker string) (output.Write, error) {
-	h := newHandlersView(cmp.Or(s.catalogue, new(catalogue.Catalogue)), nil)
-	files, err := relayView{Scaffold: s, SingleFile: true}.files(dir, broker, h, nil, nil)
+func (s Settings) Relay(dir, broker string) (output.Write, error) {
+	h := gen.NewHandlersView(cmp.Or(s.catalogue, new(catalogue.Catalogue)), nil)
+	files, err := relayView{Settings: s, SingleFile: true}.files(dir, broker, h, nil, nil)
 	if err != nil {
 		return output.Write{}, err
 	}
@@ -51,16 +52,16 @@ func (s Scaffold) Relay(dir, broker string) (output.Write, error) {
 
 // RelayWithHandlers is like Program, but has no migrations, and runs only the given consumers and
 // queues. The catalogue's other handlers are declared to run elsewhere.
-func (s Scaffold) RelayWithHandlers(
+func (s Settings) RelayWithHandlers(
 	dir, broker string, consumers []*catalogue.Consumer, queues []*catalogue.Queue,
 ) ([]output.Write, error) {
 	c := cmp.Or(s.catalogue, &catalogue.Catalogue{Consumers: consumers, Queues: queues})
-	return relayView{Scaffold: s}.files(dir, broker, newHandlersView(c, nil), consumers, queues)
+	return relayView{Settings: s}.files(dir, broker, gen.NewHandlersView(c, nil), consumers, queues)
 }
 
 // relayView is the data for the program's templates.
 type relayView struct {
-	Scaffold
+	Settings
 	migrationsView
 	Command      string
 	Broker       brokerView
@@ -75,7 +76,8 @@ type relayView struct {
 }
 
 func (v relayView) files(
-	dir, broker string, h handlersView, consumers []*catalogue.Consumer, queues []*catalogue.Queue,
+	dir, broker string, h gen.HandlersView,
+	consumers []*catalogue.Consumer, queues []*catalogue.Queue,
 ) (files []output.Write, err error) {
 	if !slices.Contains(Brokers, broker) {
 		return nil, fmt.Errorf("scaffold: unknown broker %q; use one of %s", broker,
@@ -112,7 +114,7 @@ func (v relayView) files(
 
 // bind gives a stub to each handler that the program runs, and lists the others in Elsewhere.
 func (v *relayView) bind(
-	h handlersView, consumers []*catalogue.Consumer, queues []*catalogue.Queue,
+	h gen.HandlersView, consumers []*catalogue.Consumer, queues []*catalogue.Queue,
 ) {
 	stubs := map[string]string{}
 	for _, c := range consumers {

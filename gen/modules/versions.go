@@ -1,26 +1,25 @@
-package main
+package modules
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
 
-	"github.com/outboxgen/outboxgen/gen/gomod"
-	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/layout"
 )
 
-// checkModules returns an error if the module that receives a catalogue's package requires
+// CheckVersions returns an error if the module that receives a catalogue's package requires
 // outboxgen's modules at different versions. They share internal packages, so only the modules of
-// one release work together.
-func (s *session) checkModules(ctx context.Context) error {
-	root := moduleOfPackage(s.path)
+// one release work together. nameOf gives the name that messages show for a file.
+func CheckVersions(ctx context.Context, catalogue string, nameOf func(file string) string) error {
+	root := moduleOfPackage(catalogue)
 	versions := pinnedModules(root)
 	newest, behind := findBehind(versions, func() []string { return requirementGraph(ctx, root) })
 	if len(behind) == 0 {
@@ -35,7 +34,7 @@ func (s *session) checkModules(ctx context.Context) error {
 	}
 	return fmt.Errorf("%s requires outboxgen's modules at different versions:\n%s"+
 		"run this in that module, and generate again:\n  %s",
-		s.nameOf(below(root, "go.mod")), &text, command)
+		nameOf(layout.Below(root, "go.mod")), &text, command)
 }
 
 // findBehind returns the newest of the versions, and the modules that belong to an earlier release.
@@ -91,13 +90,13 @@ func compareVersions(a, b string) int {
 // path. It leaves out those whose code comes from a replacement or from the workspace, and the
 // internal ones, whose versions the others choose.
 func pinnedModules(root string) map[string]string {
-	file := moduleAround(root)
+	file := Around(root)
 	overridden := slices.Concat(file.Replaced, workspaceAround(root).modules)
 
 	pinned := map[string]string{}
 	for path, version := range file.Versions {
-		isPublic := path == rootModule ||
-			strings.HasPrefix(path, rootModule+"/") && !strings.Contains(path, "/internal/")
+		isPublic := path == Root ||
+			strings.HasPrefix(path, Root+"/") && !strings.Contains(path, "/internal/")
 		if isPublic && !slices.Contains(overridden, path) {
 			pinned[path] = version
 		}
@@ -105,47 +104,33 @@ func pinnedModules(root string) map[string]string {
 	return pinned
 }
 
-// moduleOfPackage returns the root of the module that receives a catalogue's package.
-func moduleOfPackage(catalogue string) string {
-	dir := filepath.Dir(catalogue)
-	if l, _ := lockIn(dir); l != nil { // Generating reports any error.
-		dir = below(dir, l.Model.Go.Dir)
+// generatorVersion returns the module version of the running generator, or else its release.
+func generatorVersion(release string) string {
+	if info, ok := debug.ReadBuildInfo(); ok && semver.IsValid(info.Main.Version) {
+		return info.Main.Version
 	}
-	return moduleRoot(dir)
+	return "v" + release
 }
 
-// workspace describes a go.work.
-type workspace struct {
-	roots   []string // the directories of the modules that it uses
-	modules []string // the paths of the modules that it uses or replaces
-}
+// FindMismatched returns the catalogues whose modules require another outboxgen than the module
+// around dir, in which the generator runs. A catalogue's value is negative if its outboxgen is
+// older, and positive if it is newer. release is the generator's own number, such as 0.9.0.
+func FindMismatched(dir string, catalogues []string, release string) map[string]int {
+	home := layout.ModuleRoot(dir)
+	own := cmp.Or(pinnedModules(home)[Root], generatorVersion(release))
+	together := workspaceAround(home).roots
 
-// workspaceAround returns the workspace that uses the module at root, or the zero value.
-func workspaceAround(root string) workspace {
-	file := os.Getenv("GOWORK")
-	for dir := root; file == ""; dir = filepath.Dir(dir) {
-		if exists(below(dir, "go.work")) {
-			file = below(dir, "go.work")
-		} else if dir == filepath.Dir(dir) {
-			return workspace{}
+	mismatched := map[string]int{}
+	for _, file := range catalogues {
+		// The command's own module has chosen this generator, and a workspace has one runtime.
+		root := moduleOfPackage(file)
+		if root == home || slices.Contains(together, root) {
+			continue
+		}
+		required := pinnedModules(root)[Root]
+		if order := compareVersions(required, own); required != "" && order != 0 {
+			mismatched[file] = order
 		}
 	}
-	if file == "off" {
-		return workspace{}
-	}
-
-	data, _ := output.ReadFile(file) // The go command reports any error.
-	parsed := gomod.ParseWorkspace(data)
-	w := workspace{modules: parsed.Replaced}
-	for _, dir := range parsed.Dirs {
-		if !filepath.IsAbs(dir) {
-			dir = below(filepath.Dir(file), dir)
-		}
-		w.roots = append(w.roots, filepath.Clean(dir))
-		w.modules = append(w.modules, moduleAround(dir).Module)
-	}
-	if !slices.Contains(w.roots, root) {
-		return workspace{}
-	}
-	return w
+	return mismatched
 }

@@ -1,11 +1,11 @@
-package main
+package modules
 
 import "testing"
 
 func TestModulesOfOneCommitOrItsSiblingCommitAreNotBehind(t *testing.T) {
 	t.Parallel()
 	const (
-		kafka   = rootModule + "/runtime/publish/kafka"
+		kafka   = Root + "/runtime/publish/kafka"
 		old     = "v0.0.0-20261201000000-aaaaaaaaaaaa"
 		sibling = "v0.0.0-20270104215141-bbbbbbbbbbbb"
 		release = "v0.0.0-20270104215200-cccccccccccc"
@@ -13,9 +13,9 @@ func TestModulesOfOneCommitOrItsSiblingCommitAreNotBehind(t *testing.T) {
 	)
 	graph := func() []string {
 		return []string{
-			kafka + "@" + release + " " + rootModule + "@" + sibling,
-			kafka + "@" + sibling + " " + rootModule + "@" + old,
-			"shop " + rootModule + "@" + old,
+			kafka + "@" + release + " " + Root + "@" + sibling,
+			kafka + "@" + sibling + " " + Root + "@" + old,
+			"shop " + Root + "@" + old,
 		}
 	}
 
@@ -29,7 +29,7 @@ func TestModulesOfOneCommitOrItsSiblingCommitAreNotBehind(t *testing.T) {
 		"an older root":                  {old, release, true},
 		"an older Kafka":                 {release, old, true},
 	} {
-		newest, behind := findBehind(map[string]string{rootModule: c.root, kafka: c.kafka}, graph)
+		newest, behind := findBehind(map[string]string{Root: c.root, kafka: c.kafka}, graph)
 		if (len(behind) > 0) != c.isBehind || compareVersions(newest, release) != 0 {
 			t.Errorf("%s: got the newest %s, and behind it %q", name, newest, behind)
 		}

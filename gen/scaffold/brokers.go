@@ -1,4 +1,4 @@
-package gen
+package scaffold
 
 // Brokers lists the brokers that a scaffolded program supports. With none, the program has no relay
 // and no consumers. With local, the relay calls the consumers directly.

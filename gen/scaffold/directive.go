@@ -1,10 +1,8 @@
-package main
+package scaffold
 
 import (
 	"bytes"
 	"fmt"
-	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,11 +12,11 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// directiveDir is the directory of the file with the go:generate directive. Its name sorts last,
+// DirectiveDir is the directory of the file with the go:generate directive. Its name sorts last,
 // because go generate fails if a file that it has yet to read is removed. The last file of the
 // generated package would not do, because files are also removed from the packages below and beside
 // it.
-const directiveDir = "zz_generate"
+const DirectiveDir = "zz_generate"
 
 const directiveHeader = `//go:build generate
 
@@ -45,7 +43,8 @@ func directiveFiles(catalogue, pkg string) (files []output.Write) {
 	home, parents := filepath.Dir(catalogue), layout.Parents(pkg)
 	root := parents[len(parents)-1]
 	own := root
-	if at := slices.IndexFunc(parents, func(p string) bool { return contains(p, home) }); at >= 0 {
+	holdsCatalogue := func(dir string) bool { return layout.Contains(dir, home) }
+	if at := slices.IndexFunc(parents, holdsCatalogue); at >= 0 {
 		own = parents[at]
 	}
 	add := func(parent, lines string) {
@@ -64,7 +63,7 @@ func directiveFiles(catalogue, pkg string) (files []output.Write) {
 	} else {
 		add(own, directive(filepath.ToSlash(name)))
 	}
-	if root != own && contains(layout.Top(home), root) {
+	if root != own && layout.Contains(layout.Top(home), root) {
 		add(root, "")
 	}
 	return files
@@ -73,27 +72,11 @@ func directiveFiles(catalogue, pkg string) (files []output.Write) {
 // nextDirectiveFile returns an unused path for a directive's file below parent, and reports whether
 // an existing file there already generates every catalogue.
 func nextDirectiveFile(parent string) (file string, hasPattern bool) {
-	file = filepath.Join(parent, directiveDir, "outboxgen.go")
-	for n := 2; exists(file); n++ {
+	file = filepath.Join(parent, DirectiveDir, "outboxgen.go")
+	for n := 2; layout.Exists(file); n++ {
 		data, _ := output.ReadFile(file) // An unreadable file generates nothing.
 		hasPattern = hasPattern || bytes.Contains(data, []byte("outboxgen generate -C .. ./..."))
-		file = filepath.Join(parent, directiveDir, fmt.Sprintf("outboxgen%d.go", n))
+		file = filepath.Join(parent, DirectiveDir, fmt.Sprintf("outboxgen%d.go", n))
 	}
 	return file, hasPattern
-}
-
-// warnOfEarlyDirective explains the error that go generate is about to report, if it started this
-// run before reading a Go file that the run has removed.
-func (s *session) warnOfEarlyDirective(removed []string) {
-	directive := os.Getenv("GOFILE")
-	here, err := os.Getwd()
-	isUnread := func(name string) bool {
-		dir := below(filepath.Dir(s.path), path.Dir(name))
-		return path.Ext(name) == ".go" && (dir > here || dir == here && path.Base(name) > directive)
-	}
-	if directive != "" && err == nil && slices.ContainsFunc(removed, isUnread) {
-		fmt.Fprintf(s.progress(), "note: if go generate now misses a removed file, run it again; "+
-			"to avoid that, move the directive in %s to a package that sorts last, such as %s\n",
-			directive, directiveDir)
-	}
 }

@@ -1,4 +1,4 @@
-package main
+package scaffold
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/gomod"
 	"github.com/outboxgen/outboxgen/gen/layout"
+	"github.com/outboxgen/outboxgen/gen/modules"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
@@ -27,8 +28,8 @@ const (
 	grpcOfPubSub = "v1.79.3" // what the module runtime/publish/pubsub requires
 	grpcOfOTLP   = "v1.81.1" // what the module runtime/observe/otel requires
 
-	pubSubPackage = rootModule + "/runtime/publish/pubsub"
-	otlpPackage   = rootModule + "/runtime/observe/otel/otlp"
+	pubSubPackage = modules.Root + "/runtime/publish/pubsub"
+	otlpPackage   = modules.Root + "/runtime/observe/otel/otlp"
 )
 
 // requirements compares what a scaffolded program imports with the versions that its module has.
@@ -42,20 +43,10 @@ type requirements struct {
 }
 
 func requirementsOf(ctx context.Context, dir string, files []output.Write) requirements {
-	selected := sync.OnceValue(func() map[string]string { return buildList(ctx, moduleRoot(dir)) })
-	return requirements{File: moduleAround(dir), files: files, selected: selected}
-}
-
-// moduleRoot returns the directory of the go.mod in or above dir, or else the file system's root.
-func moduleRoot(dir string) string {
-	parents := layout.Parents(dir)
-	return parents[len(parents)-1]
-}
-
-// moduleAround returns the go.mod in or above dir, or the zero File if there is none.
-func moduleAround(dir string) gomod.File {
-	data, _ := output.ReadFile(below(moduleRoot(dir), "go.mod"))
-	return gomod.Parse(data)
+	selected := sync.OnceValue(func() map[string]string {
+		return modules.BuildList(ctx, layout.ModuleRoot(dir))
+	})
+	return requirements{File: modules.Around(dir), files: files, selected: selected}
 }
 
 func (r requirements) imports(pkg string) bool {
@@ -95,17 +86,17 @@ func (r requirements) getsSQLite() bool {
 
 // upgrade returns the start of a command line that gets the versions that the program needs, or "".
 func (r requirements) upgrade() string {
-	var modules string
+	var queries string
 	if r.getsGoose() {
-		modules += " " + r.query(gooseModule, gooseVersion)
+		queries += " " + r.query(gooseModule, gooseVersion)
 	}
 	if r.getsSQLite() {
-		modules += " " + r.query(sqliteModule, sqliteVersion)
+		queries += " " + r.query(sqliteModule, sqliteVersion)
 	}
-	if modules == "" {
+	if queries == "" {
 		return ""
 	}
-	return "go get" + modules + " && "
+	return "go get" + queries + " && "
 }
 
 // query returns the argument of "go get" that upgrades a module to at least minimum. Naming that

@@ -1,4 +1,4 @@
-package main
+package baseline
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 // revision returns the catalogue as it was in a git revision, or nil if it did not exist. If the
 // revision has no file at the same path, the catalogue may have moved since. revision then looks
 // for a catalogue of the same service whose old path no longer exists in the working tree.
-func (s *session) revision(ctx context.Context, ref, name, service string) (*release, error) {
-	here := remote.Repository(filepath.Dir(s.path))
+func (b *Branch) revision(ctx context.Context, ref, name, service string) (*Release, error) {
+	here := remote.Repository(filepath.Dir(b.Path))
 	commit, err := here.Commit(ctx, ref)
 	switch {
 	case errors.Is(err, remote.ErrNoRepository), errors.Is(err, remote.ErrNoRevision):
@@ -51,7 +51,7 @@ func (s *session) revision(ctx context.Context, ref, name, service string) (*rel
 		if l == nil {
 			continue
 		}
-		then := filepath.Join(filepath.Dir(s.path), top, dir, l.Catalogue)
+		then := filepath.Join(filepath.Dir(b.Path), top, dir, l.Catalogue)
 		if _, err := os.Stat(then); err != nil {
 			return in(dir).release(l.Catalogue)
 		}
@@ -60,7 +60,7 @@ func (s *session) revision(ctx context.Context, ref, name, service string) (*rel
 }
 
 // lockOf returns the lock in p if it belongs to service. It returns nil if the lock is missing,
-// unreadable or another service's.
+// unreadable or another service'b.
 func (p place) lockOf(service string) *lock.Lock {
 	data, err := fs.ReadFile(p.files, lock.Name)
 	if err != nil {
@@ -73,7 +73,7 @@ func (p place) lockOf(service string) *lock.Lock {
 	return l
 }
 
-func (s *session) isRevision(ctx context.Context, ref string) bool {
-	_, err := remote.Repository(filepath.Dir(s.path)).Commit(ctx, ref)
+func (b *Branch) isRevision(ctx context.Context, ref string) bool {
+	_, err := remote.Repository(filepath.Dir(b.Path)).Commit(ctx, ref)
 	return err == nil
 }

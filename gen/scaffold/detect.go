@@ -1,4 +1,4 @@
-package main
+package scaffold
 
 import (
 	"cmp"
@@ -9,19 +9,18 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/gomod"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// none is the flag value that turns off the migration files, or the search for sqlc.
-const none = "none"
+// None is the flag value that turns off the migration files, or the search for sqlc.
+const None = "none"
 
 // detector completes the settings of a new catalogue from the repository around it.
 type detector struct {
-	*gen.Scaffold
+	*Settings
 	out      io.Writer
 	root     string   // the catalogue's directory
 	dirs     []string // the service's directories
@@ -30,30 +29,31 @@ type detector struct {
 	sqlc     []layout.SQLC
 }
 
-// setDefaults fills in the settings that no flag has set, and prints what it detects. dir is the
-// catalogue's directory.
-func setDefaults(env Env, s *gen.Scaffold, dir, sqlcFile string) error {
-	importPath, err := packagePath(dir)
+// Detect fills in the settings that no flag has set, and prints what it finds to out. dir is the
+// catalogue's directory. sqlcFile is the absolute path of the service's sqlc configuration, or ""
+// to search for it, or None.
+func (s *Settings) Detect(dir, sqlcFile string, out io.Writer) error {
+	importPath, err := layout.ImportPath(dir)
 	if err != nil {
 		return err
 	}
-	s.Service = cmp.Or(s.Service, gen.ServiceOf(importPath))
+	s.Service = cmp.Or(s.Service, serviceOf(importPath))
 	s.Package = cmp.Or(s.Package, path.Base(s.Dir))
 
-	d := detector{Scaffold: s, out: env.Stdout, root: dir, dirs: layout.ServiceDirs(dir)}
+	d := detector{Settings: s, out: out, root: dir, dirs: layout.ServiceDirs(dir)}
 	parents := layout.Parents(dir)
-	if d.goMod, err = output.ReadFile(below(parents[len(parents)-1], "go.mod")); err != nil {
+	if d.goMod, err = output.ReadFile(layout.Below(parents[len(parents)-1], "go.mod")); err != nil {
 		return err
 	}
 	module := gomod.Parse(d.goMod)
 	d.requires = slices.Concat(module.Requires, module.Tools)
 	switch sqlcFile {
-	case none:
+	case None:
 	case "":
 		d.sqlc = layout.FindSQLC(slices.Concat(d.dirs, parents[1:]))
 	default:
-		if d.sqlc, err = layout.ReadSQLC(absolute(env, sqlcFile)); err != nil {
-			return fmt.Errorf("init: --sqlc-config %s: %w", sqlcFile, err)
+		if d.sqlc, err = layout.ReadSQLC(sqlcFile); err != nil {
+			return fmt.Errorf("init: --sqlc-config %s: %w", d.relative(sqlcFile), err)
 		}
 	}
 	d.findDatabase()
@@ -100,7 +100,7 @@ func (d detector) findDatabase() {
 	if own.File != "" {
 		d.found("the sqlc configuration %s (--sqlc-config)", d.relative(own.File))
 	}
-	engine := cmp.Or(own.Engine, gen.EngineOf(d.goMod, nil))
+	engine := cmp.Or(own.Engine, engineOf(d.goMod))
 	if d.Engine == "" && engine != "" {
 		d.found("the engine %s (--engine)", engine)
 	}
@@ -108,7 +108,7 @@ func (d detector) findDatabase() {
 	if d.Engine != "postgresql" || d.Driver != "" {
 		return
 	}
-	switch driver := cmp.Or(own.Driver, gen.DriverOf(d.goMod, nil)); {
+	switch driver := cmp.Or(own.Driver, driverOf(d.goMod)); {
 	case driver == "database/sql":
 		d.Driver = driver
 		d.found("the driver database/sql (--driver)")
@@ -143,7 +143,7 @@ func (d detector) findORMs() {
 }
 
 func (d detector) findMigrations() {
-	if d.Migrations == none {
+	if d.Migrations == None {
 		return
 	}
 	hasFlags := d.Migrations+d.Format != ""
@@ -151,7 +151,7 @@ func (d detector) findMigrations() {
 		d.Migrations = d.migrationDir()
 	}
 	d.Migrations = path.Clean(filepath.ToSlash(cmp.Or(d.Migrations, "db/migrations")))
-	dir := below(d.root, d.Migrations)
+	dir := layout.Below(d.root, d.Migrations)
 	tool := layout.ToolIn(dir)
 	if required := layout.ToolAmong(d.requires); tool == "" ||
 		tool == "plain" && required == "tern" { // tern's files can look like plain SQL
@@ -163,7 +163,7 @@ func (d detector) findMigrations() {
 	d.Format = cmp.Or(d.Format, tool, "goose")
 	if reason := d.obstacle(tool); reason != "" && !hasFlags {
 		fmt.Fprintf(d.out, "%s, so Store.Migrate will create outboxgen's tables\n", reason)
-		d.Migrations = none
+		d.Migrations = None
 		return
 	}
 	d.HideFromSQLC = slices.ContainsFunc(d.sqlc, func(p layout.SQLC) bool { return p.Reads(dir) })
@@ -173,11 +173,11 @@ func (d detector) findMigrations() {
 func (d detector) obstacle(tool string) string {
 	hasModels := d.uses("gorm.io/") || d.uses("entgo.io/ent")
 	switch {
-	case !contains(layout.Top(d.root), below(d.root, d.Migrations)):
+	case !layout.Contains(layout.Top(d.root), layout.Below(d.root, d.Migrations)):
 		return "the migrations are outside the repository"
-	case !filepath.IsLocal(d.Migrations) && layout.HasGenerated(below(d.root, d.Migrations)):
+	case !filepath.IsLocal(d.Migrations) && layout.HasGenerated(layout.Below(d.root, d.Migrations)):
 		return "the migrations belong to another catalogue"
-	case hasModels && (tool == "" || layout.HasAtlasSum(below(d.root, d.Migrations))):
+	case hasModels && (tool == "" || layout.HasAtlasSum(layout.Below(d.root, d.Migrations))):
 		// Atlas compares the migrations with the models, so it would drop outboxgen's tables.
 		return "the ORM's models define the schema"
 	case !slices.Contains(catalogue.MigrationFormats(), d.Format):
