@@ -1,6 +1,6 @@
 module github.com/outboxgen/outboxgen
 
-go 1.25.0
+go 1.26.0
 
 require (
 	github.com/adhocore/gronx v1.20.4

@@ -61,7 +61,7 @@ jobs:
         include:
           - {name: only Docker, os: ubuntu-latest, go: "1.26", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
           - {name: macOS, os: macos-latest, go: "1.26", run: make test-short}
-          - {name: oldest Go, os: ubuntu-latest, go: "1.25", run: GOWORK=off GOTOOLCHAIN=local go build ./...}
+          - {name: oldest Go, os: ubuntu-latest, go: "1.26.0", run: GOWORK=off GOTOOLCHAIN=local go build ./...}
           - {name: newest Go, os: ubuntu-latest, go: "1.27", run: OUTBOXGEN_TEST_PROVIDER=docker make test}
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45

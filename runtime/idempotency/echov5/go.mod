@@ -1,6 +1,6 @@
 module github.com/outboxgen/outboxgen/runtime/idempotency/echov5
 
-go 1.25.0
+go 1.26.0
 
 require (
 	github.com/labstack/echo/v5 v5.3.1

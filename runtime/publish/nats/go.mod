@@ -1,6 +1,6 @@
 module github.com/outboxgen/outboxgen/runtime/publish/nats
 
-go 1.25.0
+go 1.26.0
 
 require (
 	github.com/nats-io/nats.go v1.53.1

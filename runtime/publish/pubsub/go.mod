@@ -1,6 +1,6 @@
 module github.com/outboxgen/outboxgen/runtime/publish/pubsub
 
-go 1.25.0
+go 1.26.0
 
 require (
 	cloud.google.com/go/iam v1.5.3
