@@ -10,12 +10,11 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// The codec compiles a Protobuf definition only when the service starts. These checks find the
-// common reasons for a failure before the deploy.
+// The codec compiles a Protobuf definition only when the service starts. These checks find a
+// failure before the deploy.
 
 // checkProto checks an event's recorded Protobuf definition. With a registry, which supplies
-// imports and validates its schemas, it checks only that the codec supports the syntax or edition.
-// A plain definition gets the full check.
+// imports, it checks each file alone. A plain definition is compiled with its references.
 func (k *checker) checkProto(e *eventDraft) {
 	pos := cmp.Or(e.schemaWord.pos, e.Pos)
 	key := protoKey{e.Schema.Framing, e.Schema.Definition, fmt.Sprint(e.SchemaReferences)}
@@ -23,7 +22,7 @@ func (k *checker) checkProto(e *eventDraft) {
 	if s == nil {
 		s = protoscan.Load(k.protoFiles, e.Schema.Definition, e.SchemaReferences)
 		k.protos[key] = s
-		check := s.CheckVersions
+		check := s.CheckSyntax
 		if e.Schema.IsPlain() {
 			check = s.Check
 		}

@@ -57,6 +57,13 @@ func loadProto(files protoscan.Cache, e lock.Event) *protoscan.Schema {
 // compareProto compares the recorded .proto files of an event.
 func compareProto(files protoscan.Cache, old, next lock.Event) *protoComparison {
 	c := newProtoComparison(files, old, next)
+	if before := c.old.Definition; before.SyntaxError != nil && before.Types == nil {
+		c.warnings = append(c.warnings, warning{diag.WireSame,
+			"the old definition is not valid Protobuf, so the change cannot be checked",
+			"check that every reader accepts the new definition"})
+		return c
+	}
+
 	was, is := firstMessage(c.old), firstMessage(c.next)
 	record := namedRecord(next)
 	if record == "" && next.External == nil && was != is {
@@ -239,15 +246,8 @@ func encodingOf(m protoscan.Member) (text string) {
 
 func (c *protoComparison) compareNextMembers(p typePair, hasLists bool) {
 	for _, m := range p.next.Members {
-		last := p.next.Numbered(m.Number)
-		switch {
-		case p.next.Reserves(m.Number, m.Number):
-			c.report(p, "gives the reserved number %d to %s", m.Number, m.Name)
-		// Enum values may share a number as aliases.
-		case !p.next.IsEnum && last.Name != m.Name:
-			c.report(p, "gives number %d to both %s and %s", m.Number, m.Name, last.Name)
 		// The list ties the number to this name, but the field's meaning may have changed.
-		case hasLists && p.old.Reserves(m.Number, m.Number):
+		if hasLists && p.old.Reserves(m.Number, m.Number) {
 			c.warn(p, diag.NumberSameName,
 				fmt.Sprintf("restores the removed field %s as number %d", m.Name, m.Number),
 				"use a new name unless the field has its former type and meaning")

@@ -1,6 +1,8 @@
 package compat
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/outboxgen/outboxgen/gen/lock"
@@ -37,6 +39,23 @@ func TestEditionsAreComparedByTheirEncoding(t *testing.T) {
 			lock.Event{Definition: c.next}).conflicts
 		if len(got) > 0 != c.conflicts {
 			t.Errorf("from %s\nto %s\ngot %q, want conflicts: %t", c.old, c.next, got, c.conflicts)
+		}
+	}
+}
+
+// Earlier releases recorded definitions that the compiler refuses.
+func TestInvalidDefinitionOfAnOldLockIsStillCompared(t *testing.T) {
+	t.Parallel()
+	next := lock.Event{Definition: `syntax = "proto3"; message A { string id = 1; }`}
+	for old, want := range map[string]string{
+		`message A { string id = 1; }`:                 "[] []",
+		`message A { string id = 1 string note = 2; }`: "removes note without reserving number 2",
+		`message A { bool id = 1; reserved 1; }`:       "reuses number 1 for another type",
+		strings.Repeat("message A { ", 300) + "string": "the change cannot be checked",
+	} {
+		c := compareProto(protoscan.Cache{}, lock.Event{Definition: old}, next)
+		if got := fmt.Sprint(c.conflicts, c.warnings); !strings.Contains(got, want) {
+			t.Errorf("%.60s: got %s, want %s", old, got, want)
 		}
 	}
 }

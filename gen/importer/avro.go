@@ -146,7 +146,7 @@ func (c *converter) resolveAvro(n *node, namespace string) avroType {
 			d = c.lookup(qualify("", strings.TrimPrefix(kind, ".")), n)
 		}
 	}
-	if d == nil || d.statement != nil {
+	if d == nil || d.protoType != nil {
 		return avroType{node: n}
 	}
 	kind = strings.Replace(d.at.str("type"), "error", "record", 1)

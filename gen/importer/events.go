@@ -293,7 +293,7 @@ func (e *event) render(jsonCase string, isExternal bool) *source.Node {
 	case e.payload.text == emptyRecord.text:
 		set(n, "payload", mapping())
 		if e.definition != nil && e.codec == codecProtobuf {
-			setTexts(n, "reserved", reservedFieldNames(e.definition.statement, nil))
+			setTexts(n, "reserved", reservedFieldNames(e.definition.protoType, nil))
 		}
 	default:
 		set(n, "payload", text(e.payload.String()))

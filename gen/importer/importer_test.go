@@ -154,9 +154,9 @@ func TestDifficultInputGetsAClearResult(t *testing.T) {
 		"enum.avsc":    {`{"type":"enum","name":"E","symbols":["A"]}`, "no events found"},
 		"syntax.avsc":  {`{"type":"record",}`, "1:18: error: invalid JSON"},
 		"field.avsc":   {`{"type":"record","name":"A","fields":[{}]}`, "a field needs a name"},
-		"field.proto":  {"message A { int32 a = 1 int32 b = 2; }", "1:13: error: invalid Protobuf"},
-		"option.proto": {"message A { int32 a = 1 [b=1] int32 b = 2; }", "expected a field"},
-		"open.proto":   {"message A { /* int32 a = 1; }", "/* is not closed"},
+		"field.proto":  {"message A { int32 a = 1 int32 b = 2; }", "1:25: error: invalid Protobuf"},
+		"option.proto": {"message A { int32 a = 1 [b=1] int32 b = 2; }", "expecting ';'"},
+		"open.proto":   {"message A { /* int32 a = 1; }", "comment never terminates"},
 		"deep.proto":   {strings.Repeat("message A {", 300), "limit of 256 levels"},
 		"false.yaml":   {"{type: object, propertyNames: false}", `"propertyNames" cannot be`},
 		"split.json": {

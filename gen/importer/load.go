@@ -14,6 +14,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // document is a loaded file.
@@ -21,9 +22,8 @@ type document struct {
 	name, path string // in diagnostics, and on the system
 	file       location
 	root       *node
-	proto      *statement // of a .proto file
-	presence   string     // the default of its fields, as an edition names it
-	err        error      // why it could not be parsed
+	proto      *protoscan.File // of a .proto file
+	err        error           // why it could not be parsed
 }
 
 // ignoresRefSiblings reports whether keywords beside $ref have no effect, as up to draft 7.

@@ -80,8 +80,8 @@ func (c *converter) memberNames(e *event) (names []string) {
 	case e.restored != nil:
 		return e.restored.members
 	case e.codec == codecProtobuf:
-		for _, f := range c.protoFields(e.definition.statement) {
-			names = append(names, f.name)
+		for _, f := range e.definition.protoType.Members {
+			names = append(names, f.Name)
 		}
 	case e.codec == codecAvro:
 		for _, f := range c.lookup(e.record, e.at).fieldsOfAvro() {

@@ -9,14 +9,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/internal/googletype"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // commonProto has the ordinary messages that users import without having their files.
-const commonProto = `syntax = "proto3";
-message google.protobuf.Any { string type_url = 1; bytes value = 2; }
-message google.protobuf.Empty {}
-message google.protobuf.FieldMask { repeated string paths = 1; }
-enum google.protobuf.NullValue { NULL_VALUE = 0; }`
+const commonProto = `syntax = "proto3"; package google.protobuf;
+message Any { string type_url = 1; bytes value = 2; }
+message Empty {}
+message FieldMask { repeated string paths = 1; }
+enum NullValue { NULL_VALUE = 0; }`
 
 // protoFiles adds the events of .proto files. A message that another message or an RPC uses is
 // usually no event.
@@ -37,19 +38,22 @@ func (c *converter) protoFiles(roots []*node) {
 	}
 	used := map[*definition]bool{}
 	for _, d := range all {
-		if d.statement.isEnum() {
+		if d.protoType.IsEnum {
 			continue
 		}
 		c.noteUses(d, used)
 		if slices.Contains(roots, d.at.doc.root) {
 			messages = append(messages, d)
-			if d.statement.parent.parent == nil {
+			if !strings.Contains(d.protoType.Local, ".") {
 				tops = append(tops, d)
 			}
 		}
 	}
 	for _, root := range roots {
-		c.noteRPCs(root.doc.proto, used)
+		for _, name := range root.doc.proto.RPCTypes {
+			_, target := c.resolveProto(name, root.doc.proto.Package, root)
+			used[target] = true
+		}
 	}
 	if messages == nil {
 		c.fail(roots[0].pos(), "no events found; expected a Protobuf message")
@@ -59,36 +63,12 @@ func (c *converter) protoFiles(roots []*node) {
 
 // noteUses marks the types of a message's fields, other than the messages that enclose them.
 func (c *converter) noteUses(d *definition, used map[*definition]bool) {
-	for _, f := range c.protoFields(d.statement) {
-		if _, target := c.resolveProto(f.typeName, d.full, f.at); target != nil &&
+	for _, f := range d.protoType.Members {
+		if _, target := c.resolveProto(f.TypeName, d.full, d.at); target != nil &&
 			!strings.HasPrefix(d.full+".", target.full+".") {
 			used[target] = true
 		}
 	}
-}
-
-// noteRPCs marks the requests and responses of a file's services.
-func (c *converter) noteRPCs(file *statement, used map[*definition]bool) {
-	scope := packageOf(file)
-	for _, service := range file.body {
-		for _, rpc := range service.body {
-			for i, t := range rpc.tokens {
-				if service.token(0) == "service" && rpc.token(i+1) == ")" {
-					_, target := c.resolveProto(t, scope, rpc.at)
-					used[target] = true
-				}
-			}
-		}
-	}
-}
-
-func packageOf(file *statement) string {
-	for _, s := range file.body {
-		if s.token(0) == "package" {
-			return strings.Join(s.tokens[1:], "")
-		}
-	}
-	return ""
 }
 
 // defineProto records the types of a file and its imports, and returns them.
@@ -96,63 +76,33 @@ func (c *converter) defineProto(doc *document, defined map[*document]bool) (all 
 	if defined[doc] || doc.proto == nil {
 		return nil
 	}
-	defined[doc], doc.presence = true, doc.proto.option(presenceFeature)
-	all = c.defineNested(doc.proto, packageOf(doc.proto), "")
-	for _, s := range doc.proto.body {
-		switch s.token(0) {
-		case "import":
-			if imported := c.importProto(doc, s); imported != nil {
-				all = append(all, c.defineProto(imported.doc, defined)...)
-			}
-		case "syntax":
-			if strings.Contains(s.head(), "proto3") {
-				doc.presence = "IMPLICIT"
-			}
-		case "edition", "package", "option", "message", "enum", "service", "extend":
-		default:
-			c.fail(s.at.pos(), "invalid Protobuf: unexpected %q", s.token(0))
+	defined[doc] = true
+	for _, x := range doc.proto.Extensions {
+		if !strings.Contains(x.Extendee, "google.protobuf.") { // Those only define options.
+			c.report(diag.SchemaUnchecked, c.protoNode(doc, x.Place).pos(),
+				"extensions are not imported")
 		}
 	}
-	return all
-}
-
-func (s *statement) isEnum() bool { return s.token(0) == "enum" }
-
-func (c *converter) defineNested(parent *statement, pkg, outer string) (all []*definition) {
-	for _, s := range parent.body {
-		name := s.token(1)
-		switch i := slices.Index(s.tokens, "group"); {
-		case !s.hasBlock, s.token(0) == "service":
-			continue
-		case s.token(0) == "extend":
-			if !strings.Contains(name, "google.protobuf.") { // Those only define options.
-				c.report(diag.SchemaUnchecked, s.at.pos(), "extensions are not imported")
-			}
-			continue
-		case s.token(0) == "oneof":
-			all = append(all, c.defineNested(s, pkg, outer)...)
-			continue
-		case i >= 0 && s.token(i+2) == "=":
-			name = s.token(i + 1)
-		case len(s.tokens) != 2 || s.token(0) != "message" && !s.isEnum():
-			c.fail(s.at.pos(), "invalid Protobuf: expected a message or enum with a name, or a "+
-				"semicolon after the previous statement")
-			continue
-		}
-		short := qualify(outer, name)
+	for _, t := range doc.proto.Types {
 		d := &definition{
-			full: qualify(pkg, short), short: withoutPackage(short), at: s.at, statement: s,
+			full: t.FullName(), short: withoutPackage(t.Local),
+			at: c.protoNode(doc, t.Place), protoType: t,
 		}
 		c.definitions[d.full] = append(c.definitions[d.full], d)
-		all = append(append(all, d), c.defineNested(s, pkg, short)...)
+		all = append(all, d)
+	}
+	for _, i := range doc.proto.Imports {
+		if imported := c.importProto(doc, i); imported != nil {
+			all = append(all, c.defineProto(imported.doc, defined)...)
+		}
 	}
 	return all
 }
 
 // importProto loads an imported file from the include path, the importing file's directory, one
 // above that, or the working directory. A missing file may only define options, so is not reported.
-func (c *converter) importProto(from *document, s *statement) *node {
-	name := strings.Trim(s.token(len(s.tokens)-1), `"'`)
+func (c *converter) importProto(from *document, i protoscan.Import) *node {
+	name := i.Path
 	if path.Ext(name) != ".proto" || strings.HasPrefix(name, "google/protobuf/") {
 		return nil
 	}
@@ -175,7 +125,7 @@ func (c *converter) importProto(from *document, s *statement) *node {
 		} else if errors.As(err, &p) {
 			c.fail(p.pos, "%s", p.text)
 		}
-		if !c.spend(s.at, 100) {
+		if !c.spend(from.root, 100) {
 			break
 		}
 	}
@@ -193,7 +143,7 @@ func (c *converter) resolveProto(name, scope string, at *node) (builtIn string, 
 		if protoTypes[full] != "" {
 			return full, nil
 		}
-		if d := c.lookup(full, at); d != nil && d.statement != nil {
+		if d := c.lookup(full, at); d != nil && d.protoType != nil {
 			return "", d
 		}
 		if scope == "" || !c.spend(at, 1+len(scope)/16) {

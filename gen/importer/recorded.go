@@ -22,7 +22,7 @@ func (c *converter) recordSchema(rendered *source.Node, e *event) {
 		at, data = d.at, r.avro(d)
 	} else if e.at.doc.proto != nil {
 		r.proto(e.at.doc)
-		name = path.Join(strings.ReplaceAll(packageOf(at.doc.proto), ".", "/"),
+		name = path.Join(strings.ReplaceAll(at.doc.proto.Package, ".", "/"),
 			filepath.Base(at.doc.path))
 	}
 	if rendered.Get("schema") == nil {
@@ -143,22 +143,19 @@ type referenceList struct {
 // proto adds the imports of a file, except those that the codec and registries supply.
 func (r referenceList) proto(doc *document) {
 	r.seen[doc.root] = true
-	for _, s := range doc.proto.body {
-		if s.token(0) != "import" {
-			continue
-		}
-		name := strings.Trim(s.token(len(s.tokens)-1), `"'`)
+	for _, s := range doc.proto.Imports {
+		name, at := s.Path, r.protoNode(doc, s.Place)
 		if googletype.File(name) != "" || strings.HasPrefix(name, "confluent/") ||
 			strings.HasPrefix(name, "google/protobuf/") {
 			continue
 		}
-		r.imports = append(r.imports, s.at)
+		r.imports = append(r.imports, at)
 		switch n := r.importProto(doc, s); {
 		case n == nil && r.isPlain:
-			r.assumed(s.at, "%q was not found, so it is assumed to supply only options; if a "+
+			r.assumed(at, "%q was not found, so it is assumed to supply only options; if a "+
 				"field needs its types, add --include, or generate will fail", name)
 		case n == nil:
-			r.assumed(s.at, "%q was not found, so register will fail unless it is recorded; "+
+			r.assumed(at, "%q was not found, so register will fail unless it is recorded; "+
 				"add --include", name)
 		case n.doc.proto != nil && !r.seen[n]:
 			r.proto(n.doc)

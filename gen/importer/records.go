@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/source"
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
 // Avro and Protobuf schemas have no combinators, so they become types directly. The types describe
@@ -27,7 +28,7 @@ var emptyRecord = typeRef{text: "{string: never}"}
 type definition struct {
 	full, short string // its name, with and without its namespace or package
 	at          *node
-	statement   *statement // in Protobuf
+	protoType   *protoscan.Type // in Protobuf
 
 	isUsualEvent bool // it becomes an event unless the team objects
 }
@@ -116,8 +117,8 @@ func (c *converter) enumOf(def *definition, symbols []string, open bool) typeRef
 			values = append(values, text(symbol))
 		}
 		d.open = open || c.External
-		if def.statement != nil {
-			d.reserved = def.statement.reservedNames()
+		if def.protoType != nil {
+			d.reserved = def.protoType.ReservedNames
 		}
 		d.setEnum(values, func(symbol string, _ names) string {
 			return exported(strings.TrimPrefix(symbol, prefix))

@@ -29,6 +29,9 @@ var allowed = map[string]bool{
 	"github.com/santhosh-tekuri/jsonschema/v6": true, // gen/importer
 	"golang.org/x/text":                        true, // gen/importer
 
+	"github.com/bufbuild/protocompile": true, // internal/protoscan
+	"google.golang.org/protobuf":       true, // internal/protoscan and the RPC interceptors
+
 	"github.com/jackc/pgx/v5":        true, // runtime/adapter/pgxtx
 	"github.com/jackc/pgpassfile":    true, // of pgx
 	"github.com/jackc/pgservicefile": true, // of pgx
@@ -124,7 +127,8 @@ var imports = []struct {
 	{"cmd", []string{root + "/gen"}},
 	// The generator and the runtime share these packages, so they import neither.
 	{"internal/shape", nil},
-	{"internal/protoscan", []string{root + "/internal/googletype"}},
+	{"internal/protoscan", []string{root + "/internal/googletype",
+		"github.com/bufbuild/protocompile", "google.golang.org/protobuf"}},
 	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/"}},
 	{"internal/testutil/servicetest", []string{root + "/runtime/", root + "/internal/testutil/"}},

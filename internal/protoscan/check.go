@@ -2,9 +2,13 @@ package protoscan
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bufbuild/protocompile/reporter"
 )
 
 // Mistake is a reason why the codec cannot compile a schema.
@@ -12,123 +16,96 @@ type Mistake struct{ Text, Help string }
 
 const correctFile = "correct the file; protoc or buf reports all of its mistakes"
 
-// Check returns the first mistake that it finds, or nil. An import may be missing if no field needs
-// its types, because the codec ignores options, services and extensions.
+// Check compiles the schema as the codec does, and returns the first mistake or nil. An import may
+// be missing if no field needs its types, because the codec ignores options, services and
+// extensions.
 func (s *Schema) Check() *Mistake {
-	return cmp.Or(s.CheckVersions(), s.checkEach(s.checkFile))
-}
-
-// CheckVersions returns a mistake if the codec does not know the syntax or edition of a file.
-func (s *Schema) CheckVersions() *Mistake { return s.checkEach(checkVersion) }
-
-func (s *Schema) checkEach(check func(*File) *Mistake) *Mistake {
-	for _, f := range s.files {
-		if m := check(f); m != nil {
-			m.Text = cmp.Or(f.Path, "the definition") + " " + m.Text
-			return m
-		}
-	}
-	return nil
-}
-
-func checkVersion(f *File) *Mistake {
-	if slices.Contains([]string{"", "proto2", "proto3", "2023", "2024"}, f.Version) {
+	_, err := Compile(context.Background(), s.Definition.Text, s.references)
+	if err == nil {
 		return nil
 	}
-	return &Mistake{fmt.Sprintf("has the syntax or edition %q, which is not supported", f.Version),
-		"use proto2, proto3, edition 2023 or edition 2024"}
+	if m := cmp.Or(s.checkVersions(), s.explainUnknownType(err)); m != nil {
+		return m
+	}
+
+	var located reporter.ErrorWithPos
+	if !errors.As(err, &located) {
+		text := strings.TrimPrefix(err.Error(), definitionPath+": ")
+		return &Mistake{"the definition is not valid Protobuf: " + text, correctFile}
+	}
+	at := located.GetPosition()
+	text := strings.ReplaceAll(located.Unwrap().Error(), definitionPath, "the definition")
+	return &Mistake{
+		fmt.Sprintf("%s is not valid Protobuf on line %d: %s", nameOf(at.Filename), at.Line, text),
+		correctFile,
+	}
 }
 
-func (s *Schema) checkFile(f *File) *Mistake {
-	if f.mistake != "" {
-		return &Mistake{fmt.Sprintf("is not valid Protobuf at %q", f.mistake), correctFile}
-	}
-	if s.importsItself(f) {
-		return &Mistake{"imports itself, directly or through other files", "remove an import"}
-	}
-	for _, t := range f.Types {
-		if first := s.named(t.FullName())[0]; first != t {
-			return &Mistake{fmt.Sprintf("declares %s, which %s declares already", t.FullName(),
-				cmp.Or(first.File.Path, "the definition")), "remove one of the declarations"}
+// CheckSyntax is like Check, but finds only the mistakes that need no other file. It suits a schema
+// whose imports a registry supplies.
+func (s *Schema) CheckSyntax() *Mistake {
+	for _, f := range s.files {
+		// The codec is the judge, because it also accepts descriptors, and ignores services.
+		if f.SyntaxError != nil && !compilesAlone(f) {
+			text := fmt.Sprintf("%s is not valid Protobuf on line %d: %s", nameOf(f.Path),
+				f.SyntaxError.Line, f.SyntaxError.Text)
+			return cmp.Or(s.checkVersions(), &Mistake{text, correctFile})
 		}
-		if text := t.findMisuse(); text != "" {
-			return &Mistake{"is not valid Protobuf: " + t.Local + " " + text, correctFile}
-		}
-		for _, m := range t.Members {
-			if !m.IsScalar() && s.Resolve(t, m) == nil && !s.mayBeUnlisted(f, m) {
-				return s.describeUnknown(t, m)
+	}
+	return nil
+}
+
+// compilesAlone reports whether the codec accepts a file, apart from the types that it imports.
+func compilesAlone(f *File) bool {
+	_, err := Compile(context.Background(), f.Text, nil)
+	return err == nil || strings.Contains(err.Error(), unknownType)
+}
+
+// nameOf returns the name of a file in messages.
+func nameOf(path string) string {
+	if path == "" || path == definitionPath {
+		return "the definition"
+	}
+	return path
+}
+
+// checkVersions returns a mistake if the codec does not know the syntax or edition of a file.
+func (s *Schema) checkVersions() *Mistake {
+	for _, f := range s.files {
+		// Parse has replaced edition 2024 with 2023.
+		if !slices.Contains([]string{"", "proto2", "proto3", "2023"}, f.version) {
+			return &Mistake{
+				fmt.Sprintf("%s has the syntax or edition %q, which is not supported",
+					nameOf(f.Path), f.version),
+				"use proto2, proto3, edition 2023 or edition 2024",
 			}
 		}
 	}
 	return nil
 }
 
-func (s *Schema) importsItself(f *File) bool {
-	reached := []*File{f}
-	for n := 0; n < len(reached); n++ {
-		for _, i := range reached[n].Imports {
-			switch next := s.byPath[i.Path]; {
-			case next == f:
-				return true
-			case next != nil && !slices.Contains(reached, next):
-				reached = append(reached, next)
+// unknownType is part of the compiler's error for a field whose type no file declares.
+const unknownType = ": unknown type "
+
+// explainUnknownType returns the mistake of the field whose type the compiler has not found, or nil
+// if it has failed for another reason.
+func (s *Schema) explainUnknownType(err error) *Mistake {
+	for _, f := range s.files {
+		for _, t := range f.Types {
+			for _, m := range t.Members {
+				isNamed := strings.Contains(err.Error()+" ", unknownType+m.TypeName+" ")
+				if isNamed && !m.IsScalar() && s.Resolve(t, m) == nil {
+					return s.describeUnknown(t, m)
+				}
 			}
 		}
 	}
-	return false
-}
-
-// findMisuse describes a member whose name or number is not allowed, or returns "".
-func (t *Type) findMisuse() string {
-	if t.IsEnum && (t.Members == nil || t.File.Version == "proto3" && t.Members[0].Number != 0) {
-		return "must start with a value, which proto3 numbers 0"
-	}
-
-	const maxNumber, firstInternal, lastInternal = 1<<29 - 1, 19000, 19999
-	isProto2 := t.File.Version == "" || t.File.Version == "proto2"
-	names, numbers := map[string]bool{}, map[int64]string{}
-	for _, m := range t.Members {
-		isInternal := firstInternal <= m.Number && m.Number <= lastInternal
-		switch {
-		case names[m.Name]:
-			return "has two members named " + m.Name
-		case t.Reserves(m.Number, m.Number):
-			return fmt.Sprintf("gives the reserved number %d to %s", m.Number, m.Name)
-		case t.IsEnum: // its values can be negative, or aliases
-		case numbers[m.Number] != "":
-			return fmt.Sprintf("gives number %d to both %s and %s", m.Number, numbers[m.Number],
-				m.Name)
-		case m.Number < 1, m.Number > maxNumber, isInternal:
-			return fmt.Sprintf("gives %s the number %d, which no field can have", m.Name, m.Number)
-		case m.Label == "" && m.Oneof == "" && isProto2:
-			return "needs the label optional for " + m.Name + ", because the file is proto2"
-		case m.Label == "required" && !isProto2,
-			m.Label == "optional" && !isProto2 && t.File.Version != "proto3":
-			return fmt.Sprintf("cannot have the %s field %s in %s", m.Label, m.Name, t.File.Version)
-		}
-		names[m.Name], numbers[m.Number] = true, m.Name
-	}
-	return ""
-}
-
-// mayBeUnlisted reports whether a field's type can be in a built-in file whose declarations this
-// package leaves out.
-func (s *Schema) mayBeUnlisted(f *File, m Member) bool {
-	name := m.TypeName[strings.LastIndex(m.TypeName, ".")+1:]
-	for _, body := range standardFiles {
-		if strings.Contains(body, " "+name+" {") {
-			return false
-		}
-	}
-	isUnlisted := func(file *File) bool {
-		return file.Text == builtInFile(file.Path) && file.Types == nil && file.Package != "" &&
-			strings.Contains(qualify(f.Package, m.TypeName), file.Package)
-	}
-	return slices.ContainsFunc(s.files[1:], isUnlisted)
+	return nil
 }
 
 func (s *Schema) describeUnknown(t *Type, m Member) *Mistake {
-	text := fmt.Sprintf("gives %s.%s the type %s", t.Local, m.Name, m.TypeName)
+	text := fmt.Sprintf("%s gives %s.%s the type %s", nameOf(t.File.Path), t.Local, m.Name,
+		m.TypeName)
 	if s.Missing == nil {
 		return &Mistake{text + ", which neither it nor its imports declare",
 			"correct the name, or import the file that declares the type"}

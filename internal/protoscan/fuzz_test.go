@@ -27,8 +27,7 @@ func FuzzCommentsChangeNoDeclaration(f *testing.F) {
 		const comment = " // message Hidden { int32 a = 1; }\n"
 		commented := comment + strings.ReplaceAll(text, "\n", comment)
 
-		// The scanner lets a string span lines, and the comment is then a part of that string.
-		got := strings.ReplaceAll(declarations(Parse(commented)), comment, "\n")
+		got := declarations(Parse(commented))
 		if want := declarations(Parse(text)); got != want {
 			t.Errorf("with comments: got %s, want %s", got, want)
 		}
@@ -36,9 +35,16 @@ func FuzzCommentsChangeNoDeclaration(f *testing.F) {
 }
 
 func declarations(f *File) string {
-	text := fmt.Sprintln(f.Version, f.Package, f.Imports)
+	text := fmt.Sprintln(f.version, f.Package)
+	for _, i := range f.Imports {
+		text += fmt.Sprintln(i.Path, i.IsPublic)
+	}
 	for _, t := range f.Types {
-		text += fmt.Sprintln(t.Local, t.IsEnum, t.Members, t.Reserved)
+		text += fmt.Sprintln(t.Local, t.IsEnum, t.Reserved)
+		for _, m := range t.Members {
+			m.Place, m.Default = Place{}, nil
+			text += fmt.Sprintln(m)
+		}
 	}
 	return text
 }

@@ -1,6 +1,6 @@
-// Package protoscan reads the declarations of .proto files for the compiler and the importer, which
-// cannot depend on a Protobuf library. It reads any text as well as it can. [Schema.Check] finds
-// the common mistakes, and only the codec compiles a file in full.
+// Package protoscan reads .proto files with protocompile. [Compile] serves the codec. [Parse] and
+// [Load] give the generator and the importer the declarations of files whose imports may be
+// missing, and [Schema.Check] gives the generator the codec's verdict.
 package protoscan
 
 import "strings"
@@ -10,32 +10,51 @@ type File struct {
 	Path    string // by which it is imported; "" for an event's definition
 	Text    string
 	Package string
-	Version string // the value of syntax or edition, or ""
 	Imports []Import
 	Types   []*Type // in the order of the file
 
-	mistake  string             // the first statement that is not valid, or ""
+	RPCTypes    []string // the requests and responses of its services, as the file spells them
+	Extensions  []Extension
+	SyntaxError *SyntaxError // the first mistake that needs no other file to find, or nil
+
+	version  string             // the value of syntax or edition, or ""
 	messages []string           // the result of Messages
 	byName   map[string][]*Type // by full name
 }
 
-// Import is an import of types. It is not one of edition 2024's imports of options.
+// SyntaxError is a mistake in one file.
+type SyntaxError struct {
+	Place
+	Text string
+}
+
+// Extension is an extend block.
+type Extension struct {
+	Place
+	Extendee string // as the file spells it
+}
+
+// Import is an import of another file.
 type Import struct {
+	Place
 	Path     string
 	IsPublic bool
 }
 
 // Type is a message or an enum.
 type Type struct {
-	File     *File
-	Local    string // its name without the package, such as Order.Line
-	IsEnum   bool
-	Members  []Member
-	Reserved [][2]int64 // inclusive ranges
+	Place
+	File          *File
+	Local         string // its name without the package, such as Order.Line
+	IsEnum        bool
+	Members       []Member
+	Reserved      [][2]int64 // inclusive ranges
+	ReservedNames []string
 }
 
 // Member is a field or an enum value.
 type Member struct {
+	Place
 	Name   string
 	Number int64
 	// Label is optional, required, repeated or "". For a map it has the key's type: map<string.
@@ -45,6 +64,9 @@ type Member struct {
 	HasPresence bool   // a writer encodes a zero too
 	IsRequired  bool   // by its label, or by an edition's feature
 	IsDelimited bool   // if its type is a message, it is encoded as a group
+
+	Default      *string // the value of the option default, or nil
+	IsDeprecated bool
 }
 
 // FullName returns the type's name with its package.

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-
-	"github.com/outboxgen/outboxgen/internal/googletype"
 )
 
 // Schema is an event's definition, with the files that it imports directly or through others.
@@ -14,8 +12,9 @@ type Schema struct {
 	// Missing lists the imports that are neither among the references nor built in.
 	Missing []string
 
-	files  []*File          // starting with Definition
-	byPath map[string]*File // nil for a missing file
+	references map[string]string // by path
+	files      []*File           // starting with Definition
+	byPath     map[string]*File  // nil for a missing file
 }
 
 // Cache holds parsed files, by path and text, so that the events of one file share the work.
@@ -45,7 +44,8 @@ func Load[R ~reference](cache Cache, definition string, references []R) *Schema 
 		texts[reference(r).Name] = reference(r).Text
 	}
 
-	s := &Schema{Definition: cache.parse("", definition), byPath: map[string]*File{}}
+	s := &Schema{Definition: cache.parse("", definition), references: texts}
+	s.byPath = map[string]*File{}
 	s.files = []*File{s.Definition}
 	for n := 0; n < len(s.files); n++ {
 		for _, i := range s.files[n].Imports {
@@ -138,45 +138,3 @@ var scalars = strings.Fields(`bool string bytes float double int32 int64 uint32 
 
 // IsScalar reports whether the member is an enum value, or a field that names no message or enum.
 func (m Member) IsScalar() bool { return m.TypeName == "" || slices.Contains(scalars, m.TypeName) }
-
-// builtInFile returns the declarations of a file that the codec supplies, or "".
-func builtInFile(path string) string {
-	name, isStandard := strings.CutPrefix(path, standardDirectory)
-	if body, found := standardFiles[name]; isStandard && found {
-		return `syntax = "proto3"; package google.protobuf; ` + body
-	}
-	return cmp.Or(googletype.File(path), confluentFiles[path])
-}
-
-const standardDirectory = "google/protobuf/"
-
-// standardFiles leaves out the types that describe schemas, such as those of descriptor.proto.
-var standardFiles = map[string]string{
-	"api.proto": "", "compiler/plugin.proto": "", "descriptor.proto": "", "type.proto": "",
-	"source_context.proto": "", "cpp_features.proto": "", "go_features.proto": "",
-	"java_features.proto": "",
-
-	"any.proto":        "message Any { string type_url = 1; bytes value = 2; }",
-	"duration.proto":   "message Duration { int64 seconds = 1; int32 nanos = 2; }",
-	"empty.proto":      "message Empty {}",
-	"field_mask.proto": "message FieldMask { repeated string paths = 1; }",
-	"timestamp.proto":  "message Timestamp { int64 seconds = 1; int32 nanos = 2; }",
-	"struct.proto": `message Struct { map<string, Value> fields = 1; }
-		message Value { oneof kind { NullValue null_value = 1; double number_value = 2;
-			string string_value = 3; bool bool_value = 4; Struct struct_value = 5;
-			ListValue list_value = 6; } }
-		enum NullValue { NULL_VALUE = 0; }
-		message ListValue { repeated Value values = 1; }`,
-	"wrappers.proto": `message BoolValue { bool value = 1; }
-		message StringValue { string value = 1; } message BytesValue { bytes value = 1; }
-		message FloatValue { float value = 1; } message DoubleValue { double value = 1; }
-		message Int32Value { int32 value = 1; } message UInt32Value { uint32 value = 1; }
-		message Int64Value { int64 value = 1; } message UInt64Value { uint64 value = 1; }`,
-}
-
-var confluentFiles = map[string]string{
-	"confluent/type/decimal.proto": `syntax = "proto3"; package confluent.type;
-		message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`,
-	"confluent/types/decimal.proto": `import public "confluent/type/decimal.proto";`,
-	"confluent/meta.proto":          `syntax = "proto3"; package confluent;`,
-}

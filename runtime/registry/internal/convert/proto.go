@@ -8,10 +8,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/outboxgen/outboxgen/internal/protoscan"
 	"github.com/outboxgen/outboxgen/internal/shape"
 )
 
@@ -59,21 +59,18 @@ func (f *protoField) isValue() bool {
 	return f.message != nil && !f.isList && f.message.descriptor.FullName() == dynamicValue
 }
 
-// ParseProtobuf compiles a .proto file. It and its references may also be file descriptors in
-// base64, as some clients register them. A text needs only the imports that declare its fields'
-// types.
+// ParseProtobuf compiles a .proto file, as [protoscan.Compile] describes.
 func ParseProtobuf(ctx context.Context, text string, references []Source) (Schema, error) {
-	const root = "(registered).proto"
-	sources := &protoSources{all: slices.Concat([]Source{{root, text}}, references, builtInFiles)}
-	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(sources)}
-	files, err := c.Compile(ctx, root)
-	if missing := sources.missing.Load(); err != nil && missing != nil {
-		return nil, fmt.Errorf("%w (the import %q is missing)", err, *missing)
+	texts := map[string]string{}
+	for _, r := range slices.Backward(references) { // The first file with a name is used.
+		texts[r.Name] = r.Text
 	}
+	compiled, err := protoscan.Compile(ctx, text, texts)
 	if err != nil {
 		return nil, err
 	}
-	f := &protoFile{file: files[0], messages: map[protoreflect.FullName]*protoMessage{}}
+
+	f := &protoFile{file: compiled, messages: map[protoreflect.FullName]*protoMessage{}}
 	f.addAll(f.file.Messages())
 	return f, nil
 }
@@ -274,4 +271,17 @@ func isUnsigned(k protoreflect.Kind) bool {
 
 func isZigZag(k protoreflect.Kind) bool {
 	return k == protoreflect.Sint32Kind || k == protoreflect.Sint64Kind
+}
+
+// isEntry reports whether a list of these messages has the encoding of a map. Karapace prints a map
+// as such a list, without the option map_entry.
+func isEntry(m protoreflect.MessageDescriptor) bool {
+	if m.Fields().Len() != 2 {
+		return false
+	}
+	key, value := m.Fields().Get(0), m.Fields().Get(1)
+	keyKinds := []shape.Kind{shape.String, shape.Integer, shape.Bool}
+	return key.Number() == 1 && value.Number() == 2 && key.Message() == nil && !key.IsList() &&
+		value.Cardinality() != protoreflect.Repeated &&
+		slices.Contains(keyKinds, scalarShape(key).Kind)
 }

@@ -1,24 +1,47 @@
-package convert
+package protoscan
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io/fs"
-	"slices"
 	"sync/atomic"
 
 	"github.com/bufbuild/protocompile"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"github.com/outboxgen/outboxgen/internal/googletype"
 )
 
+// definitionPath is the name of the file that Compile is given as text.
+const definitionPath = "(registered).proto"
+
+// Compile compiles a .proto file with the references that it can import, by path. Each may also be
+// a file descriptor in base64, as some clients register them. A text needs only the imports that
+// declare its fields' types.
+func Compile(
+	ctx context.Context, text string, references map[string]string,
+) (protoreflect.FileDescriptor, error) {
+	sources := &protoSources{definition: text, references: references}
+	c := protocompile.Compiler{Resolver: protocompile.WithStandardImports(sources)}
+	files, err := c.Compile(ctx, definitionPath)
+	if missing := sources.missing.Load(); err != nil && missing != nil {
+		return nil, fmt.Errorf("%w (the import %q is missing)", err, *missing)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return files[0], nil
+}
+
 // protoSources gives the compiler its files, apart from those of google/protobuf.
 type protoSources struct {
-	all     []Source               // the first file with a name is used
-	missing atomic.Pointer[string] // an import that a file has had to do without
+	definition string
+	references map[string]string
+	missing    atomic.Pointer[string] // an import that a file has had to do without
 }
 
 // standardImports finds only the files that the compiler supplies.
@@ -34,7 +57,11 @@ func (s *protoSources) FindFileByPath(path string) (protocompile.SearchResult, e
 	file := new(descriptorpb.FileDescriptorProto)
 	data, err := base64.StdEncoding.DecodeString(text)
 	if err != nil || proto.Unmarshal(data, file) != nil {
-		return protoSource(path, reduceToEssentials(text, s.checkImport))
+		e := newEditor(text)
+		if offset := e.findDeepNesting(); offset >= 0 {
+			return protocompile.SearchResult{}, fmt.Errorf("%s: %s", path, tooDeep)
+		}
+		return protoSource(path, e.reduceForCodec(s.checkImport))
 	}
 	file.Name = &path
 	nameFields(file.MessageType)
@@ -42,10 +69,13 @@ func (s *protoSources) FindFileByPath(path string) (protocompile.SearchResult, e
 }
 
 func (s *protoSources) findText(path string) (text string, found bool) {
-	if i := slices.IndexFunc(s.all, func(s Source) bool { return s.Name == path }); i >= 0 {
-		return s.all[i].Text, true
+	if path == definitionPath {
+		return s.definition, true
 	}
-	text = googletype.File(path)
+	if text, found := s.references[path]; found {
+		return text, true
+	}
+	text = cmp.Or(confluentFiles[path], googletype.File(path))
 	return text, text != ""
 }
 

@@ -1,4 +1,3 @@
-// Package protoscan_test compares the generator's reader of .proto files with a full compiler.
 package protoscan_test
 
 import (
@@ -12,8 +11,8 @@ import (
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
-// FuzzScannerAgreesWithTheCompiler checks the messages and fields of any text that compiles.
-func FuzzScannerAgreesWithTheCompiler(f *testing.F) {
+// FuzzDeclarationsAgreeWithTheCompiler checks the messages and fields of any text that compiles.
+func FuzzDeclarationsAgreeWithTheCompiler(f *testing.F) {
 	for _, text := range []string{
 		`syntax = "proto3"; package shop; message Made { map<string, Made> parts = 1;
 			oneof how { string note = 2; Kind kind = 0x3; } optional int32 n = 010;
@@ -45,17 +44,20 @@ func compareMessages(t *testing.T, scanned *protoscan.File, all protoreflect.Mes
 		}
 		message := scanned.Named(string(compiled.FullName()))
 		if message == nil {
-			t.Fatalf("the scanner lacks %s", compiled.FullName())
+			t.Fatalf("Parse lacks %s", compiled.FullName())
 		}
 
 		var got, want []string
 		for _, m := range message.Members {
-			got = append(got, fmt.Sprintln(m.Name, m.Number, m.IsRequired))
+			got = append(got, fmt.Sprintln(m.Name, m.Number, m.IsRequired,
+				m.IsScalar() && m.HasPresence))
 		}
 		for j := range compiled.Fields().Len() {
 			f := compiled.Fields().Get(j)
 			isRequired := f.Cardinality() == protoreflect.Required
-			want = append(want, fmt.Sprintln(f.Name(), f.Number(), isRequired))
+			isScalar := f.Message() == nil && f.Enum() == nil
+			want = append(want, fmt.Sprintln(f.Name(), f.Number(), isRequired,
+				isScalar && f.HasPresence()))
 		}
 		if !slices.Equal(got, want) {
 			t.Errorf("%s: got the fields %q, want %q", compiled.FullName(), got, want)

@@ -1,6 +1,7 @@
-package convert
+package protoscan
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,35 +12,79 @@ var protoToken = regexp.MustCompile(
 
 // essentialOptions are the options that decide whether a message is valid, or how it is encoded.
 var essentialOptions = strings.Fields(`allow_alias default deprecated_legacy_json_field_conflicts
-	json_name map_entry message_set_wire_format packed features enum_type field_presence
+	json_name message_set_wire_format packed features enum_type field_presence
 	json_format message_encoding repeated_field_encoding utf8_validation`)
 
-// protoEditor blanks parts of a .proto file, so that the compiler's errors keep their positions.
-type protoEditor struct {
-	text   []byte
-	tokens []string // without comments
-	starts []int    // of the tokens
-}
-
-// reduceToEssentials returns a .proto file without the parts that do not affect its messages:
-// services, extensions, most options, and the imports for which isAvailable is false. A file then
-// compiles without the imports that only those parts need.
+// editor blanks parts of a .proto file, so that the compiler's errors keep their positions.
 //
 // The compiler does not know edition 2024, which encodes messages like edition 2023. Such a file
 // loses the newer syntax, and becomes one of edition 2023.
-func reduceToEssentials(text string, isAvailable func(path string) bool) string {
-	e := protoEditor{text: []byte(text)}
+type editor struct {
+	text   []byte
+	tokens []string // without comments
+	starts []int    // of the tokens
+
+	keptOptions []string
+	// isAvailable is nil if the file keeps all its imports, services and extensions.
+	isAvailable func(path string) bool
+}
+
+func newEditor(text string) *editor {
+	e := &editor{text: []byte(text)}
 	for _, span := range protoToken.FindAllStringIndex(text, -1) {
 		if token := text[span[0]:span[1]]; token[0] != '/' || token == "/" {
-			e.tokens, e.starts = append(e.tokens, token), append(e.starts, span[0])
+			e.tokens = append(e.tokens, token)
+			e.starts = append(e.starts, span[0])
 		}
 	}
+	return e
+}
 
+// maxNesting limits the nesting of brackets, because the compiler needs quadratic time for it.
+// Protobuf itself allows 31 levels of messages.
+const maxNesting = 256
+
+var tooDeep = fmt.Sprintf("the nesting exceeds the limit of %d levels", maxNesting)
+
+// findDeepNesting returns the offset of the first bracket beyond maxNesting, or -1.
+func (e *editor) findDeepNesting() int {
+	depth := 0
+	for i, token := range e.tokens {
+		switch token {
+		case "{", "[", "(", "<":
+			depth++
+		case "}", "]", ")", ">":
+			depth = max(depth-1, 0)
+		}
+		if depth > maxNesting {
+			return e.starts[i]
+		}
+	}
+	return -1
+}
+
+// reduceForCodec returns the file without the parts that do not affect its messages: services,
+// extensions, most options, and the imports for which isAvailable is false. A file then compiles
+// without the imports that only those parts need.
+func (e *editor) reduceForCodec(isAvailable func(path string) bool) string {
+	e.keptOptions = append(slices.Clip(essentialOptions), mapEntryOption)
+	e.isAvailable = isAvailable
+	return e.reduce()
+}
+
+// reduceForDeclarations returns the file without the options that [Parse] does not read. That
+// includes map_entry, so a map that a registry has printed as a list of messages stays such a list.
+func (e *editor) reduceForDeclarations() string {
+	e.keptOptions = append(slices.Clip(essentialOptions), "deprecated")
+	return e.reduce()
+}
+
+func (e *editor) reduce() string {
 	for i := 0; i < len(e.tokens); i++ {
 		if e.token(i) == "[" {
 			i = e.reduceList(i)
 		} else if i == 0 || strings.Contains(";{}", e.token(i-1)) {
-			i = e.reduceStatement(i, isAvailable)
+			i = e.reduceStatement(i)
 		}
 	}
 	return string(e.text)
@@ -47,7 +92,7 @@ func reduceToEssentials(text string, isAvailable func(path string) bool) string 
 
 // reduceStatement edits the statement that starts at a token, and returns the last token that it
 // has dealt with.
-func (e *protoEditor) reduceStatement(i int, isAvailable func(path string) bool) (last int) {
+func (e *editor) reduceStatement(i int) (last int) {
 	switch e.token(i) {
 	case "edition":
 		if i == 0 && strings.Trim(e.token(i+2), `"'`) == "2024" {
@@ -58,17 +103,9 @@ func (e *protoEditor) reduceStatement(i int, isAvailable func(path string) bool)
 			e.blank(i, i)
 		}
 	case "import":
-		isPath := func(token string) bool { return strings.Trim(token, `"'`) != token }
-		for n := i + 1; n <= i+2; n++ {
-			if !isPath(e.token(n)) || e.token(n+1) != ";" {
-				continue
-			}
-			if e.token(i+1) == "option" || !isAvailable(strings.Trim(e.token(n), `"'`)) {
-				e.blank(i, n+1)
-			}
-		}
+		e.reduceImport(i)
 	case "service", "extend":
-		if e.token(i+2) != "{" {
+		if e.isAvailable == nil || e.token(i+2) != "{" {
 			break
 		}
 		// A group declares a message, which counts in the indexes of a registry's framing.
@@ -86,8 +123,26 @@ func (e *protoEditor) reduceStatement(i int, isAvailable func(path string) bool)
 	return i
 }
 
+// reduceImport edits the import that starts at a token.
+func (e *editor) reduceImport(i int) {
+	isForOptions := e.token(i+1) == "option" // as in edition 2024
+	if e.isAvailable == nil {
+		if isForOptions {
+			e.blank(i+1, i+1)
+		}
+		return
+	}
+	for n := i + 1; n <= i+2; n++ {
+		path := strings.Trim(e.token(n), `"'`)
+		isPath := path != e.token(n) && e.token(n+1) == ";"
+		if isPath && (isForOptions || !e.isAvailable(path)) {
+			e.blank(i, n+1)
+		}
+	}
+}
+
 // reduceList edits the options in the brackets that open at a token, and returns the closing one.
-func (e *protoEditor) reduceList(opening int) (closing int) {
+func (e *editor) reduceList(opening int) (closing int) {
 	closing, hasOption := opening, false
 	for closing == opening || e.token(closing) == "," {
 		separator := closing
@@ -109,25 +164,27 @@ func (e *protoEditor) reduceList(opening int) (closing int) {
 
 // reduceOption reports whether the option whose name starts at a token is essential. If the option
 // sets several features at once, it blanks those that are not.
-func (e *protoEditor) reduceOption(name int) (isEssential bool) {
+func (e *editor) reduceOption(name int) (isEssential bool) {
 	if e.token(name) == "features" && e.token(name+2) == "{" {
 		for i, end := name+3, e.find(name+3, "}"); i < end; i++ {
-			if slices.Contains(essentialOptions, e.token(i)) && e.token(i+1) == ":" {
+			if slices.Contains(e.keptOptions, e.token(i)) && e.token(i+1) == ":" {
 				i += 2
 			} else {
 				e.blank(i, i)
 			}
 		}
 	}
-	var whole string // the name's parts can have spaces between them
-	for i := name; !strings.Contains("=;", e.token(i)); i++ {
+
+	// The longest name that is kept has three tokens, as in "features . field_presence".
+	var whole string
+	for i := name; i <= name+3 && !strings.Contains("=;", e.token(i)); i++ {
 		whole += e.token(i)
 	}
-	return slices.Contains(essentialOptions, strings.TrimPrefix(whole, "features."))
+	return slices.Contains(e.keptOptions, strings.TrimPrefix(whole, "features."))
 }
 
 // token returns "" beyond the end of the file.
-func (e *protoEditor) token(i int) string {
+func (e *editor) token(i int) string {
 	if i >= len(e.tokens) {
 		return ""
 	}
@@ -136,7 +193,7 @@ func (e *protoEditor) token(i int) string {
 
 // find returns the next token that is one of some characters and is outside further brackets, or
 // else the number of tokens.
-func (e *protoEditor) find(from int, characters string) int {
+func (e *editor) find(from int, characters string) int {
 	depth := 0
 	for i := from; i < len(e.tokens); i++ {
 		switch token := e.tokens[i]; {
@@ -153,7 +210,7 @@ func (e *protoEditor) find(from int, characters string) int {
 
 // blank replaces the tokens from first to last with spaces. It leaves a part that is not closed,
 // so that the compiler reports the mistake.
-func (e *protoEditor) blank(first, last int) {
+func (e *editor) blank(first, last int) {
 	for i := first; i <= last && last < len(e.tokens); i++ {
 		copy(e.text[e.starts[i]:], strings.Repeat(" ", len(e.tokens[i])))
 	}

@@ -1,4 +1,4 @@
-package convert
+package protoscan
 
 import (
 	"slices"
@@ -8,10 +8,7 @@ import (
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
-
-	"github.com/outboxgen/outboxgen/internal/shape"
 )
 
 const mapEntryOption = "map_entry"
@@ -50,19 +47,6 @@ func markEntries(messages []*descriptorpb.DescriptorProto) (found bool) {
 		found = markEntries(m.NestedType) || found
 	}
 	return found
-}
-
-// isEntry reports whether a list of these messages has the encoding of a map. Karapace prints a map
-// as such a list, without the option map_entry.
-func isEntry(m protoreflect.MessageDescriptor) bool {
-	if m.Fields().Len() != 2 {
-		return false
-	}
-	key, value := m.Fields().Get(0), m.Fields().Get(1)
-	keyKinds := []shape.Kind{shape.String, shape.Integer, shape.Bool}
-	return key.Number() == 1 && value.Number() == 2 && key.Message() == nil && !key.IsList() &&
-		value.Cardinality() != protoreflect.Repeated &&
-		slices.Contains(keyKinds, scalarShape(key).Kind)
 }
 
 func hasKeyAndValue(m *descriptorpb.DescriptorProto) bool {
