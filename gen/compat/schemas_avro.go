@@ -10,6 +10,11 @@ import (
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
 
+// This file applies Avro's rules of schema resolution itself, because CheckCompatibility of
+// twmb/avro 1.11 misses breaking changes. It accepts a new nullable field without a default, which
+// Apache's readers refuse, and a change of time unit. It also stops at the first conflict, and
+// needs every referenced type, which a lock may lack.
+
 // avroSchema is a name, a union or an object in an Avro schema, or a field of a record.
 type avroSchema struct {
 	kind     string // such as record or long, or the name of a type that is defined elsewhere

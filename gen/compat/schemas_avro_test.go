@@ -43,6 +43,13 @@ func TestAvroChangesBreakTheReadersThatCannotResolveThem(t *testing.T) {
 		decimal + `"precision":9«→,"scale":0»}`:                         "",
 
 		`{"type":"array","items":{"type":"map","values":"«long→int»"}}`: "new",
+
+		// These add a field. Null is not a default unless the field says so.
+		`"int"«→},{"name":"b","type":["null","int"]»`:                "new",
+		`"int"«→},{"name":"b","type":["null","int"],"default":null»`: "",
+		// The type in an unrecorded reference is taken to be unchanged.
+		`"acme.Money"},{"name":"b","type":"«int→long»"`:                             "old",
+		`"int"},{"name":"b","type":"«int→string»"},{"name":"c","type":"«int→long»"`: "new old old",
 	} {
 		var got []string
 		for _, c := range compat.Compare(editedSchema("avro", "", avroRecord(fieldType))) {
