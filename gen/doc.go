@@ -6,8 +6,9 @@
 //
 // # The path of a catalogue
 //
-//  1. In cmd/outboxgen, runGenerate waits until no other run uses the catalogue's directory. Then
-//     session.write builds the [Input] and calls [Generate], which does steps 2 to 7 in memory.
+//  1. In cmd/outboxgen, compile.each waits until no other run uses the catalogue's directory.
+//     Then session.write builds the [Input] and calls [Generate], which does steps 2 to 7 in
+//     memory.
 //  2. readLock reads outboxgen.lock, the record of the last run. Concurrently, catalogue.Read loads
 //     the YAML and its includes.
 //  3. copyImports fetches the imported catalogues whose copies are missing or incomplete.

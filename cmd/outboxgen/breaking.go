@@ -2,9 +2,10 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"maps"
+
+	"github.com/spf13/cobra"
 
 	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/lock"
@@ -25,22 +26,26 @@ add it to breaking.allow in the catalogue. With --services, each change names th
 affects in the listed catalogues. With DIR/..., it reads every catalogue in and below DIR.
 `
 
-func runBreaking(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "breaking [FLAGS] [FILE]", breakingHelp)
-	c := newReader(env, f)
-	against := f.String("against", "", againstUsage)
-	f.BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
-	services := f.services()
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newBreakingCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "breaking [FLAGS] [FILE]",
+		Short: "Check for breaking changes",
+		Long:  breakingHelp,
+		Args:  atMost(1),
 	}
-	f.warnOfEmptyBaseline()
-	if code, err := c.loadServices(ctx, *services); code != exitOK {
-		return code, err
-	}
-	return c.each(ctx, args, false,
-		func(s *session) (int, error) { return s.breaking(ctx, *against) })
+	c := newReader(env, cmd)
+	against := cmd.Flags().String("against", "", againstUsage)
+	cmd.Flags().BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
+	services := servicesFlag(cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		warnOfEmptyBaseline(cmd)
+		if code, err := c.loadServices(ctx, *services); code != exitOK {
+			return code, err
+		}
+		return c.each(ctx, args, false,
+			func(s *session) (int, error) { return s.breaking(ctx, *against) })
+	})
 }
 
 func (s *session) breaking(ctx context.Context, against string) (int, error) {
@@ -63,16 +68,6 @@ func (s *session) breaking(ctx context.Context, against string) (int, error) {
 		return exitProblems, nil
 	}
 	return exitOK, nil
-}
-
-// warnOfEmptyBaseline reports --against "", which usually comes from an unset variable in CI.
-func (f flags) warnOfEmptyBaseline() {
-	f.Visit(func(given *flag.Flag) {
-		if given.Name == "against" && given.Value.String() == "" {
-			fmt.Fprintln(f.env.Stderr, "outboxgen: warning: --against is empty, so changes that "+
-				"are already generated are not checked")
-		}
-	})
 }
 
 const mergeBaseUsage = "compare contracts with the last commit that this branch shares with " +

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"path"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/diag"
@@ -30,27 +32,32 @@ catalogue of its own. The list gives locations as imports does:
     reports: reports/asyncapi.yaml
 `
 
-func runCheck(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "check [FLAGS] [FILE]", checkHelp)
-	c := newCompile(env, f)
-	against := f.String("against", "",
+func newCheckCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "check [FLAGS] [FILE]",
+		Short: "Check that generated files are up to date",
+		Long:  checkHelp,
+		Args:  atMost(1),
+	}
+	c := newCompile(env, cmd)
+	against := cmd.Flags().String("against", "",
 		"also fail on breaking changes since this git `revision`, directory or file, and on new\n"+
 			"migrations that sort before the ones there")
-	f.BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
-	services := f.services()
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
-	}
-	f.warnOfEmptyBaseline()
-	c.comparesSkipped = *against != ""
-	if code, err := c.loadServices(ctx, *services); code != exitOK {
-		return code, err
-	}
-	if c.services != nil {
-		return c.checkServices(ctx, args, *against)
-	}
-	return c.each(ctx, args, false, func(s *session) (int, error) { return s.check(ctx, *against) })
+	cmd.Flags().BoolVar(&c.mergeBase, "merge-base", false, mergeBaseUsage)
+	services := servicesFlag(cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		warnOfEmptyBaseline(cmd)
+		c.comparesSkipped = *against != ""
+		if code, err := c.loadServices(ctx, *services); code != exitOK {
+			return code, err
+		}
+		if c.services != nil {
+			return c.checkServices(ctx, args, *against)
+		}
+		return c.each(ctx, args, false,
+			func(s *session) (int, error) { return s.check(ctx, *against) })
+	})
 }
 
 // check compiles the catalogue and reports the files that differ from the output. If against is

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/baseline"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
@@ -51,20 +53,26 @@ type compile struct {
 	behind map[diag.Pos]bool
 }
 
-func newCompile(env Env, f flags) *compile {
-	c := newReader(env, f)
+// newCompile declares the flags of a command that generates code, or compares it with the disk.
+func newCompile(env Env, cmd *cobra.Command) *compile {
+	c := newReader(env, cmd)
 	c.generates = true
-	f.StringVar(&c.sqlc, "sqlc", "",
+	cmd.Flags().StringVar(&c.sqlc, "sqlc", "",
 		"compile the SQL with the sqlc at this `path`, instead of using the built-in output")
 	return c
 }
 
-// newReader is for commands that read the catalogue and generate nothing.
-func newReader(env Env, f flags) *compile {
-	c := &compile{env: env, format: newChoice("text", "json", "github", "sarif", "gitlab")}
-	f.Var(c.format, "format",
+// newReader declares --format, for a command whose result is a list of diagnostics.
+func newReader(env Env, cmd *cobra.Command) *compile {
+	c := newTextReader(env)
+	cmd.Flags().Var(c.format, "format",
 		"the `format` of diagnostics: text, json, github, sarif or gitlab")
 	return c
+}
+
+// newTextReader is for a command that prints something else, and a catalogue's errors as text.
+func newTextReader(env Env) *compile {
+	return &compile{env: env, format: newChoice("text", "json", "github", "sarif", "gitlab")}
 }
 
 // session is a command's work on one catalogue. It holds the catalogue's directory open, and locked
@@ -134,6 +142,34 @@ func (s *session) read() (*catalogue.Text, error) {
 		return nil, fmt.Errorf("%s: %w", s.file, err)
 	}
 	return catalogue.Read(s.file, data, s.FS()), nil
+}
+
+// parsed is a session whose catalogue has no errors.
+type parsed struct {
+	*session
+	text      *catalogue.Text
+	catalogue *catalogue.Catalogue
+}
+
+// withCatalogue runs work that only reads one catalogue, or else reports the catalogue's errors.
+func (c *compile) withCatalogue(
+	ctx context.Context, args []string, work func(parsed) (int, error),
+) (int, error) {
+	s, err := c.open(ctx, args, false)
+	if err != nil {
+		return exitFailed, err
+	}
+	defer s.close()
+
+	text, err := s.read()
+	if err != nil {
+		return exitFailed, err
+	}
+	checked, list := text.Parse()
+	if checked == nil {
+		return exitProblems, s.report(list, text.Files)
+	}
+	return work(parsed{s, text, checked})
 }
 
 // branch returns the catalogue for comparisons with a baseline.

@@ -3,124 +3,104 @@ package main
 import (
 	"context"
 	"errors"
-	"flag"
-	"fmt"
-	"io"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
 const completionHelp = `
 Prints a script that completes commands, flags, rules, events and imports in SHELL, which is bash,
-zsh or fish. To install it:
+zsh, fish or powershell. bash needs the package bash-completion, and zsh needs compinit. To install
+the script:
 
   bash: echo 'source <(outboxgen completion bash)' >> ~/.bashrc
   zsh:  echo 'source <(outboxgen completion zsh)' >> ~/.zshrc
   fish: outboxgen completion fish > ~/.config/fish/completions/outboxgen.fish
 `
 
-// completionScripts holds the script for each shell. The scripts run "outboxgen complete" with the
-// words of the command line, of which the last is the one being completed.
-var completionScripts = map[string]string{
-	"bash": `_outboxgen() {
-	local line=${COMP_LINE:0:COMP_POINT} words begun IFS=$' \t\n'
-	read -ra words <<<"$line"
-	[[ $line == *[[:space:]] ]] && words+=("")
-	begun=${words[${#words[@]}-1]}
-	IFS=$'\n'
-	COMPREPLY=($(outboxgen complete "${words[@]:1}" 2>/dev/null))
-	# For bash, a word ends at the @ of an event, and only what follows is replaced.
-	[[ $COMP_WORDBREAKS == *@* ]] && COMPREPLY=("${COMPREPLY[@]#"${begun%"${begun##*@}"}"}")
-}
-complete -o default -F _outboxgen outboxgen
-`,
-	"zsh": `_outboxgen() {
-	local found
-	found=("${(@f)$(outboxgen complete "${(@)words[2,CURRENT]}" 2>/dev/null)}")
-	if [[ -n "$found" ]]; then compadd -a found; else _files; fi
-}
-(( $+functions[compdef] )) || { autoload -Uz compinit && compinit; }
-compdef _outboxgen outboxgen
-`,
-	"fish": `function __outboxgen
-	set -l words (commandline -opc) (commandline -ct)
-	outboxgen complete $words[2..-1] 2>/dev/null
-end
-complete -c outboxgen -a '(__outboxgen)'
-`,
-}
+func newCompletionCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:       "completion SHELL",
+		Short:     "Print a shell completion script",
+		Long:      completionHelp,
+		Args:      atMost(1),
+		ValidArgs: []string{"bash", "zsh", "fish", "powershell"},
+	}
 
-func runCompletion(_ context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "completion SHELL", completionHelp)
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
-	}
-	if len(args) == 0 || completionScripts[args[0]] == "" {
-		return exitFailed, errors.New("completion: specify a shell: bash, zsh or fish")
-	}
-	_, err = fmt.Fprint(env.Stdout, completionScripts[args[0]])
-	return failedIf(err)
-}
-
-// complete prints the completions of the last word, one on each line. It prints nothing where a
-// file is expected, so that the shell completes the file's name.
-func complete(ctx context.Context, words []string, env Env) {
-	if len(words) == 0 {
-		return
-	}
-	begun := words[len(words)-1]
-	var candidates []string
-	switch {
-	case len(words) == 1:
-		candidates = append(commandNames(), "help")
-	case strings.HasPrefix(begun, "-"):
-		candidates = flagsOf(ctx, words[0])
-	case len(words) == 2:
-		candidates = argumentsOf(ctx, words[0], env)
-	}
-	for _, c := range candidates {
-		if strings.HasPrefix(c, begun) {
-			fmt.Fprintln(env.Stdout, c)
+	return withAction(cmd, func(_ context.Context, args []string) (int, error) {
+		switch root := cmd.Root(); strings.Join(args, "") {
+		case "bash":
+			return failedIf(root.GenBashCompletionV2(env.Stdout, true))
+		case "zsh":
+			return failedIf(root.GenZshCompletion(env.Stdout))
+		case "fish":
+			return failedIf(root.GenFishCompletion(env.Stdout, true))
+		case "powershell":
+			return failedIf(root.GenPowerShellCompletionWithDesc(env.Stdout))
 		}
+		return exitFailed, errors.New("completion: specify a shell: bash, zsh, fish or powershell")
+	})
+}
+
+// completer is the type of cobra's functions that complete an argument or a flag's value.
+type completer = func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective)
+
+// completeFirst offers some words for a command's first argument, and files for the others.
+func completeFirst(words func(context.Context) []string) completer {
+	return func(cmd *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return nil, cobra.ShellCompDirectiveDefault
+		}
+		return words(cmd.Context()), cobra.ShellCompDirectiveNoFileComp
 	}
 }
 
-// argumentsOf returns the possible values of a command's first argument, or nil if that is a file.
-func argumentsOf(ctx context.Context, command string, env Env) []string {
-	switch command {
-	case "help":
-		return commandNames()
-	case "completion":
-		return keysOf(completionScripts)
-	case "export":
-		return exportFormats()
-	case "explain":
-		var rules []string
-		for _, r := range diag.Rules() {
-			rules = append(rules, r.ID)
+// completeChoices offers the values of each flag that is a choice.
+func completeChoices(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if c, ok := f.Value.(*choice); ok {
+			values := cobra.FixedCompletions(c.options, cobra.ShellCompDirectiveNoFileComp)
+			_ = cmd.RegisterFlagCompletionFunc(f.Name, values) // The flag exists, and is new.
 		}
-		return rules
-	case "retire", "update":
-		s, err := (&compile{env: env, format: newChoice("text")}).open(ctx, nil, false)
-		if err != nil {
-			return nil
-		}
-		defer s.close()
-		text, err := s.read()
-		if err != nil || command == "retire" {
-			return matching(text.EventNames(), eventName)
-		}
-		names := []string{"all"}
+	})
+}
+
+func ruleIDs(context.Context) (ids []string) {
+	for _, r := range diag.Rules() {
+		ids = append(ids, r.ID)
+	}
+	return ids
+}
+
+func eventNames(ctx context.Context, env Env) []string {
+	return matching(readNearest(ctx, env).EventNames(), eventName)
+}
+
+func importNames(ctx context.Context, env Env) []string {
+	names := []string{"all"}
+	if text := readNearest(ctx, env); text != nil {
 		for _, i := range text.Imports {
 			names = append(names, i.Name)
 		}
-		return matching(names, importName)
 	}
-	return nil
+	return matching(names, importName)
+}
+
+// readNearest returns the catalogue that a command would read by default, or nil.
+func readNearest(ctx context.Context, env Env) *catalogue.Text {
+	s, err := newTextReader(env).open(ctx, nil, false)
+	if err != nil {
+		return nil
+	}
+	defer s.close()
+	text, _ := s.read() // Completion has nowhere to show an error.
+	return text
 }
 
 // These match the names that are safe to offer as completions. The catalogue has not been checked,
@@ -134,19 +114,4 @@ const snakeCase = `[a-z][a-z0-9]*(_[a-z0-9]+)*`
 
 func matching(names []string, valid *regexp.Regexp) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return !valid.MatchString(name) })
-}
-
-// flagsOf returns the flags of a command.
-func flagsOf(ctx context.Context, command string) []string {
-	c, ok := find(command)
-	if !ok {
-		return nil
-	}
-	flags := []string{"--help"}
-	_, _ = c.run(ctx, []string{"--help"}, Env{
-		Stdout: io.Discard, Stderr: io.Discard,
-		visitFlag: func(f *flag.Flag) { flags = append(flags, "--"+f.Name) },
-	})
-	slices.Sort(flags)
-	return flags
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
@@ -14,26 +16,32 @@ Describes a rule and shows an example diagnostic. Rules in the categories output
 services may have no example.
 `
 
-func runExplain(_ context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "explain RULE", explainHelp)
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newExplainCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:               "explain RULE",
+		Short:             "Describe a rule, with an example",
+		Long:              explainHelp,
+		Args:              atMost(1),
+		ValidArgsFunction: completeFirst(ruleIDs),
 	}
-	if len(args) == 0 {
-		return exitFailed, errors.New("explain: specify a rule; \"outboxgen rules\" lists them")
-	}
-	id := strings.ToUpper(strings.Trim(args[0], "[]"))
-	var known []string
-	for _, r := range diag.Rules() {
-		if r.ID == id {
-			fmt.Fprintf(env.Stdout, "%s (%s, %s): %s.\n", r.ID, r.Category, r.Severity, r.Purpose)
-			if example := diag.Example(id); example != "" {
-				fmt.Fprintf(env.Stdout, "\nFor example:\n\n%s\n", example)
-			}
-			return exitOK, nil
+
+	return withAction(cmd, func(_ context.Context, args []string) (int, error) {
+		if len(args) == 0 {
+			return exitFailed, errors.New("explain: specify a rule; \"outboxgen rules\" lists them")
 		}
-		known = append(known, r.ID)
-	}
-	return exitFailed, fmt.Errorf("unknown rule %s%s", id, didYouMean(id, known))
+		id := strings.ToUpper(strings.Trim(args[0], "[]"))
+		var known []string
+		for _, r := range diag.Rules() {
+			if r.ID == id {
+				fmt.Fprintf(env.Stdout, "%s (%s, %s): %s.\n", r.ID, r.Category, r.Severity,
+					r.Purpose)
+				if example := diag.Example(id); example != "" {
+					fmt.Fprintf(env.Stdout, "\nFor example:\n\n%s\n", example)
+				}
+				return exitOK, nil
+			}
+			known = append(known, r.ID)
+		}
+		return exitFailed, fmt.Errorf("unknown rule %s%s", id, didYouMean(id, known))
+	})
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/exporter"
 )
@@ -17,57 +19,58 @@ them, add the key export to the catalogue. With --services, markdown prints a gr
 services and shows where personal data flows.
 `
 
-func runExport(ctx context.Context, args []string, env Env) (int, error) {
-	formats := exportFormats()
-	f := newFlags(env, "export "+strings.Join(formats, "|")+" [FILE]", exportHelp)
-	event := f.String("event", "", "the `event` for avro or proto, such as order.placed@1")
-	services := f.services()
-	args, err := f.parse(args, 2)
-	if err != nil {
-		return exitFailed, err
+func newExportCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "export " + strings.Join(exportFormats(), "|") + " [FILE]",
+		Short: "Print the events as AsyncAPI, JSON Schema, Markdown, Avro or Protobuf",
+		Long:  exportHelp,
+		Args:  atMost(2),
+		ValidArgsFunction: completeFirst(func(context.Context) []string {
+			return exportFormats()
+		}),
 	}
-	if len(args) == 0 || !slices.Contains(formats, args[0]) {
-		return exitFailed, fmt.Errorf("specify a format: %s", strings.Join(formats, ", "))
-	}
-	if *services != "" && args[0] != "markdown" {
-		return exitFailed, fmt.Errorf("--services applies to markdown, not to %s", args[0])
-	}
-	if *event != "" && slices.Contains(catalogue.ExportFormats(), args[0]) {
-		return exitFailed, fmt.Errorf("--event applies to avro and proto, not to %s", args[0])
-	}
-	c := &compile{env: env, format: newChoice("text")}
-	if code, err := c.loadServices(ctx, *services); code != exitOK {
-		return code, err
-	}
-	if c.services != nil && !c.hasCatalogue(args[1:]) {
-		return c.printOverview()
-	}
-	s, err := c.open(ctx, args[1:], false)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
-	text, err := s.read()
-	if err != nil {
-		return exitFailed, err
-	}
-	parsed, list := text.Parse()
-	if parsed == nil {
-		return exitProblems, s.report(list, text.Files)
-	}
-	if c.services != nil {
-		c.services.AddOwn(parsed, text)
-		return c.printOverview()
-	}
-	if !slices.Contains(catalogue.ExportFormats(), args[0]) {
-		if locked, err := s.branch().Find(ctx, "", parsed.Service); err == nil {
-			parsed.KeepRemoved(locked.Model.Definitions())
+	event := cmd.Flags().String("event", "",
+		"the `event` for avro or proto, such as order.placed@1")
+	services := servicesFlag(cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		switch formats := exportFormats(); {
+		case len(args) == 0 || !slices.Contains(formats, args[0]):
+			return exitFailed, fmt.Errorf("specify a format: %s", strings.Join(formats, ", "))
+		case *services != "" && args[0] != "markdown":
+			return exitFailed, fmt.Errorf("--services applies to markdown, not to %s", args[0])
+		case *event != "" && slices.Contains(catalogue.ExportFormats(), args[0]):
+			return exitFailed, fmt.Errorf("--event applies to avro and proto, not to %s", args[0])
 		}
-		return failedIf(printSchema(env, parsed, args[0], *event))
+
+		c := newTextReader(env)
+		if code, err := c.loadServices(ctx, *services); code != exitOK {
+			return code, err
+		}
+		if c.services != nil && !c.hasCatalogue(args[1:]) {
+			return c.printOverview()
+		}
+		return c.withCatalogue(ctx, args[1:], func(p parsed) (int, error) {
+			return p.export(ctx, args[0], *event)
+		})
+	})
+}
+
+func (p parsed) export(ctx context.Context, format, event string) (int, error) {
+	if p.services != nil {
+		p.services.AddOwn(p.catalogue, p.text)
+		return p.printOverview()
 	}
-	document, err := exporter.Render(args[0], parsed, text)
+	if !slices.Contains(catalogue.ExportFormats(), format) {
+		if locked, err := p.branch().Find(ctx, "", p.catalogue.Service); err == nil {
+			p.catalogue.KeepRemoved(locked.Model.Definitions())
+		}
+		return failedIf(printSchema(p.env, p.catalogue, format, event))
+	}
+
+	document, err := exporter.Render(format, p.catalogue, p.text)
 	if err == nil {
-		_, err = env.Stdout.Write(document)
+		_, err = p.env.Stdout.Write(document)
 	}
 	return failedIf(err)
 }

@@ -2,64 +2,12 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
+
+	"github.com/spf13/cobra"
 )
-
-// flags is the flag set of a command, with the text that --help prints before the flags.
-type flags struct {
-	*flag.FlagSet
-	env            Env
-	synopsis, text string
-}
-
-func newFlags(env Env, synopsis, text string) flags {
-	f := flag.NewFlagSet("outboxgen", flag.ContinueOnError)
-	f.SetOutput(io.Discard) // errors are returned and printed once, by Do
-	f.Usage = func() {}
-	return flags{FlagSet: f, env: env, synopsis: synopsis, text: text}
-}
-
-func (f flags) help() {
-	if f.env.visitFlag != nil {
-		f.VisitAll(f.env.visitFlag)
-		return
-	}
-	fmt.Fprintf(f.env.Stdout, "Usage: outboxgen %s\n\n%s\n", f.synopsis, strings.TrimSpace(f.text))
-	found := false
-	f.VisitAll(func(*flag.Flag) { found = true })
-	if found {
-		fmt.Fprintln(f.env.Stdout, "\nFlags:")
-		f.SetOutput(f.env.Stdout)
-		f.PrintDefaults()
-		f.SetOutput(io.Discard)
-	}
-}
-
-// parse reads flags before and after at most limit arguments, which it returns.
-func (f flags) parse(args []string, limit int) ([]string, error) {
-	var rest []string
-	for {
-		err := f.Parse(args)
-		if errors.Is(err, flag.ErrHelp) {
-			f.help()
-		}
-		if err != nil {
-			return nil, err
-		}
-		if f.NArg() == 0 {
-			break
-		}
-		rest, args = append(rest, f.Arg(0)), f.Args()[1:]
-	}
-	if len(rest) > limit {
-		return nil, fmt.Errorf("unexpected argument %q", rest[limit])
-	}
-	return rest, nil
-}
 
 // choice is a flag that takes one of several words. The first is the default.
 type choice struct {
@@ -71,10 +19,66 @@ func newChoice(options ...string) *choice { return &choice{value: options[0], op
 
 func (c *choice) String() string { return c.value }
 
+func (c *choice) Type() string { return "string" }
+
 func (c *choice) Set(s string) error {
 	if !slices.Contains(c.options, s) {
 		return fmt.Errorf("want one of %s", strings.Join(c.options, ", "))
 	}
 	c.value = s
 	return nil
+}
+
+// fileFlag is a flag that refuses an empty value.
+type fileFlag string
+
+func (f *fileFlag) String() string { return string(*f) }
+
+func (f *fileFlag) Type() string { return "string" }
+
+func (f *fileFlag) Set(s string) error {
+	if s == "" {
+		return errors.New("specify a file")
+	}
+	*f = fileFlag(s)
+	return nil
+}
+
+// servicesFlag declares --services. An empty value is refused, because an unset variable in CI
+// would otherwise hide every other service.
+func servicesFlag(cmd *cobra.Command) *string {
+	file := new(string)
+	cmd.Flags().Var((*fileFlag)(file), "services",
+		"a `file` that lists your organisation's catalogues")
+	return file
+}
+
+// warnOfEmptyBaseline reports --against "", which usually comes from an unset variable in CI.
+func warnOfEmptyBaseline(cmd *cobra.Command) {
+	if against := cmd.Flag("against"); against.Changed && against.Value.String() == "" {
+		cmd.PrintErrln("outboxgen: warning: --against is empty, so changes that are already " +
+			"generated are not checked")
+	}
+}
+
+// atMost limits the arguments of a command. Unlike cobra's own check, it names the surplus one.
+func atMost(limit int) cobra.PositionalArgs {
+	return func(_ *cobra.Command, args []string) error {
+		if len(args) > limit {
+			return fmt.Errorf("unexpected argument %q", args[limit])
+		}
+		return nil
+	}
+}
+
+// explainSingleDash returns a clearer error than err if a long flag among args has only one dash,
+// as the go command would accept.
+func explainSingleDash(cmd *cobra.Command, args []string, err error) error {
+	for _, arg := range args {
+		flag, _, _ := strings.Cut(arg, "=")
+		if name, hasDash := strings.CutPrefix(flag, "-"); hasDash && cmd.Flag(name) != nil {
+			return fmt.Errorf("%s needs two dashes: -%[1]s", flag)
+		}
+	}
+	return err
 }

@@ -6,6 +6,8 @@ import (
 	"io"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/source"
@@ -18,20 +20,23 @@ preserved, and so are Prettier's spaces inside braces. With DIR/..., it formats 
 and below DIR. If FILE is -, it reads standard input and writes standard output.
 `
 
-func runFmt(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "fmt [FLAGS] [FILE]", fmtHelp)
-	check := f.Bool("check", false, "write nothing; exit with 1 if the file would change")
-	c := &compile{env: env, format: newChoice("text", "json", "github")}
-	f.Var(c.format, "format", "the `format` of diagnostics: text, json or github")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newFmtCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "fmt [FLAGS] [FILE]",
+		Short: "Format a catalogue",
+		Long:  fmtHelp,
+		Args:  atMost(1),
 	}
-	if len(args) > 0 && args[0] == "-" {
-		return c.formatInput()
-	}
-	return c.each(ctx, args, !*check,
-		func(s *session) (int, error) { return s.formatFiles(ctx, *check) })
+	check := cmd.Flags().Bool("check", false, "write nothing; exit with 1 if the file would change")
+	c := newReader(env, cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		if len(args) > 0 && args[0] == "-" {
+			return c.formatInput()
+		}
+		return c.each(ctx, args, !*check,
+			func(s *session) (int, error) { return s.formatFiles(ctx, *check) })
+	})
 }
 
 func (c *compile) formatInput() (int, error) {

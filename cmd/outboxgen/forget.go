@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/lock"
 )
@@ -20,18 +22,23 @@ Use it only if the drafts were never deployed. Roll their migrations back first 
 has run them.
 `
 
-func runForget(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "forget --against REVISION [FLAGS] [FILE]", forgetHelp)
-	c := newCompile(env, f)
-	against := f.String("against", "", "the base: a git `revision` or directory")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newForgetCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "forget --against REVISION [FLAGS] [FILE]",
+		Short: "Forget abandoned drafts that the base branch never had",
+		Long:  forgetHelp,
+		Args:  atMost(1),
 	}
-	if *against == "" {
-		return exitFailed, errors.New("forget: name the base, as in --against origin/main")
-	}
-	return c.each(ctx, args, true, func(s *session) (int, error) { return s.forget(ctx, *against) })
+	c := newCompile(env, cmd)
+	against := cmd.Flags().String("against", "", "the base: a git `revision` or directory")
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		if *against == "" {
+			return exitFailed, errors.New("forget: name the base, as in --against origin/main")
+		}
+		return c.each(ctx, args, true,
+			func(s *session) (int, error) { return s.forget(ctx, *against) })
+	})
 }
 
 func (s *session) forget(ctx context.Context, against string) (int, error) {

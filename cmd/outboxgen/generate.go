@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/modules"
@@ -31,70 +33,27 @@ names the files that deserve a review.
 You do not need sqlc: its output for every query is built in.
 `
 
-func runGenerate(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "generate [FLAGS] [FILE]", generateHelp)
-	c := newCompile(env, f)
-	dir := f.String("C", ".", "run in this `directory`")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newGenerateCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "generate [FLAGS] [FILE]",
+		Short: "Generate code and migrations from a catalogue",
+		Long:  generateHelp,
+		Args:  atMost(1),
 	}
+	c := newCompile(env, cmd)
+	dir := cmd.Flags().StringP("directory", "C", ".", "run in this `directory`")
 
-	c.env.Dir = absolute(env, *dir)
-	if !layout.Exists(c.env.Dir) {
-		return exitFailed, fmt.Errorf("-C %s: no such directory", *dir)
-	}
-	return c.each(ctx, args, true, func(s *session) (int, error) { return s.write(ctx, nil) })
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		c.env.Dir = absolute(env, *dir)
+		if !layout.Exists(c.env.Dir) {
+			return exitFailed, fmt.Errorf("-C %s: no such directory", *dir)
+		}
+		return c.generate(ctx, args)
+	})
 }
 
-const updateHelp = `
-Fetches the events and types of IMPORT again, then generates. IMPORT is a name under imports in the
-catalogue FILE (default outbox.yaml), or all for every import. "outboxgen generate" fetches only
-missing events and types, so that its output depends only on committed files. With DIR/..., it
-updates every catalogue in and below DIR that has the import.
-`
-
-func runUpdate(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "update [FLAGS] IMPORT [FILE]", updateHelp)
-	c := newCompile(env, f)
-	args, err := f.parse(args, 2)
-	if err != nil {
-		return exitFailed, err
-	}
-	if len(args) == 0 {
-		return exitFailed, errors.New("update: specify an import, or all")
-	}
-	if isPattern(args) {
-		return exitFailed, fmt.Errorf("update: specify an import, or all, before %s", args[0])
-	}
-	name, files := args[0], args[1:]
-	if name == "all" && isPattern(files) {
-		// If the search fails, c.each reports the error.
-		c.updated, _ = layout.Catalogues(absolute(env, filepath.Dir(files[0])))
-	}
-	var known []string // the imports of all the catalogues
-	code, err := c.each(ctx, files, true, func(s *session) (int, error) {
-		text, err := s.read()
-		if err != nil {
-			return exitFailed, err
-		}
-		var chosen []string
-		for _, i := range text.Imports {
-			known = append(known, i.Name)
-			if name == "all" || name == i.Name {
-				chosen = append(chosen, i.Name)
-			}
-		}
-		if chosen == nil && name != "all" {
-			return exitOK, nil
-		}
-		return s.write(ctx, chosen)
-	})
-	if code == exitOK && name != "all" && !slices.Contains(known, name) {
-		file := append(files, layout.DefaultFile)[0]
-		return exitFailed, fmt.Errorf("%s has no import %q%s", file, name, didYouMean(name, known))
-	}
-	return code, err
+func (c *compile) generate(ctx context.Context, args []string) (int, error) {
+	return c.each(ctx, args, true, func(s *session) (int, error) { return s.write(ctx, nil) })
 }
 
 // write compiles the catalogue and writes the files that differ. update names the imports to fetch

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/importer"
 	"github.com/outboxgen/outboxgen/gen/layout"
@@ -23,10 +25,24 @@ and prints it. It follows local references only. Each assumption, and each const
 catalogue cannot express, is a warning; parts without a type are kept as raw JSON.
 `
 
-func runImport(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "import [FLAGS] FILE...", importHelp)
-	c, o := newReader(env, f), importer.Options{Dir: absolute(env, ".")}
-	out := f.String("out", "", "write the catalogue to a new `file` instead of printing it")
+// importOptions holds the flags of import.
+type importOptions struct {
+	importer.Options
+	out               string
+	update, byPath    bool
+	include, messages string // separated by commas
+}
+
+func newImportCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "import [FLAGS] FILE...",
+		Short: "Convert JSON Schema, AsyncAPI, OpenAPI, Avro or Protobuf to a catalogue",
+		Long:  importHelp,
+	}
+	c := newReader(env, cmd)
+	var o importOptions
+	f := cmd.Flags()
+	f.StringVar(&o.out, "out", "", "write the catalogue to a new `file` instead of printing it")
 	f.StringVar(&o.Service, "service", "", "the service's `name` (default: from the document)")
 	f.StringVar(&o.Topic, "topic", "", "the `topic` of events without a channel (default events)")
 	f.BoolVar(&o.PlainStrings, "plain-strings", false,
@@ -35,45 +51,66 @@ func runImport(ctx context.Context, args []string, env Env) (int, error) {
 	f.StringVar(&o.TypeFrom, "type-from", "", "the `places` of an external event's type: body.type")
 	f.StringVar(&o.IDFrom, "id-from", "", "the `places` of an external event's id: header.Event-Id")
 	f.BoolVar(&o.Record, "record", false, "record each Avro or Protobuf schema in the catalogue")
-	byPath := f.Bool("record-paths", false,
+	f.BoolVar(&o.byPath, "record-paths", false,
 		"like --record, but name the files in or below the catalogue's directory, without copies")
 	f.StringVar(&o.Framing, "framing", "", "the `framing` of Protobuf messages: confluent (the "+
 		"default), or none without a schema registry, which implies --record-paths")
-	update := f.Bool("update", false, "merge into --out (default outbox.yaml), keeping its edits")
-	include := f.String("include", "", "the `directories` of Protobuf imports, separated by commas")
-	messages := f.String("messages", "",
+	f.BoolVar(&o.update, "update", false,
+		"merge into --out (default outbox.yaml), keeping its edits")
+	f.StringVar(&o.include, "include", "",
+		"the `directories` of Protobuf imports, separated by commas")
+	f.StringVar(&o.messages, "messages", "",
 		"the `names` of the messages that become events, separated by commas")
-	files, err := f.parse(args, len(args))
-	if err == nil && *update {
-		*out = cmp.Or(*out, layout.DefaultFile)
-		o.Existing, err = os.ReadFile(absolute(env, *out))
-		o.ExistingDir = output.DirFS(filepath.Dir(absolute(env, *out)))
+
+	return withAction(cmd, func(ctx context.Context, files []string) (int, error) {
+		if err := o.complete(env, files); err != nil {
+			return exitFailed, err
+		}
+		if o.out == "" && c.format.value != "text" {
+			return exitFailed, errors.New("--format prints to standard output, so it needs --out")
+		}
+		return c.importFiles(ctx, o)
+	})
+}
+
+// complete checks the flags, and derives the importer's other options from them.
+func (o *importOptions) complete(env Env, files []string) (err error) {
+	if len(files) == 0 {
+		return errors.New("specify a schema file; -h lists the formats")
 	}
-	for dir := range strings.FieldsFuncSeq(*include, func(r rune) bool { return r == ',' }) {
+	if !slices.Contains([]string{"", "confluent", "none"}, o.Framing) {
+		return fmt.Errorf("--framing %s: choose confluent or none", o.Framing)
+	}
+	for dir := range strings.FieldsFuncSeq(o.include, func(r rune) bool { return r == ',' }) {
 		if info, err := os.Stat(absolute(env, dir)); err != nil || !info.IsDir() {
-			return exitFailed, fmt.Errorf("--include %s: no such directory", dir)
+			return fmt.Errorf("--include %s: no such directory", dir)
 		}
 		o.Include = append(o.Include, absolute(env, dir))
 	}
-	switch {
-	case err != nil:
-		return exitFailed, err
-	case len(files) == 0:
-		return exitFailed, errors.New("specify a schema file; -h lists the formats")
-	case !slices.Contains([]string{"", "confluent", "none"}, o.Framing):
-		return exitFailed, fmt.Errorf("--framing %s: choose confluent or none", o.Framing)
-	case *out == "" && c.format.value != "text":
-		return exitFailed, errors.New("--format prints to standard output, so it needs --out")
+	if o.messages != "" {
+		o.Messages = strings.Split(strings.ReplaceAll(o.messages, " ", ""), ",")
 	}
-	o.Files, o.Name = files, filepath.Base(cmp.Or(*out, layout.DefaultFile))
-	o.OutDir = filepath.Dir(absolute(env, cmp.Or(*out, layout.DefaultFile)))
-	o.RecordsPaths = *byPath || !o.Record // Plain Protobuf is recorded even without a flag.
-	if *messages != "" {
-		o.Messages = strings.Split(strings.ReplaceAll(*messages, " ", ""), ",")
-	}
-	o.Record = o.Record || *byPath
+
+	o.RecordsPaths = o.byPath || !o.Record // Plain Protobuf is recorded even without a flag.
+	o.Record = o.Record || o.byPath
 	o.External = o.External || o.TypeFrom+o.IDFrom != ""
-	r, err := importer.Import(ctx, o)
+
+	target := cmp.Or(o.out, layout.DefaultFile)
+	o.Dir = absolute(env, ".")
+	o.Files = files
+	o.OutDir = filepath.Dir(absolute(env, target))
+	o.Name = filepath.Base(target)
+	if o.update {
+		o.out = target
+		o.ExistingDir = output.DirFS(o.OutDir)
+		o.Existing, err = os.ReadFile(absolute(env, target))
+	}
+	return err
+}
+
+// importFiles converts the files, reports the diagnostics, and writes or prints the catalogue.
+func (c *compile) importFiles(ctx context.Context, o importOptions) (int, error) {
+	r, err := importer.Import(ctx, o.Options)
 	if err == nil {
 		err = c.reportAll(r.Diagnostics, r.Sources)
 	}
@@ -81,14 +118,14 @@ func runImport(ctx context.Context, args []string, env Env) (int, error) {
 	case err != nil:
 	case r.Files == nil:
 		return exitProblems, nil
-	case *update:
-		err = c.replace(ctx, *out, r.Files)
-	case *out != "":
-		err = createAll(env, filepath.Dir(*out), r.Files)
+	case o.update:
+		err = c.replace(ctx, o.out, r.Files)
+	case o.out != "":
+		err = createAll(c.env, filepath.Dir(o.out), r.Files)
 	case len(r.Files) > 1:
 		err = errors.New("the catalogue exceeds 1 MiB and must be split; add --out outbox.yaml")
 	default:
-		_, err = env.Stdout.Write(r.Files[0].Data)
+		_, err = c.env.Stdout.Write(r.Files[0].Data)
 	}
 	return failedIf(err)
 }

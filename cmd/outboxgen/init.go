@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +10,8 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/layout"
@@ -31,93 +32,95 @@ With --relay, it reads FILE and writes a program that runs the service's relay, 
 the operator commands. Add --stores for a service on several databases or schemas.
 `
 
-func runInit(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "init [FLAGS] [FILE]", initHelp)
-	s := scaffold.Settings{}
-	f.StringVar(&s.Service, "service", "",
+// initOptions holds the flags of init.
+type initOptions struct {
+	settings    scaffold.Settings
+	sqlcFile    string
+	withExample bool
+	program     scaffold.ProgramOptions
+}
+
+func newInitCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "init [FLAGS] [FILE]",
+		Short: "Create a starter catalogue",
+		Long:  initHelp,
+		Args:  atMost(1),
+	}
+	var o initOptions
+	f := cmd.Flags()
+	f.StringVar(&o.settings.Service, "service", "",
 		"the service `name`, used as the source of events (default from go.mod)")
-	f.StringVar(&s.Package, "package", "",
+	f.StringVar(&o.settings.Package, "package", "",
 		"the `name` of the generated package; by default the last part of --dir")
-	f.StringVar(&s.Dir, "dir", "internal/events",
+	f.StringVar(&o.settings.Dir, "dir", "internal/events",
 		"the `directory` of the generated package, relative to the catalogue")
-	f.StringVar(&s.Engine, "engine", "",
+	f.StringVar(&o.settings.Engine, "engine", "",
 		"the database's `kind`, postgresql, mysql or sqlite; by default that of the module's\n"+
 			"sqlc.yaml or driver, and sqlite if there is none")
-	f.StringVar(&s.Driver, "driver", "",
+	f.StringVar(&o.settings.Driver, "driver", "",
 		"the Go `API` for postgresql, pgx or database/sql; by default database/sql if the module\n"+
 			"uses GORM, ent, bun, sqlx or only lib/pq")
-	f.StringVar(&s.Migrations, "migrations", "",
+	f.StringVar(&o.settings.Migrations, "migrations", "",
 		"the `directory` of the migrations, relative to the catalogue, or none for Store.Migrate")
-	f.StringVar(&s.Format, "migration-format", "",
+	f.StringVar(&o.settings.Format, "migration-format", "",
 		"the `tool` that applies them: "+strings.Join(catalogue.MigrationFormats(), ", "))
-	sqlcFile := f.String("sqlc-config", "", "the service's own sqlc configuration `file`, or none")
-	example := f.Bool("example", false, "also write an example program that is ready to run")
-	relay := f.String("relay", "",
+	f.StringVar(&o.sqlcFile, "sqlc-config", "",
+		"the service's own sqlc configuration `file`, or none")
+	f.BoolVar(&o.withExample, "example", false,
+		"also write an example program that is ready to run")
+
+	f.StringVar(&o.program.Dir, "relay", "",
 		"write the relay program into this `directory`, such as cmd/outbox")
-	stores := f.Bool("stores", false, "with --relay, run on several databases or schemas")
+	f.BoolVar(&o.program.Stores, "stores", false,
+		"with --relay, run on several databases or schemas")
 	broker := newChoice(scaffold.Brokers...)
 	f.Var(broker, "broker", "the relay's `kind` of broker: "+strings.Join(scaffold.Brokers, ", "))
 	telemetry := newChoice("all", "prometheus", "otlp", scaffold.None)
 	f.Var(telemetry, "telemetry", "the relay's `exporters`: all, prometheus, otlp or none;\n"+
 		"OTLP makes the module depend on gRPC")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
-	}
-	file := layout.DefaultFile
-	if len(args) > 0 {
-		file = args[0]
-	}
-	if *relay != "" {
-		p := scaffold.ProgramOptions{
-			Dir: *relay, Broker: broker.value, Telemetry: telemetry.value, Stores: *stores,
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		o.program.Broker = broker.value
+		o.program.Telemetry = telemetry.value
+		code, err := o.run(ctx, env, append(args, layout.DefaultFile)[0])
+		if err != nil {
+			err = fmt.Errorf("init: %w", err)
 		}
-		if err := writeRelay(ctx, env, file, p); err != nil {
-			return exitFailed, fmt.Errorf("init: %w", err)
-		}
-		return exitOK, nil
-	}
-	if *stores {
-		return exitFailed, errors.New("init: --stores needs --relay DIR")
-	}
-	if telemetry.value != "all" {
-		return exitFailed, errors.New("init: --telemetry needs --relay DIR")
-	}
-	if *example {
-		if s.Migrations+s.Format != "" {
-			return exitFailed, errors.New("init: --example applies its own migrations; " +
-				"omit --migrations and --migration-format")
-		}
-		s.Migrations = "db/migrations"
-		if s.Driver == "pgx" {
-			s.Engine = cmp.Or(s.Engine, "postgresql")
-		}
-		s.Engine, s.Format = cmp.Or(s.Engine, "sqlite"), "plain"
-	}
-	if *sqlcFile != "" && *sqlcFile != scaffold.None {
-		*sqlcFile = absolute(env, *sqlcFile)
-	}
-	if err := s.Detect(filepath.Dir(absolute(env, file)), *sqlcFile, env.Stdout); err != nil {
-		return exitFailed, err
-	}
-	if err := writeScaffold(ctx, env, file, s, *example); err != nil {
-		return exitFailed, fmt.Errorf("init: %w", err)
-	}
-	if *example {
-		return prepareExample(ctx, env, file, s)
-	}
-	return exitOK, nil
+		return code, err
+	})
 }
 
-// writeScaffold writes the catalogue and the example's files, all or none of them.
-func writeScaffold(
-	ctx context.Context, env Env, file string, s scaffold.Settings, withExample bool,
-) error {
-	r, err := s.Starter(ctx, absolute(env, file), withExample)
-	if err != nil {
-		return err
+func (o initOptions) run(ctx context.Context, env Env, file string) (int, error) {
+	s := o.settings
+	switch {
+	case o.program.Dir != "":
+		return failedIf(writeRelay(ctx, env, file, o.program))
+	case o.program.Stores:
+		return exitFailed, errors.New("--stores needs --relay DIR")
+	case o.program.Telemetry != "all":
+		return exitFailed, errors.New("--telemetry needs --relay DIR")
+	case o.withExample && s.Migrations+s.Format != "":
+		return exitFailed, errors.New("--example applies its own migrations; " +
+			"omit --migrations and --migration-format")
+	case o.withExample:
+		s.SetExampleDefaults()
 	}
-	return create(ctx, env, file, r)
+
+	if o.sqlcFile != "" && o.sqlcFile != scaffold.None {
+		o.sqlcFile = absolute(env, o.sqlcFile)
+	}
+	if err := s.Detect(filepath.Dir(absolute(env, file)), o.sqlcFile, env.Stdout); err != nil {
+		return exitFailed, err
+	}
+	starter, err := s.Starter(ctx, absolute(env, file), o.withExample)
+	if err == nil {
+		err = create(ctx, env, file, starter)
+	}
+	if err != nil || !o.withExample {
+		return failedIf(err)
+	}
+	return prepareExample(ctx, env, file, s)
 }
 
 // writeRelay writes the relay program for an existing catalogue.
@@ -138,7 +141,9 @@ func writeRelay(ctx context.Context, env Env, file string, o scaffold.ProgramOpt
 func prepareExample(ctx context.Context, env Env, file string, s scaffold.Settings) (int, error) {
 	quiet := env
 	quiet.Stdout = io.Discard
-	if code, err := runGenerate(ctx, []string{file}, quiet); code != exitOK {
+	c := newTextReader(quiet)
+	c.generates = true
+	if code, err := c.generate(ctx, []string{file}); code != exitOK {
 		return code, err
 	}
 	fmt.Fprintln(env.Stdout, "generated the code and migrations")

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
@@ -12,14 +14,18 @@ generate and check omit. It generates nothing and is fast enough to run on every
 is 1 if there are errors or warnings. With DIR/..., it reads every catalogue in and below DIR.
 `
 
-func runLint(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "lint [FLAGS] [FILE]", lintHelp)
-	c := newReader(env, f)
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newLintCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "lint [FLAGS] [FILE]",
+		Short: "Print all errors, warnings and hints",
+		Long:  lintHelp,
+		Args:  atMost(1),
 	}
-	return c.each(ctx, args, false, (*session).lint)
+	c := newReader(env, cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		return c.each(ctx, args, false, (*session).lint)
+	})
 }
 
 func (s *session) lint() (int, error) {

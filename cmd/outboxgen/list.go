@@ -10,6 +10,8 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/lock"
@@ -20,35 +22,27 @@ Lists the events, types, consumers, queues, jobs and endpoints of the catalogue 
 outbox.yaml), and the imported events that it handles. With --format json, it prints the contract.
 `
 
-func runList(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "list [FLAGS] [FILE]", listHelp)
+func newListCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "list [FLAGS] [FILE]",
+		Short: "List the events, types and consumers",
+		Long:  listHelp,
+		Args:  atMost(1),
+	}
 	format := newChoice("text", "json")
-	f.Var(format, "format", "the `format`: text or json")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
-	}
-	c := &compile{env: env, format: newChoice("text")}
-	s, err := c.open(ctx, args, false)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
-	text, err := s.read()
-	if err != nil {
-		return exitFailed, err
-	}
-	parsed, list := text.Parse()
-	if parsed == nil {
-		return exitProblems, s.report(list, text.Files)
-	}
-	if format.value == "json" {
-		enc := json.NewEncoder(escape.JSON(env.Stdout))
-		enc.SetEscapeHTML(false)
-		enc.SetIndent("", "  ")
-		return failedIf(enc.Encode(lock.Normalise(parsed)))
-	}
-	return failedIf(writeList(env.Stdout, parsed))
+	cmd.Flags().Var(format, "format", "the `format`: text or json")
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		return newTextReader(env).withCatalogue(ctx, args, func(p parsed) (int, error) {
+			if format.value == "json" {
+				enc := json.NewEncoder(escape.JSON(env.Stdout))
+				enc.SetEscapeHTML(false)
+				enc.SetIndent("", "  ")
+				return failedIf(enc.Encode(lock.Normalise(p.catalogue)))
+			}
+			return failedIf(writeList(env.Stdout, p.catalogue))
+		})
+	})
 }
 
 // writeList prints a table for each kind of declaration that the catalogue has.

@@ -1,46 +1,48 @@
 package main
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/outboxgen/outboxgen/internal/testutil/refdoc"
 )
 
-// groupTitles has the title of each group of commands, under the name of its first command.
-var groupTitles = map[string]string{
-	"init": "Generate code", "lint": "Review a catalogue", "import": "Convert schemas",
-	"rules": "Help and tools",
-}
-
 func TestCommandReferenceIsCurrent(t *testing.T) {
+	commands := slices.DeleteFunc(slices.Clone(newRootCommand(Env{}).Commands()),
+		func(c *cobra.Command) bool { return c.Name() == "help" })
+
 	var section refdoc.Section
 	var rows [][]string
-	for _, c := range commands() {
-		link := fmt.Sprintf("[`%s`](#outboxgen-%[1]s)", c.name)
-		rows = append(rows, []string{groupTitles[c.name], link, refdoc.Prose(c.purpose)})
+	for i, c := range commands {
+		group := c.GroupID
+		if i > 0 && commands[i-1].GroupID == group {
+			group = ""
+		}
+		link := fmt.Sprintf("[`%s`](#outboxgen-%[1]s)", c.Name())
+		rows = append(rows, []string{group, link, refdoc.Prose(c.Short)})
 	}
 	section.Table(rows, "Group", "Command", "Purpose")
-	_, exitCodes, _ := strings.Cut(usage(), "Exit codes:\n")
 	section.Paragraph("The exit codes are:\n\n```text\n%s```", exitCodes)
-	for _, c := range commands() {
-		describeCommand(t, &section, c.name)
+
+	for _, c := range commands {
+		describeCommand(&section, c)
 	}
 	section.Check(t, "../../docs/reference/cli.md", "generator commands")
 }
 
 // describeCommand converts a command's help to Markdown.
-func describeCommand(t *testing.T, section *refdoc.Section, name string) {
-	var output strings.Builder
-	if help(t.Context(), []string{name}, Env{Stdout: &output, Stderr: &output}) != exitOK {
-		t.Fatalf("help %s: %s", name, &output)
-	}
-	text, _, _ := strings.Cut(strings.TrimPrefix(output.String(), "Usage: "), "\nFlags:\n")
-	section.Paragraph("### outboxgen %s", name)
-	for i, paragraph := range strings.Split(strings.TrimSpace(text), "\n\n") {
-		if isSynopsis := i == 0; isSynopsis || strings.Contains(paragraph, "  ") {
+func describeCommand(section *refdoc.Section, c *cobra.Command) {
+	section.Paragraph("### outboxgen %s", c.Name())
+	section.Paragraph("```text\n%s\n```", c.UseLine())
+	for paragraph := range strings.SplitSeq(c.Long, "\n\n") {
+		if strings.Contains(paragraph, "  ") {
 			section.Paragraph("```text\n%s\n```", paragraph)
 		} else {
 			section.Paragraph("%s", refdoc.Prose(paragraph))
@@ -48,9 +50,17 @@ func describeCommand(t *testing.T, section *refdoc.Section, name string) {
 	}
 
 	var rows [][]string
-	help(t.Context(), []string{name}, Env{visitFlag: func(f *flag.Flag) {
-		name, meaning, initial := refdoc.Flag(f)
+	c.Flags().VisitAll(func(f *pflag.Flag) {
+		name, meaning, initial := refdoc.Flag(&flag.Flag{
+			Name: cmp.Or(f.Shorthand, f.Name), Usage: f.Usage, DefValue: f.DefValue,
+			Value: standardValue{f.Value},
+		})
 		rows = append(rows, []string{name, meaning, initial})
-	}})
+	})
 	section.Table(rows, "Flag", "Meaning", "Default")
 }
+
+// standardValue tells package flag which of cobra's flags take no argument.
+type standardValue struct{ pflag.Value }
+
+func (v standardValue) IsBoolFlag() bool { return v.Type() == "bool" }

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+
+	"github.com/spf13/cobra"
 )
 
 const renumberHelp = `
@@ -13,25 +15,29 @@ move too, so that their order is kept. Roll them back first in any database that
   outboxgen renumber --against origin/main
 `
 
-func runRenumber(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "renumber --against REVISION [FLAGS] [FILE]", renumberHelp)
-	c := newCompile(env, f)
-	against := f.String("against", "", "the base: a git `revision` or directory")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newRenumberCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "renumber --against REVISION [FLAGS] [FILE]",
+		Short: "Move new migrations after those of the base branch",
+		Long:  renumberHelp,
+		Args:  atMost(1),
 	}
-	if *against == "" {
-		return exitFailed, errors.New("renumber: name the base, as in --against origin/main")
-	}
-	return c.each(ctx, args, true, func(s *session) (int, error) {
-		text, err := s.read()
-		if err != nil {
-			return exitFailed, err
+	c := newCompile(env, cmd)
+	against := cmd.Flags().String("against", "", "the base: a git `revision` or directory")
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		if *against == "" {
+			return exitFailed, errors.New("renumber: name the base, as in --against origin/main")
 		}
-		if err := s.branch().Renumber(ctx, text, *against); err != nil {
-			return exitFailed, err
-		}
-		return s.write(ctx, nil)
+		return c.each(ctx, args, true, func(s *session) (int, error) {
+			text, err := s.read()
+			if err != nil {
+				return exitFailed, err
+			}
+			if err := s.branch().Renumber(ctx, text, *against); err != nil {
+				return exitFailed, err
+			}
+			return s.write(ctx, nil)
+		})
 	})
 }

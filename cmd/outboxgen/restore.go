@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"errors"
+
+	"github.com/spf13/cobra"
 )
 
 const restoreHelp = `
@@ -17,25 +19,29 @@ own migrations are therefore restored too, if their numbers would become free, o
 that tern refuses. If the revert is already merged, name the commit before it.
 `
 
-func runRestore(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "restore --against REVISION [FLAGS] [FILE]", restoreHelp)
-	c := newCompile(env, f)
-	against := f.String("against", "", "the base: a git `revision` or directory")
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newRestoreCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore --against REVISION [FLAGS] [FILE]",
+		Short: "Bring back deployed migrations that a revert has deleted",
+		Long:  restoreHelp,
+		Args:  atMost(1),
 	}
-	if *against == "" {
-		return exitFailed, errors.New("restore: name the base, as in --against origin/main")
-	}
-	return c.each(ctx, args, true, func(s *session) (int, error) {
-		text, err := s.read()
-		if err != nil {
-			return exitFailed, err
+	c := newCompile(env, cmd)
+	against := cmd.Flags().String("against", "", "the base: a git `revision` or directory")
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		if *against == "" {
+			return exitFailed, errors.New("restore: name the base, as in --against origin/main")
 		}
-		if err := s.branch().Restore(ctx, text, *against); err != nil {
-			return exitFailed, err
-		}
-		return s.write(ctx, nil)
+		return c.each(ctx, args, true, func(s *session) (int, error) {
+			text, err := s.read()
+			if err != nil {
+				return exitFailed, err
+			}
+			if err := s.branch().Restore(ctx, text, *against); err != nil {
+				return exitFailed, err
+			}
+			return s.write(ctx, nil)
+		})
 	})
 }

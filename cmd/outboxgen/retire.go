@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/layout"
@@ -24,50 +26,50 @@ the service's verify command:
   outbox verify --json | outboxgen retire --stored - order.placed@1
 `
 
-func runRetire(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "retire [FLAGS] EVENT [FILE]", retireHelp)
-	storedFile := f.String("stored", "",
+func newRetireCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "retire [FLAGS] EVENT [FILE]",
+		Short: "List the obstacles to removing an event",
+		Long:  retireHelp,
+		Args:  atMost(2),
+		ValidArgsFunction: completeFirst(func(ctx context.Context) []string {
+			return eventNames(ctx, env)
+		}),
+	}
+	storedFile := cmd.Flags().String("stored", "",
 		"a `file` with the output of the service's verify --json, or - for standard input")
-	services := f.services()
-	args, err := f.parse(args, 2)
-	if err != nil {
-		return exitFailed, err
-	}
-	if len(args) == 0 {
-		return exitFailed, errors.New("retire: specify an event, such as order.placed@1")
-	}
-	c := &compile{env: env, format: newChoice("text")}
-	if code, err := c.loadServices(ctx, *services); code != exitOK {
-		return code, err
-	}
-	s, err := c.open(ctx, args[1:], false)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
-	text, err := s.read()
-	if err != nil {
-		return exitFailed, err
-	}
-	parsed, list := text.Parse()
-	if parsed == nil {
-		return exitProblems, s.report(list, text.Files)
-	}
-	r := retirement{event: args[0], obstacles: s.otherConsumers(lock.Normalise(parsed), args[0])}
-	if s.services != nil {
+	services := servicesFlag(cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		if len(args) == 0 {
+			return exitFailed, errors.New("retire: specify an event, such as order.placed@1")
+		}
+		c := newTextReader(env)
+		if code, err := c.loadServices(ctx, *services); code != exitOK {
+			return code, err
+		}
+		return c.withCatalogue(ctx, args[1:], func(p parsed) (int, error) {
+			return p.retire(args[0], *storedFile)
+		})
+	})
+}
+
+func (p parsed) retire(event, storedFile string) (int, error) {
+	model := lock.Normalise(p.catalogue)
+	r := retirement{event: event, obstacles: p.otherConsumers(model, event)}
+	if p.services != nil {
 		r.servicesKnown = true
-		r.unknownSubscriptions = s.services.UnknownSubscriptions(lock.Normalise(parsed))
+		r.unknownSubscriptions = p.services.UnknownSubscriptions(model)
 	}
-	if *storedFile != "" {
-		stored, err := readStored(env, *storedFile)
+	if storedFile != "" {
+		stored, err := readStored(p.env, storedFile)
 		if err != nil {
-			return exitFailed, fmt.Errorf("--stored %s: %w", *storedFile, err)
+			return exitFailed, fmt.Errorf("--stored %s: %w", storedFile, err)
 		}
 		r.storedKnown = true
-		r.obstacles = append(r.obstacles,
-			compat.InFlight(lock.Normalise(parsed), stored, args[0])...)
+		r.obstacles = append(r.obstacles, compat.InFlight(model, stored, event)...)
 	}
-	return r.print(env, s.file, lock.Normalise(parsed))
+	return r.print(p.env, p.file, model)
 }
 
 // retirement holds the obstacles to removing an event that come from outside its own catalogue:

@@ -7,6 +7,8 @@ import (
 	"io"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/diag"
 )
 
@@ -14,17 +16,22 @@ const rulesHelp = `
 Lists every rule with its ID, category, severity and description.
 `
 
-func runRules(_ context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "rules [FLAGS]", rulesHelp)
+func newRulesCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rules [FLAGS]",
+		Short: "List the rules that catalogues must follow",
+		Long:  rulesHelp,
+		Args:  atMost(0),
+	}
 	format := newChoice("text", "json")
-	f.Var(format, "format", "the `format`: text or json")
-	if _, err := f.parse(args, 0); err != nil {
-		return exitFailed, err
-	}
-	if format.value == "json" {
-		return failedIf(printRulesJSON(env, diag.Rules()))
-	}
-	return failedIf(printRules(env, diag.Rules()))
+	cmd.Flags().Var(format, "format", "the `format`: text or json")
+
+	return withAction(cmd, func(_ context.Context, _ []string) (int, error) {
+		if format.value == "json" {
+			return failedIf(printRulesJSON(env, diag.Rules()))
+		}
+		return failedIf(printRules(env, diag.Rules()))
+	})
 }
 
 // printRules prints a table, with an empty line between categories.

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
@@ -14,11 +16,16 @@ outboxgen, run:
   outboxgen schema > outbox.schema.json
 `
 
-func runSchema(_ context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "schema", schemaHelp)
-	if _, err := f.parse(args, 0); err != nil {
-		return exitFailed, err
+func newSchemaCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "schema",
+		Short: "Print the catalogue's JSON Schema, for editors",
+		Long:  schemaHelp,
+		Args:  atMost(0),
 	}
-	_, err := env.Stdout.Write(catalogue.Schema())
-	return failedIf(err)
+
+	return withAction(cmd, func(_ context.Context, _ []string) (int, error) {
+		_, err := env.Stdout.Write(catalogue.Schema())
+		return failedIf(err)
+	})
 }

@@ -18,20 +18,6 @@ import (
 	"github.com/outboxgen/outboxgen/gen/output"
 )
 
-// services declares --services. An empty value is refused, because an unset variable in CI would
-// otherwise hide every other service.
-func (f flags) services() *string {
-	file := new(string)
-	f.Func("services", "a `file` that lists your organisation's catalogues", func(s string) error {
-		if s == "" {
-			return errors.New("specify a file")
-		}
-		*file = s
-		return nil
-	})
-	return file
-}
-
 // loadServices fetches the catalogues that a file lists, unless file is "". The command can
 // continue if the exit code is exitOK.
 func (c *compile) loadServices(ctx context.Context, file string) (int, error) {

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"path"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
 )
@@ -17,31 +19,23 @@ compiles its own queries separately. If your sqlc does not find outboxgen's tabl
 migrations.sqlc to show.
 `
 
-func runSQLCConfig(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "sqlc-config [FILE]", sqlcConfigHelp)
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newSQLCConfigCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "sqlc-config [FILE]",
+		Short: "Print a sqlc.yaml for your own queries",
+		Long:  sqlcConfigHelp,
+		Args:  atMost(1),
 	}
-	c := &compile{env: env, format: newChoice("text")}
-	s, err := c.open(ctx, args, false)
-	if err != nil {
-		return exitFailed, err
-	}
-	defer s.close()
-	text, err := s.read()
-	if err != nil {
-		return exitFailed, err
-	}
-	parsed, list := text.Parse()
-	if parsed == nil {
-		return exitProblems, s.report(list, text.Files)
-	}
-	if parsed.TypesOnly() {
-		return exitFailed, fmt.Errorf("%s has only types, and no database", text.Name)
-	}
-	_, err = fmt.Fprint(env.Stdout, sqlcConfig(parsed))
-	return failedIf(err)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		return newTextReader(env).withCatalogue(ctx, args, func(p parsed) (int, error) {
+			if p.catalogue.TypesOnly() {
+				return exitFailed, fmt.Errorf("%s has only types, and no database", p.file)
+			}
+			_, err := fmt.Fprint(env.Stdout, sqlcConfig(p.catalogue))
+			return failedIf(err)
+		})
+	})
 }
 
 // sqlcConfig returns a configuration for sqlc in the catalogue's directory.

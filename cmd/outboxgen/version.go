@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
@@ -18,18 +20,27 @@ const versionHelp = `
 Prints the versions of outboxgen, the catalogue language and the Go toolchain that built it.
 `
 
-func runVersion(_ context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "version", versionHelp)
-	if _, err := f.parse(args, 0); err != nil {
-		return exitFailed, err
+func newVersionCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Long:  versionHelp,
+		Args:  atMost(0),
 	}
+
+	return withAction(cmd, func(_ context.Context, _ []string) (int, error) {
+		_, err := fmt.Fprintln(env.Stdout, describeVersion())
+		return failedIf(err)
+	})
+}
+
+func describeVersion() string {
 	version := Version
 	// Without a tag, the module's version names the commit.
 	if info, ok := debug.ReadBuildInfo(); ok &&
 		strings.HasPrefix(info.Main.Version, "v") && info.Main.Version != "v"+Version {
 		version += " (" + info.Main.Version + ")"
 	}
-	_, err := fmt.Fprintf(env.Stdout, "outboxgen %s, catalogue language %d, %s\n", version,
+	return fmt.Sprintf("outboxgen %s, catalogue language %d, %s", version,
 		catalogue.LanguageVersion, runtime.Version())
-	return failedIf(err)
 }

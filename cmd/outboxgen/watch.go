@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
 )
@@ -24,38 +26,42 @@ interrupted. If there are errors, it prints them and leaves the generated files 
 // millisecond, and so does polling a large catalogue without includes.
 const watchInterval = 25 * time.Millisecond
 
-func runWatch(ctx context.Context, args []string, env Env) (int, error) {
-	f := newFlags(env, "watch [FLAGS] [FILE]", watchHelp)
-	c := newCompile(env, f)
-	args, err := f.parse(args, 1)
-	if err != nil {
-		return exitFailed, err
+func newWatchCommand(env Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "watch [FLAGS] [FILE]",
+		Short: "Regenerate whenever the catalogue changes",
+		Long:  watchHelp,
+		Args:  atMost(1),
 	}
-	// Open the catalogue once to fail early on a wrong argument, which no edit could fix.
-	s, err := c.open(ctx, args, false)
-	if err != nil {
-		return exitFailed, err
-	}
-	s.close()
-	var seen, seenCatalogue string
-	var schemas []string
-	for {
-		// Finding the schema files means parsing the whole catalogue, so do that only after a
-		// change.
-		if now := c.state(); now != seenCatalogue {
-			seenCatalogue = now
-			schemas = c.schemaFiles()
+	c := newCompile(env, cmd)
+
+	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
+		// Open the catalogue once to fail early on a wrong argument, which no edit could fix.
+		s, err := c.open(ctx, args, false)
+		if err != nil {
+			return exitFailed, err
 		}
-		if now := seenCatalogue + c.stateOf(schemas); now != seen {
-			seen = now
-			c.generateOnce(ctx, args)
+		s.close()
+		var seen, seenCatalogue string
+		var schemas []string
+		for {
+			// Finding the schema files means parsing the whole catalogue, so do that only after a
+			// change.
+			if now := c.state(); now != seenCatalogue {
+				seenCatalogue = now
+				schemas = c.schemaFiles()
+			}
+			if now := seenCatalogue + c.stateOf(schemas); now != seen {
+				seen = now
+				c.generateOnce(ctx, args)
+			}
+			select {
+			case <-ctx.Done():
+				return exitOK, nil
+			case <-time.After(watchInterval):
+			}
 		}
-		select {
-		case <-ctx.Done():
-			return exitOK, nil
-		case <-time.After(watchInterval):
-		}
-	}
+	})
 }
 
 // generateOnce runs generate. It prints any error instead of returning it, so that watch continues.

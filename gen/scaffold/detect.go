@@ -53,7 +53,7 @@ func (s *Settings) Detect(dir, sqlcFile string, out io.Writer) error {
 		d.sqlc = layout.FindSQLC(slices.Concat(d.dirs, parents[1:]))
 	default:
 		if d.sqlc, err = layout.ReadSQLC(sqlcFile); err != nil {
-			return fmt.Errorf("init: --sqlc-config %s: %w", d.relative(sqlcFile), err)
+			return fmt.Errorf("--sqlc-config %s: %w", d.relative(sqlcFile), err)
 		}
 	}
 	d.findDatabase()

@@ -16,6 +16,17 @@ const toolPath = modules.Root + "/cmd/outboxgen"
 
 const exampleIgnore = "# The example's SQLite database\n/*.db\n/*.db-shm\n/*.db-wal\n"
 
+// SetExampleDefaults chooses the migrations that the example applies, and SQLite unless a flag has
+// chosen another database. Call it before Detect.
+func (s *Settings) SetExampleDefaults() {
+	s.Migrations = "db/migrations"
+	s.Format = "plain"
+	if s.Driver == "pgx" {
+		s.Engine = cmp.Or(s.Engine, "postgresql")
+	}
+	s.Engine = cmp.Or(s.Engine, "sqlite")
+}
+
 // example returns the example's files for the catalogue's directory.
 func (s Settings) example(ctx context.Context, home string) (Result, error) {
 	files, err := s.renderExample()

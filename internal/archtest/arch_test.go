@@ -29,6 +29,10 @@ var allowed = map[string]bool{
 	"github.com/santhosh-tekuri/jsonschema/v6": true, // gen/importer
 	"golang.org/x/text":                        true, // gen/importer
 
+	"github.com/spf13/cobra":               true, // cmd/outboxgen
+	"github.com/spf13/pflag":               true, // cmd/outboxgen
+	"github.com/inconshreveable/mousetrap": true, // of cobra
+
 	"github.com/bufbuild/protocompile": true, // internal/protoscan
 	"google.golang.org/protobuf":       true, // internal/protoscan and the RPC interceptors
 
@@ -124,7 +128,7 @@ var imports = []struct {
 	{"gen/layout", []string{root + "/gen", "gopkg.in/yaml.v3"}},
 	{"gen", []string{root + "/gen", root + "/internal/cron", root + "/internal/shape",
 		root + "/internal/protoscan", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
-	{"cmd", []string{root + "/gen"}},
+	{"cmd", []string{root + "/gen", "github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	// The generator and the runtime share these packages, so they import neither.
 	{"internal/shape", nil},
 	{"internal/protoscan", []string{root + "/internal/googletype",
