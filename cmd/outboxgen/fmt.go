@@ -68,7 +68,9 @@ func (s *session) formatFiles(ctx context.Context, check bool) (int, error) {
 			return code, err
 		}
 		failed = max(failed, code)
-		plan.Files = append(plan.Files, output.File{Path: name, Data: formatted})
+		if !output.Same(formatted, text.Files[s.Display(name)]) { // The encoding does not count.
+			plan.Files = append(plan.Files, output.File{Path: name, Data: formatted})
+		}
 	}
 	if failed != exitOK {
 		return failed, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -87,15 +88,15 @@ type retirement struct {
 
 // readStored reads the output of verify --json from a file or, for "-", from standard input.
 func readStored(env Env, file string) ([]compat.Stored, error) {
+	read := func() ([]byte, error) { return os.ReadFile(absolute(env, file)) }
 	if file == "-" {
-		return compat.ReadStored(env.Stdin)
+		read = func() ([]byte, error) { return io.ReadAll(env.Stdin) }
 	}
-	f, err := os.Open(absolute(env, file))
+	data, err := read()
 	if err != nil {
 		return nil, output.Reason(err)
 	}
-	defer func() { _ = f.Close() }()
-	return compat.ReadStored(f)
+	return compat.ReadStored(data)
 }
 
 // otherConsumers returns an obstacle for each consumer of an event in another service, and for each

@@ -15,6 +15,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 const watchHelp = `
@@ -91,7 +92,7 @@ func (c *compile) state() string {
 	dir := output.DirFS(filepath.Dir(c.path))
 	names := []string{path.Base(c.file)}
 	data, err := fs.ReadFile(dir, names[0])
-	if err == nil && bytes.Contains(data, []byte("include")) {
+	if err == nil && bytes.Contains(plaintext.Decode(data), []byte("include")) {
 		for _, pattern := range catalogue.Read(names[0], data, nil).Includes() {
 			found, _ := fs.Glob(dir, pattern) // Generating reports an invalid pattern.
 			names = append(names, found...)

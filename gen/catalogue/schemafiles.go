@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/gen/source"
 	"github.com/outboxgen/outboxgen/internal/shape"
 )
@@ -73,6 +74,7 @@ func (t *Text) readSchemaFiles() {
 			continue
 		}
 		data, err := fs.ReadFile(t.dir, name)
+		data = plaintext.Decode(data)
 		if text := shape.FileText(data); err == nil && text != "" && utf8.Valid(data) {
 			t.Files[t.beside(name)] = data
 			files.Pairs = append(files.Pairs, source.Pair{Key: scalar(name), Value: scalar(text)})

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
@@ -100,7 +101,7 @@ func (t *Text) beside(name string) string { return strings.TrimSuffix(t.Name, t.
 
 // load returns the root of a file, or nil if it cannot be read.
 func (t *Text) load(name string, data []byte) *source.Node {
-	t.Files[name] = data
+	t.Files[name] = plaintext.Decode(data)
 	f, list := source.Load(name, data)
 	t.problems.Add(list...)
 	if f == nil {

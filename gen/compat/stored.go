@@ -1,21 +1,24 @@
 package compat
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
+
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // ReadStored reads the output of verify --json. Only some of its lines count stored events. The
 // check "payloads" is the last that verify prints, so if any store lacks it, verify failed before
 // counting all events and ReadStored returns an error.
-func ReadStored(in io.Reader) ([]Stored, error) {
+func ReadStored(data []byte) ([]Stored, error) {
 	var all []Stored
 	whole := map[string]bool{} // by store
-	for lines := json.NewDecoder(in); ; {
+	for lines := json.NewDecoder(bytes.NewReader(plaintext.Decode(data))); ; {
 		var line struct {
 			Stored
 			Check string `json:"check"`

@@ -252,7 +252,7 @@ const (
 
 var rules = []Rule{
 	{YAMLEncoding, CategoryYAML, Error,
-		"a catalogue must be UTF-8 without control or text-direction characters"},
+		"a catalogue must be UTF-8 or UTF-16, without control or text-direction characters"},
 	{YAMLLimit, CategoryYAML, Error, "a file must not exceed 1 MiB or 32 levels of nesting"},
 	{YAMLSyntax, CategoryYAML, Error, "a catalogue must be valid YAML"},
 	{YAMLTab, CategoryYAML, Error, "lines must be indented with spaces"},

@@ -2,13 +2,13 @@ package diag
 
 import (
 	"bufio"
-	"bytes"
 	"fmt"
 	"io"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/outboxgen/outboxgen/gen/escape"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // Terminal is a Writer that supports ECMA-48 colours, which WriteText then uses.
@@ -132,7 +132,7 @@ func (p *textPrinter) line(pos Pos) (string, bool) {
 	}
 	lines, ok := p.lines[pos.File]
 	if !ok {
-		source = bytes.TrimPrefix(source, []byte("\ufeff"))
+		source = plaintext.Decode(source)
 		lines = strings.Split(strings.ReplaceAll(string(source), "\r\n", "\n"), "\n")
 		p.lines[pos.File] = lines
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
@@ -148,6 +149,9 @@ type converter struct {
 }
 
 func newConverter(ctx context.Context, o Options) *converter {
+	if o.Existing != nil {
+		o.Existing = append([]byte{}, plaintext.Decode(o.Existing)...) // An empty file is not nil.
+	}
 	existing := catalogue.Read(o.Name, o.Existing, o.ExistingDir)
 	c := &converter{
 		ctx: ctx, Options: o, loader: newLoader(o.Dir), reported: map[problem]bool{},

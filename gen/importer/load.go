@@ -1,9 +1,7 @@
 package importer
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"net/url"
@@ -11,9 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/internal/protoscan"
 )
 
@@ -91,26 +89,12 @@ func (l *loader) load(name, file string) (*node, error) {
 		return nil, cmp.Or(err, errTooLarge)
 	}
 	doc := &document{name: name, path: file, file: splitPath(file)}
-	l.documents[file], l.sources[name] = doc, toUTF8(data)
+	l.documents[file], l.sources[name] = doc, plaintext.Decode(data)
 	if doc.root, doc.err = l.parse(doc, l.sources[name]); doc.err == nil {
 		l.bases[doc.root] = &url.URL{Scheme: "file", Path: filepath.ToSlash(file)}
 		l.identify(doc.root, l.bases[doc.root])
 	}
 	return doc.root, doc.err
-}
-
-// toUTF8 removes a byte order mark, and converts the UTF-16 that Windows PowerShell writes.
-func toUTF8(data []byte) []byte {
-	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
-		if len(data) >= 2 && order.Uint16(data) == 0xfeff {
-			var units []uint16
-			for i := 2; i+1 < len(data); i += 2 {
-				units = append(units, order.Uint16(data[i:]))
-			}
-			return []byte(string(utf16.Decode(units)))
-		}
-	}
-	return bytes.TrimPrefix(data, []byte("\ufeff"))
 }
 
 // identify records the ids and anchors in and below n.

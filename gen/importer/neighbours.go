@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 var (
@@ -114,7 +115,7 @@ func (l *loader) filesWithID(id string) []string {
 }
 
 func (l *loader) noteIDs(file string, data []byte) {
-	for _, m := range idMember.FindAllSubmatch(toUTF8(data), -1) {
+	for _, m := range idMember.FindAllSubmatch(plaintext.Decode(data), -1) {
 		id := strings.ReplaceAll(string(m[1]), `\/`, "/")
 		l.byID[id] = append(l.byID[id], file)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing/fstest"
 
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/gen/source"
 	"github.com/outboxgen/outboxgen/internal/googletype"
 	recording "github.com/outboxgen/outboxgen/internal/shape"
@@ -126,7 +127,7 @@ func (c *converter) ownFile(doc *document, content string) string {
 	name, nameErr := filepath.Rel(dir, file)
 	data, err := output.ReadFile(file)
 	if errors.Join(dirErr, fileErr, nameErr, err) != nil || !filepath.IsLocal(name) ||
-		!recording.IsFileName(name) || recording.FileText(data) != content {
+		!recording.IsFileName(name) || recording.FileText(plaintext.Decode(data)) != content {
 		return ""
 	}
 	return filepath.ToSlash(name)

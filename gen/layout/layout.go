@@ -14,6 +14,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/lock"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // skipped matches the directories that hold none of a service's own sources.
@@ -56,7 +57,7 @@ func Parents(dir string) []string {
 }
 
 // versionKey tells a catalogue from another outbox.yaml, such as a Kubernetes manifest.
-var versionKey = regexp.MustCompile(`(?m)(^\x{feff}?|[{,]\s*)["']?outboxgen["']?\s*:`)
+var versionKey = regexp.MustCompile(`(?m)(^|[{,]\s*)["']?outboxgen["']?\s*:`)
 
 // Catalogues returns the catalogues in and below root, also in nested modules. A catalogue is the
 // file that a lock names, or else outbox.yaml.
@@ -149,5 +150,5 @@ func has(dir, name string) bool {
 // read returns a file's contents, or nil if the file cannot be read.
 func read(dir, name string) []byte {
 	data, _ := output.ReadFile(filepath.Join(dir, name))
-	return data
+	return plaintext.Decode(data)
 }

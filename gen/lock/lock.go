@@ -18,6 +18,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/output"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // Name is the lock's file name. The file is in the catalogue's directory.
@@ -111,7 +112,7 @@ func (l *Lock) FormerEventsOf(c *catalogue.Catalogue) []string {
 // Parse reads a lock of any format. It returns an empty one for no data.
 func Parse(data []byte) (*Lock, error) {
 	var l Lock
-	if len(data) == 0 {
+	if data = plaintext.Decode(data); len(data) == 0 {
 		return &l, nil
 	}
 	if bytes.HasPrefix(data, []byte("<<<<<<< ")) || bytes.Contains(data, []byte("\n<<<<<<< ")) {

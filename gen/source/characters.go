@@ -1,7 +1,6 @@
 package source
 
 import (
-	"bytes"
 	"unicode"
 	"unicode/utf8"
 
@@ -14,12 +13,6 @@ const maxCharacterProblems = 10
 // checkCharacters reports invalid UTF-8, and characters that are unprintable or can disguise the
 // text. It returns false if there are any.
 func (l *loader) checkCharacters(data []byte) bool {
-	if bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff}) {
-		d := diag.New(diag.YAMLEncoding, diag.Pos{File: l.file, Line: 1, Column: 1},
-			"the file is UTF-16, not UTF-8")
-		l.report(d.WithHelp("save it as UTF-8"))
-		return false
-	}
 	pos := diag.Pos{File: l.file, Line: 1, Column: 1}
 	for i := 0; i < len(data) && len(l.list) < maxCharacterProblems; {
 		r, size := utf8.DecodeRune(data[i:])

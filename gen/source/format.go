@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // indentation is how far each level is indented.
@@ -18,6 +19,7 @@ const indentation = 2
 //
 // If the file is not valid YAML, or would change its meaning, Format returns nil and the reason.
 func Format(file string, data []byte) ([]byte, diag.List) {
+	data = plaintext.Decode(data)
 	l := &loader{file: file}
 	parsed, list := l.load(data)
 	if len(list) > 0 {

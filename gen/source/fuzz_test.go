@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 	"github.com/outboxgen/outboxgen/gen/source"
 )
 
@@ -25,7 +26,7 @@ func FuzzFormatChangesOnlySpace(f *testing.F) {
 			return
 		}
 
-		want := withoutSpace(bytes.TrimPrefix(data, []byte("\ufeff")))
+		want := withoutSpace(plaintext.Decode(data))
 		if got := withoutSpace(formatted); !bytes.Equal(got, want) {
 			t.Errorf("more than space has changed in %q", formatted)
 		}

@@ -10,6 +10,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 // Limits on a file, generous enough for any real catalogue while keeping parsing fast.
@@ -23,7 +24,7 @@ const (
 // It returns all problems, together with as much of the file as it could parse, or nil. The root of
 // an empty file is an empty scalar.
 func Load(file string, data []byte) (*File, diag.List) {
-	return (&loader{file: file}).load(data)
+	return (&loader{file: file}).load(plaintext.Decode(data))
 }
 
 func (l *loader) load(data []byte) (*File, diag.List) {
@@ -34,7 +35,6 @@ func (l *loader) load(data []byte) (*File, diag.List) {
 			len(data), MaxBytes))
 		return nil, l.list
 	}
-	data = bytes.TrimPrefix(data, []byte("\ufeff"))
 	if !l.checkCharacters(data) {
 		return nil, l.list
 	}

@@ -115,9 +115,10 @@ var imports = []struct {
 	{"gen/escape", nil},
 	{"gen/scalar", nil},
 	{"gen/dialect", nil},
-	{"gen/diag", []string{root + "/gen/escape"}},
+	{"gen/plaintext", []string{"golang.org/x/text"}},
+	{"gen/diag", []string{root + "/gen/escape", root + "/gen/plaintext"}},
 	{"gen/gomod", []string{"golang.org/x/mod/modfile"}},
-	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag"}},
+	{"gen/source", []string{"gopkg.in/yaml.v3", root + "/gen/diag", root + "/gen/plaintext"}},
 	{"gen/golang", []string{"github.com/dave/jennifer/jen", root + "/gen/",
 		root + "/internal/shape"}},
 	// Only this package reads the templates, so that their line endings never reach the output.

@@ -15,7 +15,7 @@ func IsFileName(value string) bool { return fileName.MatchString(value) }
 // checkout, and has no tabs or trailing spaces, which keep YAML from showing it as a block.
 func FileText(data []byte) string {
 	var b strings.Builder
-	for line := range strings.Lines(strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff"))) {
+	for line := range strings.Lines(strings.TrimSpace(string(data))) {
 		b.WriteString(strings.TrimRight(strings.ReplaceAll(line, "\t", "  "), " \r\n") + "\n")
 	}
 	return b.String()
