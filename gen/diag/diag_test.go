@@ -77,6 +77,7 @@ func TestTextKeepsCaretsUnderTheirRunes(t *testing.T) {
 		"marked wide runes": {"受注: x", at(1, 1, 3), "    1 | 受注: x\n      | ^^^^\n"},
 		"combining marks":   {"e\u0301: x", at(1, 5, 6), "    1 | e\u0301: x\n      |    ^\n"},
 		"carriage returns":  {"a: x\r\nb", at(1, 4, 5), "    1 | a: x\n      |    ^\n"},
+		"a wide symbol":     {"⌚: x", at(1, 4, 5), "    1 | ⌚: x\n      |     ^\n"},
 		"a byte order mark": {"\ufeffa: x", at(1, 4, 5), "    1 | a: x\n      |    ^\n"},
 		"what a terminal obeys": {"a: \x1b[31m\u202e x", at(1, 4, 5),
 			"    1 | a: \ufffd[31m\ufffd x\n      |    ^\n"},

@@ -1,36 +1,19 @@
 package diag
 
-import "unicode"
+import (
+	"unicode"
 
-// wide are the runes that take two columns of a terminal: East Asian scripts, full-width forms and
-// emoji.
-var wide = &unicode.RangeTable{
-	R16: []unicode.Range16{
-		{Lo: 0x1100, Hi: 0x115f, Stride: 1},
-		{Lo: 0x2e80, Hi: 0x303e, Stride: 1},
-		{Lo: 0x3041, Hi: 0xa4cf, Stride: 1},
-		{Lo: 0xac00, Hi: 0xd7a3, Stride: 1},
-		{Lo: 0xf900, Hi: 0xfaff, Stride: 1},
-		{Lo: 0xfe30, Hi: 0xfe6f, Stride: 1},
-		{Lo: 0xff00, Hi: 0xff60, Stride: 1},
-		{Lo: 0xffe0, Hi: 0xffe6, Stride: 1},
-	},
-	R32: []unicode.Range32{
-		{Lo: 0x1f300, Hi: 0x1f64f, Stride: 1},
-		{Lo: 0x1f680, Hi: 0x1f6ff, Stride: 1},
-		{Lo: 0x1f900, Hi: 0x1f9ff, Stride: 1},
-		{Lo: 0x20000, Hi: 0x3fffd, Stride: 1},
-	},
-}
+	eastasian "golang.org/x/text/width"
+)
 
 // width is how many columns of a terminal a rune takes, as displayed.
 func width(r rune) int {
-	switch {
+	switch kind := eastasian.LookupRune(r).Kind(); {
 	case unsafeToPrint(r):
 		return 1 // shown as the replacement character
 	case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf):
 		return 0
-	case unicode.Is(wide, r):
+	case kind == eastasian.EastAsianWide, kind == eastasian.EastAsianFullwidth:
 		return 2
 	default:
 		return 1
