@@ -21,7 +21,7 @@ var allowed = map[string]bool{
 	"gopkg.in/yaml.v3":                true, // gen/source
 	"golang.org/x/mod":                true, // gen/gomod
 	"github.com/google/go-cmp":        true, // tests
-	"github.com/rogpeppe/go-internal": true, // tests
+	"github.com/rogpeppe/go-internal": true, // runtime/outboxtest, and tests
 	"pgregory.net/rapid":              true, // tests
 	"golang.org/x/sys":                true, // of go-internal
 	"golang.org/x/tools":              true, // of go-internal
@@ -110,6 +110,8 @@ var imports = []struct {
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
 	{"runtime/outboxtest/conformance", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/eventually", root + "/internal/testutil/tier"}},
+	{"runtime/outboxtest", []string{"github.com/google/uuid", root + "/runtime/",
+		"github.com/rogpeppe/go-internal/diff"}},
 	{"runtime/", []string{"github.com/google/uuid", root + "/runtime/"}},
 	{"templates", nil},
 	{"gen/escape", nil},

@@ -70,26 +70,27 @@ func TestADifferenceIsShown(t *testing.T) {
 			func(t testing.TB) {
 				RequireEnqueued(t, store, tx, paid{Email: "<a@b.c>", Cents: 6, At: at})
 			}, `enqueued events differ (-want +got):
-  order.paid@2 {
-    "at": "2026-01-02T03:04:05Z",
--   "cents": 6,
-+   "cents": 5,
-    "email": "<a@b.c>"
-  }
+@@ -1,5 +1,5 @@ order.paid@2
+ order.paid@2 {
+   "at": "2026-01-02T03:04:05Z",
+-  "cents": 6,
++  "cents": 5,
+   "email": "<a@b.c>"
+ }
 of other types: thing.happened@1`,
 		},
 		"one is missing": {
 			func(t testing.TB) {
 				RequireEnqueued(t, store, tx, Event{Entity: "a", N: 1}, Event{Entity: "b", N: 2})
 			}, `enqueued events differ (-want +got):
-  thing.happened@1 {
-    "entity": "a",
-    "n": 1
-  }
-- thing.happened@1 {
--   "entity": "b",
--   "n": 2
-- }`,
+@@ -2,7 +2,3 @@ thing.happened@1
+   "entity": "a",
+   "n": 1
+ }
+-thing.happened@1 {
+-  "entity": "b",
+-  "n": 2
+-}`,
 		},
 		"one that is unwanted": {
 			func(t testing.TB) { RequireNotEnqueued(t, store, tx, Event{N: 3}) },

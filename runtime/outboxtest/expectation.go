@@ -3,11 +3,14 @@ package outboxtest
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/rogpeppe/go-internal/diff"
 
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/payload"
@@ -170,35 +173,25 @@ func (e expectation) lines(m *outbox.Message) []string {
 	return strings.Split(m.TypeName()+" "+strings.TrimSpace(text.String()), "\n")
 }
 
-// difference returns the lines of both texts, each once if it is in both: marked by "-" if only
-// want has it, and by "+" if only got has it.
-func difference(want, got []string) (lines []string) {
-	// common[i][j] is how many lines want[i:] and got[j:] have in common, in the same order.
-	common := make([][]int, len(want)+1)
-	for i := range common {
-		common[i] = make([]int, len(got)+1)
+// difference returns the hunks of a unified diff. Each hunk's heading names the event in which the
+// hunk starts, because its few lines of context may not.
+func difference(want, got []string) []string {
+	text := func(lines []string) []byte {
+		return []byte(strings.Join(append(slices.Clip(lines), ""), "\n"))
 	}
-	for i := len(want) - 1; i >= 0; i-- {
-		for j := len(got) - 1; j >= 0; j-- {
-			if want[i] == got[j] {
-				common[i][j] = common[i+1][j+1] + 1
-			} else {
-				common[i][j] = max(common[i+1][j], common[i][j+1])
-			}
+	unified := strings.TrimSuffix(string(diff.Diff("want", text(want), "got", text(got))), "\n")
+	const headerLines = 3
+	lines := strings.Split(unified, "\n")[headerLines:]
+
+	for i, line := range lines {
+		var start int // from 1, or 0 if nothing is wanted
+		if _, err := fmt.Sscanf(line, "@@ -%d", &start); err != nil {
+			continue
 		}
-	}
-	i, j := 0, 0
-	for i < len(want) || j < len(got) {
-		switch {
-		case i < len(want) && j < len(got) && want[i] == got[j]:
-			lines = append(lines, "  "+want[i])
-			i, j = i+1, j+1
-		case j == len(got) || i < len(want) && common[i+1][j] >= common[i][j+1]:
-			lines = append(lines, "- "+want[i])
-			i++
-		default:
-			lines = append(lines, "+ "+got[j])
-			j++
+		for _, above := range want[:start] {
+			if name, _, _ := strings.Cut(above, " "); name != "" && name != "}" {
+				lines[i] = line + " " + name
+			}
 		}
 	}
 	return lines
