@@ -272,6 +272,17 @@ func (c *compile) report(list diag.List, sources map[string][]byte) error {
 	return diag.WriteText(c.env.Stderr, shown, sources)
 }
 
+// reportResult reports the diagnostics that decide a command's result, and returns its exit code.
+func (c *compile) reportResult(list diag.List, sources map[string][]byte) (int, error) {
+	if err := c.report(list, sources); err != nil {
+		return exitFailed, err
+	}
+	if list.HasErrors() {
+		return exitProblems, nil
+	}
+	return exitOK, nil
+}
+
 func absolute(env Env, file string) string {
 	if !filepath.IsAbs(file) {
 		file = filepath.Join(env.Dir, file)

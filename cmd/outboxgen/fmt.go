@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/output"
 	"github.com/outboxgen/outboxgen/gen/source"
@@ -39,19 +40,19 @@ func newFmtCommand(env Env) *cobra.Command {
 	})
 }
 
+// formatInput prints the formatted text of standard input, or else its diagnostics.
 func (c *compile) formatInput() (int, error) {
+	const name = "standard input"
 	data, err := io.ReadAll(io.LimitReader(c.env.Stdin, output.MaxBytes))
 	if err != nil {
 		return exitFailed, err
 	}
-	formatted, code, err := c.formatted("standard input", data)
-	if formatted != nil {
-		_, err = c.env.Stdout.Write(formatted)
+	formatted, problems := source.Format(name, data)
+	if formatted == nil {
+		return c.reportResult(problems, map[string][]byte{name: data})
 	}
-	if err != nil {
-		return exitFailed, err
-	}
-	return code, nil
+	_, err = c.env.Stdout.Write(formatted)
+	return failedIf(err)
 }
 
 // formatFiles formats the catalogue and what it includes. If one cannot be read, it writes none.
@@ -60,33 +61,31 @@ func (s *session) formatFiles(ctx context.Context, check bool) (int, error) {
 	if err != nil {
 		return exitFailed, err
 	}
+
 	var plan output.Plan
-	failed := exitOK
+	var problems diag.List
 	for _, name := range append([]string{filepath.Base(s.path)}, text.Included...) {
-		formatted, code, err := s.formatted(s.Display(name), text.Files[s.Display(name)])
-		if err != nil {
-			return code, err
+		before := text.Files[s.Display(name)] // already decoded, so the encoding is no change
+		after, list := source.Format(s.Display(name), before)
+		problems.Add(list...)
+		if after == nil || output.Same(before, after) {
+			continue
 		}
-		failed = max(failed, code)
-		if !output.Same(formatted, text.Files[s.Display(name)]) { // The encoding does not count.
-			plan.Files = append(plan.Files, output.File{Path: name, Data: formatted})
+		plan.Files = append(plan.Files, output.File{Path: name, Data: after})
+		if check {
+			w := output.Write{Old: before, Data: after}
+			pos := diag.Pos{File: s.Display(name), Line: w.Line()}
+			problems.Add(diag.New(diag.OutputUnformatted, pos,
+				"not formatted: run \"outboxgen fmt%s\"", layout.FileArgument(s.file)))
 		}
 	}
-	if failed != exitOK {
-		return failed, nil
+	if code, err := s.reportResult(problems, text.Files); code != exitOK {
+		return code, err
 	}
+
 	changes, err := output.Compare(s.Dir, plan)
-	switch {
-	case err != nil:
-		return exitFailed, err
-	case len(changes.Write) == 0:
-		return exitOK, nil
-	case check:
-		for _, w := range changes.Write {
-			fmt.Fprintf(s.env.Stderr, "%s:%d: not formatted: run \"outboxgen fmt%s\"\n",
-				s.Display(w.Path), w.Line(), layout.FileArgument(s.file))
-		}
-		return exitProblems, nil
+	if err != nil || len(changes.Write) == 0 {
+		return failedIf(err)
 	}
 	if err := changes.Apply(ctx, s.Dir); err != nil {
 		return exitFailed, err
@@ -95,17 +94,4 @@ func (s *session) formatFiles(ctx context.Context, check bool) (int, error) {
 		fmt.Fprintln(s.progress(), "wrote", s.Display(w.Path))
 	}
 	return exitOK, nil
-}
-
-// formatted returns a file's formatted text and an exit code. If the file cannot be parsed, it
-// reports the diagnostics and returns nil.
-func (c *compile) formatted(file string, data []byte) ([]byte, int, error) {
-	formatted, list := source.Format(file, data)
-	if formatted != nil {
-		return formatted, exitOK, nil
-	}
-	if err := c.report(list, map[string][]byte{file: data}); err != nil {
-		return nil, exitFailed, err
-	}
-	return nil, exitProblems, nil
 }

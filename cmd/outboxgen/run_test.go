@@ -34,3 +34,21 @@ func TestRelativePathsStartFromTheGivenDirectory(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestEveryCommandThatReportsDiagnosticsHasEveryFormat(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{
+		"generate", "check", "renumber", "restore", "forget", "update", "watch", "lint", "fmt",
+		"breaking", "import",
+	} {
+		cmd, _, err := newRootCommand(Env{}).Find([]string{name})
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, format := range []string{"text", "json", "github", "sarif", "gitlab"} {
+			if err := cmd.Flags().Set("format", format); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+	}
+}

@@ -135,6 +135,7 @@ const (
 	OutputShared       = "OUTPUT_SHARED"
 	OutputCollision    = "OUTPUT_COLLISION"
 	OutputUnchecked    = "OUTPUT_UNCHECKED"
+	OutputUnformatted  = "OUTPUT_UNFORMATTED"
 
 	LintCatalogueEmpty = "LINT_CATALOGUE_EMPTY"
 	LintEventDoc       = "LINT_EVENT_DOC"
@@ -375,6 +376,7 @@ var rules = []Rule{
 	{OutputCollision, CategoryOutput, Error,
 		"other Go files in the output directory must use its package and distinct names"},
 	{OutputUnchecked, CategoryOutput, Warning, "sqlc should be available to verify its output"},
+	{OutputUnformatted, CategoryOutput, Error, "a catalogue must be formatted (fmt --check)"},
 
 	{LintCatalogueEmpty, CategoryLint, Warning, "a catalogue that declares nothing"},
 	{LintEventDoc, CategoryLint, Warning, "an event without doc"},
