@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Runs go test, and reports progress and a summary. The tests declare
-# their own tier; see docs/internals/testing.md.
+# Runs go test with gotestsum. The tests declare their own tier; see docs/internals/testing.md.
 #
 #   TAGS=servers RACE=-race GOTEST=-count=1 EXCEPT=REGEXP scripts/test.sh PATTERN...
 #
@@ -33,11 +32,16 @@ esac
 
 temp=$(mktemp -d)
 trap 'rm -rf "$temp"' EXIT
-go -C "$root" build -o "$temp/testreport" ./internal/testutil/testreport
+events=$(mktemp "${TESTLOGS:-$temp}/events.XXXXXX")
+gotestsum=$(GOWORK=off go -C "$root/tools" tool -n gotestsum)
 packages=$(go list -find -tags "$tags" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' "$@" |
 	grep -Ev "${EXCEPT:-^$}") || { echo "test.sh: this tier has no tests in $*" >&2; exit 1; }
 
 # Setting CI makes a test fail if its server does not start, where it would otherwise be skipped.
 # make lint runs vet.
-CI=true go test -json -vet=off -tags "$tags" $race ${GOTEST:-} $packages |
-	tee "$(mktemp "${TESTLOGS:-$temp}/events.XXXXXX")" | "$temp/testreport" -skips "$skips"
+CI=true "$gotestsum" --format standard-quiet --hide-summary skipped --jsonfile "$events" \
+	--raw-command -- go test -json -vet=off -tags "$tags" $race ${GOTEST:-} $packages
+
+[ -z "$skips" ] || go -C "$root" run ./internal/testutil/checkskips "$skips" <"$events"
+echo "Slowest tests:"
+"$gotestsum" tool slowest --jsonfile "$events" --threshold 1s | sed -n 1,20p

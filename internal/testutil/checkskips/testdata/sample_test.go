@@ -8,10 +8,3 @@ func TestSkips(t *testing.T) {
 	t.Run("listed", func(t *testing.T) { t.Skip("not applicable") })
 	t.Run("unlisted", func(t *testing.T) { t.Skip("no server") })
 }
-
-func TestFails(t *testing.T) { t.Error("wrong") }
-
-func TestPanics(*testing.T) {
-	go panic("broken")
-	select {}
-}

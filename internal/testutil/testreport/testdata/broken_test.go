@@ -1,5 +1,0 @@
-//go:build broken
-
-package sample
-
-var _ = missing
