@@ -13,13 +13,10 @@ updates:
       - /bench
       - /examples
       - /examples/demo
-      - /examples/aws
-      - /examples/metrics
       - /examples/orm
       - /internal/fixtures
       - /internal/integration
       - /internal/integration/brokerenv
-      - /internal/integration/compiler/migrations
     schedule: {interval: monthly}
     groups:
       tests: {patterns: ["*"]}

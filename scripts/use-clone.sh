@@ -14,7 +14,7 @@ if grep -q "^module $root\(/\|\$\)" "$(go env GOMOD)"; then
 fi
 for dir in "" /runtime/publish/kafka /runtime/publish/nats /runtime/outboxtest/postgrestest \
 	/runtime/publish/rabbitmq /runtime/publish/redis /runtime/publish/sqs /runtime/publish/pubsub \
-	/runtime/registry /runtime/internal/protorpc \
+	/runtime/registry \
 	/runtime/idempotency/grpc /runtime/idempotency/connect /runtime/idempotency/gin /runtime/idempotency/echo \
 	/runtime/idempotency/connectv2 /runtime/idempotency/echov5 \
 	/runtime/outboxtest/mysqltest /runtime/observe/otel /runtime/observe/prometheus /internal/testenv; do

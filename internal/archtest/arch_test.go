@@ -107,6 +107,8 @@ var imports = []struct {
 	{"runtime/internal/replication/pgxwait", []string{"github.com/jackc/pgx/v5"}},
 	{"runtime/stores/postgres", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"runtime/login/pglogin", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
+	{"runtime/idempotency/internal/rpc", []string{"github.com/google/uuid", root + "/runtime/",
+		"google.golang.org/protobuf"}},
 	{"internal/cron", []string{"github.com/adhocore/gronx"}},
 	{"runtime/outboxtest/conformance", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/eventually", root + "/internal/testutil/tier"}},

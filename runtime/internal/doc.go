@@ -54,7 +54,6 @@
 // # Endpoints
 //
 //   - framework connects package idempotency to the adapters for web and RPC frameworks.
-//   - protorpc has the code that the gRPC and Connect interceptors share.
 //
 // # Services with several stores
 //

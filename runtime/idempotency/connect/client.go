@@ -8,8 +8,9 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // ClientConfig configures a client interceptor. All attempts must end within the endpoint's ttl.
@@ -34,8 +35,8 @@ type ClientConfig struct {
 //
 // ClientInterceptor panics if c.Methods is empty, or names a streaming or missing method.
 func ClientInterceptor(c ClientConfig) connect.Interceptor {
-	listed := protorpc.MethodSet(c.Methods)
-	retry := protorpc.Retry{
+	listed := rpc.MethodSet(c.Methods)
+	retry := rpc.Retry{
 		MaxAttempts: c.MaxAttempts, MinDelay: c.MinDelay, MaxDelay: c.MaxDelay,
 		AttemptTimeout: c.AttemptTimeout,
 	}
@@ -49,7 +50,7 @@ func ClientInterceptor(c ClientConfig) connect.Interceptor {
 				header.Set(idempotency.KeyHeader, uuid.NewString())
 			}
 			var response connect.AnyResponse
-			send := func(ctx context.Context) protorpc.Attempt {
+			send := func(ctx context.Context) rpc.Attempt {
 				var err error
 				response, err = next(ctx, &keyedRequest{r, header.Clone()})
 				return attemptOf(err)
@@ -71,16 +72,16 @@ type keyedRequest struct {
 
 func (r *keyedRequest) Header() http.Header { return r.header }
 
-func attemptOf(err error) protorpc.Attempt {
+func attemptOf(err error) rpc.Attempt {
 	var coded *connect.Error
 	if !errors.As(err, &coded) {
-		return protorpc.Attempt{Err: err}
+		return rpc.Attempt{Err: err}
 	}
 	code := coded.Code()
 	if !connect.IsWireError(err) &&
-		protorpc.IsCutShort(coded, protorpc.Code(code), coded.Message()) {
+		rpc.IsCutShort(coded, rpc.Code(code), coded.Message()) {
 		code = connect.CodeUnavailable
 	}
-	name := coded.Meta().Get(protorpc.ErrorTrailer)
-	return protorpc.Attempt{Err: err, Code: protorpc.Code(code), Name: name}
+	name := coded.Meta().Get(rpc.ErrorTrailer)
+	return rpc.Attempt{Err: err, Code: rpc.Code(code), Name: name}
 }

@@ -6,7 +6,6 @@ require (
 	connectrpc.com/connect v1.19.0
 	github.com/google/uuid v1.6.0
 	github.com/outboxgen/outboxgen v0.0.0-20270105085723-df988e2103e8
-	github.com/outboxgen/outboxgen/runtime/internal/protorpc v0.0.0-20270105085723-df988e2103e8
 )
 
 require (
@@ -15,5 +14,3 @@ require (
 )
 
 replace github.com/outboxgen/outboxgen => ../../..
-
-replace github.com/outboxgen/outboxgen/runtime/internal/protorpc => ../../internal/protorpc

@@ -10,8 +10,9 @@ import (
 	"net/http"
 
 	"connectrpc.com/connect"
+
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // Methods maps procedures, such as /shop.v1.Charges/Create, to the middleware methods of a
@@ -31,11 +32,11 @@ func ServerInterceptor(
 	methods Methods, scope func(context.Context, connect.AnyRequest) string,
 	opts ...idempotency.Option,
 ) connect.Interceptor {
-	return &server{protorpc.Methods(methods, opts), scope}
+	return &server{rpc.Methods(methods, opts), scope}
 }
 
 type server struct {
-	methods map[string]*protorpc.Method
+	methods map[string]*rpc.Method
 	scope   func(context.Context, connect.AnyRequest) string
 }
 
@@ -46,10 +47,10 @@ func (s *server) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 			return next(ctx, r)
 		}
 		var response connect.AnyResponse
-		call := protorpc.Call{
+		call := rpc.Call{
 			Keys: r.Header().Values(idempotency.KeyHeader), Request: r.Any(),
 			Schema: r.Spec().Schema,
-			Handle: func(ctx context.Context) (result protorpc.Result) {
+			Handle: func(ctx context.Context) (result rpc.Result) {
 				response, result = handle(ctx, r, next)
 				return result
 			},
@@ -61,11 +62,11 @@ func (s *server) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 		switch {
 		case failure != nil:
 			err := connect.NewError(connect.Code(failure.Code), errors.New(failure.Message))
-			protorpc.AddHeaders(err.Meta(), result.Header)
-			err.Meta().Set(protorpc.ErrorTrailer, failure.Name)
+			rpc.AddHeaders(err.Meta(), result.Header)
+			err.Meta().Set(rpc.ErrorTrailer, failure.Name)
 			return nil, failure.WithStatus(err)
 		case result.Err != nil:
-			protorpc.AddHeaders(contextHeader(ctx), result.Header)
+			rpc.AddHeaders(contextHeader(ctx), result.Header)
 			return nil, result.Err
 		case response == nil || response.Any() != result.Response:
 			response = &replay{connect.NewResponse(new(struct{})), result.Response}
@@ -79,7 +80,7 @@ func (s *server) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 // result, so that they can be stored, and are not sent if the commit fails.
 func handle(
 	ctx context.Context, r connect.AnyRequest, next connect.UnaryFunc,
-) (connect.AnyResponse, protorpc.Result) {
+) (connect.AnyResponse, rpc.Result) {
 	header := contextHeader(ctx)
 	earlier := header.Clone()
 	clear(header)
@@ -88,12 +89,12 @@ func handle(
 		maps.Copy(header, earlier)
 	}()
 	response, err := next(ctx, r)
-	result := protorpc.Result{Header: header.Clone(), Err: err}
+	result := rpc.Result{Header: header.Clone(), Err: err}
 	if err == nil {
 		result.Response = response.Any()
-		protorpc.AddHeaders(result.Header, response.Header())
+		rpc.AddHeaders(result.Header, response.Header())
 	} else if errors.As(err, new(*connect.Error)) {
-		result.Code = protorpc.Code(connect.CodeOf(err))
+		result.Code = rpc.Code(connect.CodeOf(err))
 	}
 	return response, result
 }

@@ -13,8 +13,9 @@ import (
 	"connectrpc.com/connect/v2"
 	"connectrpc.com/connect/v2/connecthttp"
 	"github.com/google/uuid"
+
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // ClientConfig configures a client interceptor. All attempts must end within the endpoint's ttl.
@@ -39,8 +40,8 @@ type ClientConfig struct {
 //
 // ClientInterceptor panics if c.Methods is empty, or names a streaming or missing method.
 func ClientInterceptor(c ClientConfig) connect.ClientInterceptor {
-	listed := protorpc.MethodSet(c.Methods)
-	retry := protorpc.Retry{
+	listed := rpc.MethodSet(c.Methods)
+	retry := rpc.Retry{
 		MaxAttempts: c.MaxAttempts, MinDelay: c.MinDelay, MaxDelay: c.MaxDelay,
 		AttemptTimeout: c.AttemptTimeout,
 	}
@@ -63,7 +64,7 @@ type retriedStream struct {
 	cancel context.CancelFunc
 	spec   connect.Spec
 	open   connect.ClientFunc
-	retry  protorpc.Retry
+	retry  rpc.Retry
 
 	request  any
 	received bool
@@ -94,7 +95,7 @@ func (s *retriedStream) Receive(response any) error {
 	if len(keys) == 0 {
 		keys = []string{uuid.NewString()}
 	}
-	failure := s.retry.Call(s.ctx, keys[0], func(ctx context.Context) protorpc.Attempt {
+	failure := s.retry.Call(s.ctx, keys[0], func(ctx context.Context) rpc.Attempt {
 		// Each attempt has headers of its own. If the key stayed in the caller's, a second call
 		// with that context would be taken for a retry.
 		ctx, info := connect.NewClientContext(ctx)
@@ -127,19 +128,19 @@ func (s *retriedStream) try(ctx context.Context, response any) error {
 	return stream.Receive(response)
 }
 
-func attemptOf(err error, info *connect.CallInfo) protorpc.Attempt {
+func attemptOf(err error, info *connect.CallInfo) rpc.Attempt {
 	code := connect.CodeOf(err)
 	switch coded, ok := errors.AsType[*connect.Error](err); {
 	case !ok && errors.Is(err, context.DeadlineExceeded):
 		code = connect.CodeDeadlineExceeded
 	case ok && !isServerError(coded, info) &&
-		protorpc.IsCutShort(err, protorpc.Code(code), coded.Message()):
+		rpc.IsCutShort(err, rpc.Code(code), coded.Message()):
 		code = connect.CodeUnavailable
 	}
 	// A response without a body can have its trailers among the headers.
-	name := cmp.Or(info.ResponseTrailer().Get(protorpc.ErrorTrailer),
-		info.ResponseHeader().Get(protorpc.ErrorTrailer))
-	return protorpc.Attempt{Err: err, Code: protorpc.Code(code), Name: name}
+	name := cmp.Or(info.ResponseTrailer().Get(rpc.ErrorTrailer),
+		info.ResponseHeader().Get(rpc.ErrorTrailer))
+	return rpc.Attempt{Err: err, Code: rpc.Code(code), Name: name}
 }
 
 // isServerError reports whether the server sent an error. Connect 2.2 also marks the errors that

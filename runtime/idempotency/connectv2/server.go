@@ -12,9 +12,10 @@ import (
 	"net/http"
 
 	"connectrpc.com/connect/v2"
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // Methods maps procedures, such as /shop.v1.Charges/Create, to the middleware methods of a
@@ -33,14 +34,14 @@ type Methods map[string]idempotency.MiddlewareFunc
 func ServerInterceptor(
 	methods Methods, scope func(context.Context) string, opts ...idempotency.Option,
 ) connect.ServerInterceptor {
-	listed := protorpc.Methods(methods, opts)
+	listed := rpc.Methods(methods, opts)
 	return func(next connect.ServerFunc) connect.ServerFunc {
 		return server{listed, scope, next}.serve
 	}
 }
 
 type server struct {
-	methods map[string]*protorpc.Method
+	methods map[string]*rpc.Method
 	scope   func(context.Context) string
 	next    connect.ServerFunc
 }
@@ -61,10 +62,10 @@ func (s server) serve(ctx context.Context, spec connect.Spec, stream connect.Ser
 	if err := stream.Receive(request); err != nil {
 		return err
 	}
-	call := protorpc.Call{
+	call := rpc.Call{
 		Keys: info.RequestHeader().Values(idempotency.KeyHeader), Request: request,
 		Schema: spec.Schema,
-		Handle: func(ctx context.Context) protorpc.Result {
+		Handle: func(ctx context.Context) rpc.Result {
 			return s.handle(ctx, spec, request, info.ResponseHeader())
 		},
 	}
@@ -88,18 +89,18 @@ var errStream = connect.NewError(connect.CodeInternal, "idempotency: a stream ca
 // stored, and are not sent if the commit fails.
 func (s server) handle(
 	ctx context.Context, spec connect.Spec, request proto.Message, header *connect.Header,
-) protorpc.Result {
+) rpc.Result {
 	earlier := *header
 	*header = connect.Header{}
 	defer func() { *header = earlier }()
 	held := &heldStream{request: request}
 	err := s.next(ctx, spec, held)
-	result := protorpc.Result{
+	result := rpc.Result{
 		Response: held.response, Header: http.Header(maps.Collect(header.All())), Err: err,
 	}
 	// Connect does not forward the status of another service either.
 	if coded, ok := errors.AsType[*connect.Error](err); ok && !coded.IsRemote() {
-		result.Code = protorpc.Code(coded.Code())
+		result.Code = rpc.Code(coded.Code())
 	}
 	return result
 }
@@ -143,7 +144,7 @@ func addHeaders(to *connect.Header, from iter.Seq2[string, []string]) {
 }
 
 // refuse names a failure in the trailer, and returns it as Connect's error.
-func refuse(info *connect.CallInfo, f *protorpc.Failure) error {
-	info.ResponseTrailer().Set(protorpc.ErrorTrailer, f.Name)
+func refuse(info *connect.CallInfo, f *rpc.Failure) error {
+	info.ResponseTrailer().Set(rpc.ErrorTrailer, f.Name)
 	return f.WithStatus(connect.NewError(connect.Code(f.Code), f.Message))
 }

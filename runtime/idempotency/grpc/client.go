@@ -7,10 +7,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // ClientConfig configures a client interceptor. All attempts must end within the endpoint's ttl.
@@ -35,8 +36,8 @@ type ClientConfig struct {
 //
 // UnaryClientInterceptor panics if c.Methods is empty, or names a streaming or missing method.
 func UnaryClientInterceptor(c ClientConfig) grpc.UnaryClientInterceptor {
-	listed := protorpc.MethodSet(c.Methods)
-	retry := protorpc.Retry{
+	listed := rpc.MethodSet(c.Methods)
+	retry := rpc.Retry{
 		MaxAttempts: c.MaxAttempts, MinDelay: c.MinDelay, MaxDelay: c.MaxDelay,
 		AttemptTimeout: c.AttemptTimeout,
 	}
@@ -49,13 +50,13 @@ func UnaryClientInterceptor(c ClientConfig) grpc.UnaryClientInterceptor {
 		}
 		ctx, key := ensureKey(ctx)
 		var last *status.Status
-		failure := retry.Call(ctx, key, func(ctx context.Context) protorpc.Attempt {
+		failure := retry.Call(ctx, key, func(ctx context.Context) rpc.Attempt {
 			var trailer metadata.MD
 			err := invoke(ctx, method, request, response, conn,
 				append(slices.Clip(opts), grpc.Trailer(&trailer))...)
 			last = status.Convert(err)
-			name := strings.Join(trailer.Get(protorpc.ErrorTrailer), ",")
-			return protorpc.Attempt{Err: err, Code: protorpc.Code(last.Code()), Name: name}
+			name := strings.Join(trailer.Get(rpc.ErrorTrailer), ",")
+			return rpc.Attempt{Err: err, Code: rpc.Code(last.Code()), Name: name}
 		})
 		if failure != nil {
 			return &statusError{failure, last}

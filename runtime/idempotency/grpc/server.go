@@ -6,12 +6,13 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/protorpc"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/internal/rpc"
 )
 
 // Methods maps full method names, such as /shop.v1.Charges/Create, to the middleware methods of a
@@ -32,7 +33,7 @@ type Methods map[string]idempotency.MiddlewareFunc
 func UnaryServerInterceptor(
 	methods Methods, scope func(context.Context) string, opts ...idempotency.Option,
 ) grpc.UnaryServerInterceptor {
-	listed := protorpc.Methods(methods, opts)
+	listed := rpc.Methods(methods, opts)
 	return func(
 		ctx context.Context, request any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler,
 	) (any, error) {
@@ -40,10 +41,10 @@ func UnaryServerInterceptor(
 		if method == nil {
 			return next(ctx, request)
 		}
-		call := protorpc.Call{
+		call := rpc.Call{
 			Keys:    metadata.ValueFromIncomingContext(ctx, keyName),
 			Request: request,
-			Handle: func(ctx context.Context) protorpc.Result {
+			Handle: func(ctx context.Context) rpc.Result {
 				return handle(ctx, request, next)
 			},
 		}
@@ -61,7 +62,7 @@ func UnaryServerInterceptor(
 		}
 		_ = send(ctx, header) // a client that has gone retries
 		if failure != nil {
-			_ = grpc.SetTrailer(ctx, metadata.Pairs(protorpc.ErrorTrailer, failure.Name))
+			_ = grpc.SetTrailer(ctx, metadata.Pairs(rpc.ErrorTrailer, failure.Name))
 			return nil, &statusError{failure, status.New(codes.Code(failure.Code), failure.Message)}
 		}
 		return result.Response, result.Err
@@ -70,7 +71,7 @@ func UnaryServerInterceptor(
 
 const keyName = "idempotency-key"
 
-func handle(ctx context.Context, request any, next grpc.UnaryHandler) (r protorpc.Result) {
+func handle(ctx context.Context, request any, next grpc.UnaryHandler) (r rpc.Result) {
 	held := &heldStream{
 		ServerTransportStream: grpc.ServerTransportStreamFromContext(ctx), header: http.Header{},
 	}
@@ -79,7 +80,7 @@ func handle(ctx context.Context, request any, next grpc.UnaryHandler) (r protorp
 	}
 	r.Response, r.Err = next(ctx, request)
 	if s, ok := status.FromError(r.Err); ok {
-		r.Code = protorpc.Code(s.Code())
+		r.Code = rpc.Code(s.Code())
 	}
 	held.mu.Lock()
 	defer held.mu.Unlock()
@@ -97,7 +98,7 @@ type heldStream struct {
 func (s *heldStream) SetHeader(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	protorpc.AddHeaders(s.header, md)
+	rpc.AddHeaders(s.header, md)
 	return nil
 }
 

@@ -26,7 +26,7 @@ func TestServersCopiedExamplesPassTheirTests(t *testing.T) {
 	user := shell{repo.dir, fromProxy(t, t.TempDir()).env}.with("GONOPROXY=", "tool="+tool)
 	for _, file := range strings.Fields(repo.run(t, "git", "ls-files", "examples/*go.mod")) {
 		dir := filepath.Dir(file)
-		if dir == "examples/demo" || dir == "examples/aws" { // aws is copied file by file
+		if dir == "examples/demo" {
 			continue
 		}
 		t.Run(filepath.Base(dir), func(t *testing.T) {

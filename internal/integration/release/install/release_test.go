@@ -33,7 +33,6 @@ var installable = []string{
 	root + "/runtime/idempotency/grpc", root + "/runtime/idempotency/connect",
 	root + "/runtime/idempotency/gin", root + "/runtime/idempotency/echo",
 	root + "/runtime/idempotency/connectv2", root + "/runtime/idempotency/echov5",
-	root + "/runtime/internal/protorpc",
 }
 
 func check(t *testing.T, err error) {

@@ -1,7 +1,5 @@
-// Package protorpc holds what the gRPC and Connect interceptors share. It is a module of its own,
-// because the root module must not require protobuf. An interceptor can run on a newer version of
-// this module, so the exported names must stay compatible.
-package protorpc
+// Package rpc holds what the gRPC and Connect interceptors share.
+package rpc
 
 import (
 	"context"
@@ -11,8 +9,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/protoadapt"
@@ -20,6 +16,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 	"google.golang.org/protobuf/types/dynamicpb"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/outboxgen/outboxgen/runtime/idempotency"
+	"github.com/outboxgen/outboxgen/runtime/internal/framework"
 )
 
 // Method is an idempotent method of a server.

@@ -1,4 +1,4 @@
-package protorpc
+package rpc
 
 import (
 	"encoding/json"
