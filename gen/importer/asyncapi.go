@@ -115,7 +115,7 @@ func (c *converter) message(m, channel *node, topic string, root *node) {
 	}
 	e := &event{
 		at: m, isMessage: true, wireType: attribute("name"), shape: anything(m),
-		topic: topic, channel: channel,
+		topic: topic, channel: channel, schema: schema,
 		doc: cmp.Or(attribute("description"), attribute("summary"), docOf(c.dereference(schema)),
 			attribute("title")),
 	}

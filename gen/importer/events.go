@@ -17,6 +17,7 @@ type event struct {
 	name          string   // with its version
 	labels        []string // from which it takes its name, in order of preference
 	at            *node
+	schema        *node  // of a message's payload, or nil
 	channel       *node  // in AsyncAPI
 	wireType      string // "" for its name
 	doc           string
@@ -32,6 +33,7 @@ type event struct {
 	old      *existingEvent // the event that an update merges it into, or nil
 	restored *restoredEvent // set if it comes from one of our own exports
 
+	isPart        bool // the schema becomes an event only if it is chosen; see addNamedSchemas
 	isMessage     bool // the document describes a message, not only its payload
 	hasAttributes bool // the document says that it is a CloudEvent
 	envelope      catalogue.Envelope
@@ -209,13 +211,24 @@ func (e *event) nameFor(label string) (name string, version int) {
 }
 
 func (c *converter) claimEvent(e *event, name string, version int) bool {
-	latest := c.versions[name]
-	leavesGap := latest != 0 && latest != version-1 && e.restored == nil
+	leavesGap := c.versions[name].leavesGap(version) && e.restored == nil
 	if leavesGap || !c.names.take(goNamesOfEvent(name, version)...) {
 		return false
 	}
-	e.name, c.versions[name] = fmt.Sprint(name, "@", version), version
+	e.name = fmt.Sprint(name, "@", version)
+	c.versions[name] = c.versions[name].with(version)
 	return true
+}
+
+// versionRange has the first and the last version of an event, or zeros if it has none yet.
+type versionRange struct{ first, last int }
+
+func (r versionRange) with(version int) versionRange {
+	return versionRange{min(cmp.Or(r.first, version), version), max(r.last, version)}
+}
+
+func (r versionRange) leavesGap(version int) bool {
+	return r.last != 0 && (version < r.first-1 || version > r.last+1)
 }
 
 func goNamesOfEvent(name string, version int) []string {

@@ -143,7 +143,7 @@ type converter struct {
 
 	recorded recordedSchemas
 	names    names
-	versions map[string]int // the latest of each event
+	versions map[string]versionRange // by the name of the event
 	types    []*declaration
 	events   []*event
 }
@@ -157,7 +157,8 @@ func newConverter(ctx context.Context, o Options) *converter {
 		ctx: ctx, Options: o, loader: newLoader(o.Dir), reported: map[problem]bool{},
 		compiled: map[string]*jsonschema.Schema{}, shapes: map[*node]*shape{},
 		objects: map[string]*object{}, declared: map[string]*declaration{}, names: typeNames(),
-		versions: map[string]int{}, patterns: map[*node]string{}, baseShapes: map[*node]*shape{},
+		versions: map[string]versionRange{}, patterns: map[*node]string{},
+		baseShapes:  map[*node]*shape{},
 		definitions: map[string][]*definition{}, avroNames: map[*node]*definition{},
 		isNoted: map[*node]bool{}, isTypeOrigin: map[*node]bool{}, recorded: newRecordedSchemas(),
 		existing: existing.Root(), origins: readOrigins(existing.Root(), existing.Files),

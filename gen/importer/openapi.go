@@ -53,6 +53,7 @@ func (c *converter) webhook(name string, item *node) {
 		if e.shape = anything(body); i < 0 {
 			c.report(diag.SchemaUnchecked, body.pos(), "only JSON bodies are supported")
 		} else if schema := content[i].get("schema"); schema != nil {
+			e.schema = schema
 			e.shape = c.expand(schema)
 		}
 		var headers []*member

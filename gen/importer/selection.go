@@ -38,9 +38,10 @@ func (c *converter) chooseRecords(
 // selectEvents reduces the messages that were found to the events of the catalogue, and gives those
 // their final names. In an update, a message that has an event always stays.
 func (c *converter) selectEvents(roots []*node) {
+	c.addNamedSchemas(roots)
 	c.assignEventOrigins()
 	for _, e := range c.events {
-		if e.definition == nil || e.definition.isUsualEvent {
+		if !e.isPart && (e.definition == nil || e.definition.isUsualEvent) {
 			c.seen = append(c.seen, e.origin)
 		}
 	}
@@ -54,91 +55,85 @@ func (c *converter) selectEvents(roots []*node) {
 		isUnwanted = func(e *event) bool { return e.old == nil && !isChosen[e] }
 	} else {
 		isLeftOut := c.findLeftOut()
-		isUnwanted = func(e *event) bool { return isLeftOut[e] }
+		isUnwanted = func(e *event) bool { return isLeftOut[e] || e.isPart && e.old == nil }
 	}
-	found := len(c.events)
+	isWanted := func(e *event) bool { return !isUnwanted(e) }
+	omitted := slices.DeleteFunc(slices.Clone(c.events), isWanted)
 	c.events = slices.DeleteFunc(c.events, isUnwanted)
-	c.omitsMessages = len(c.events) < found
+	c.omitsMessages = len(omitted) > 0
 
-	c.nameEvents()
-}
-
-// findChosen returns the messages that Options.Messages names. It ends the import unless each name
-// stands for one schema.
-func (c *converter) findChosen(at *node) map[*event]bool {
-	byName := map[string][]*event{}
-	for _, e := range c.events {
-		for _, name := range e.selectors() {
-			byName[name] = append(byName[name], e)
-		}
-	}
-
-	isChosen := map[*event]bool{}
-	for _, name := range c.Messages {
-		var origins []string
-		schemas := map[*node]bool{}
-		for _, e := range byName[strings.ReplaceAll(name, " ", "")] {
-			isChosen[e], schemas[e.at] = true, true
-			origins = append(origins, e.origin)
-		}
-		if len(schemas) == 0 {
-			c.fail(at.pos(), "--messages: the input files have no message %q%s", name,
-				c.exampleOfMessage())
-		} else if len(schemas) > 1 {
-			c.fail(at.pos(), "--messages: %q can be %s; give the full name", name,
-				strings.Join(origins, " or "))
-		}
-	}
-	return isChosen
-}
-
-func (c *converter) exampleOfMessage() string {
-	if len(c.events) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("; give a name such as %q", c.events[0].labels[0])
-}
-
-// selectors returns the names, without spaces, by which Options.Messages can choose a message.
-func (e *event) selectors() []string {
-	names := []string{e.origin, e.labels[0]}
-	if e.definition == nil {
-		unversioned, _ := splitVersion(e.name)
-		label, _, _ := strings.Cut(e.labels[0], "@")
-		names = append(names, label, e.wireType, e.record, e.name, unversioned)
-		if e.at.isDefinition() {
-			names = append(names, e.at.key)
-		}
-		for _, value := range e.declared {
-			names = append(names, value)
-		}
-	}
-	for i, name := range names {
-		names[i] = strings.ReplaceAll(name, " ", "")
-	}
-	return distinct(names...)
+	c.nameEvents(omitted)
 }
 
 // nameEvents gives each message the name of its existing event, or else a name that the catalogue
 // lacks. Afterwards c.names holds only the Go names of these events.
-func (c *converter) nameEvents() {
-	c.names, c.versions = c.existingNames(), map[string]int{}
+func (c *converter) nameEvents(omitted []*event) {
+	c.names, c.versions = c.existingNames(), map[string]versionRange{}
 	for _, old := range c.existingEvents {
 		name, version := splitVersion(old.name)
-		c.versions[name] = max(c.versions[name], version)
+		c.versions[name] = c.versions[name].with(version)
 	}
+
+	var apart []*event // those that would leave a gap between versions
 	for _, e := range c.events {
-		if e.old != nil {
+		switch name, version := e.nameFor(e.labels[0]); {
+		case e.old != nil:
 			e.name = e.old.name
-		} else {
+		case c.versions[name].leavesGap(version) && e.restored == nil:
+			apart = append(apart, e)
+		default:
 			c.nameEvent(e)
 		}
 	}
+	c.nameVersionsApart(apart, omitted)
 
 	c.names = typeNames()
 	for _, e := range c.events {
 		c.names.add(goNamesOfEvent(splitVersion(e.name))...)
 	}
+}
+
+// nameVersionsApart names the events that did not fit when their turn came. A document can list
+// versions in any order, so the nearest ones go first, and may close the gap for the others.
+func (c *converter) nameVersionsApart(apart, omitted []*event) {
+	distances := map[*event]int{}
+	for _, e := range apart {
+		name, version := e.nameFor(e.labels[0])
+		distances[e] = max(version-c.versions[name].last, c.versions[name].first-version)
+	}
+	slices.SortStableFunc(apart, func(a, b *event) int { return distances[a] - distances[b] })
+
+	for _, e := range apart {
+		name, version := e.nameFor(e.labels[0])
+		taken := c.versions[name]
+		c.nameEvent(e)
+		if taken.leavesGap(version) && c.spend(e.at, len(omitted)) {
+			c.explainGap(e, taken, omitted)
+		}
+	}
+}
+
+// explainGap reports that an event could not have its own name, because a catalogue allows no gap
+// between versions. If only the choice of messages has made the gap, it ends the import, because
+// the name is also the event's type on the wire.
+func (c *converter) explainGap(e *event, taken versionRange, omitted []*event) {
+	name, version := e.nameFor(e.labels[0])
+	nearest := min(max(version, taken.first), taken.last)
+	gap := fmt.Sprintf("%s@%d would leave a gap beside version %d", name, version, nearest)
+
+	var missing []string
+	for _, other := range omitted {
+		otherName, between := other.nameFor(other.labels[0])
+		if otherName == name && min(version, nearest) < between && between < max(version, nearest) {
+			missing = append(missing, other.labels[0])
+		}
+	}
+	if missing != nil {
+		c.fail(e.at.pos(), "%s; add %s to --messages, or leave out one of the two versions", gap,
+			strings.Join(missing, ","))
+		return
+	}
+	c.assumed(e.at, "%s, so the event is named %s", gap, e.name)
 }
 
 // existingNames returns the Go names that generated code and the existing catalogue use.
