@@ -52,6 +52,9 @@ type schemaSet struct {
 	*rand.Rand
 	messages []*message
 	counter  int
+	// isDeep gives every team the same chain of three structs, so that a JSON Schema import shares
+	// all three, and a change or a mark in the last one matters to the first.
+	isDeep bool
 }
 
 const sharedTeam = "common"
@@ -59,9 +62,13 @@ const sharedTeam = "common"
 func (s *schemaSet) addTeam(team string) (events []*message) {
 	start := len(s.messages)
 	s.messages = append(s.messages,
-		&message{team: team, name: "Status", level: 3, values: []string{"OPEN", "CLOSED"}})
-	for i, name := range []string{"Address", "Item"} {
-		s.addStruct(team, name, 2-i)
+		&message{team: team, name: "Status", level: 4, values: []string{"OPEN", "CLOSED"}})
+	for i, name := range []string{"Contact", "Address", "Item"} {
+		if s.isDeep {
+			s.addLink(team, name, 3-i)
+		} else {
+			s.addStruct(team, name, 3-i)
+		}
 	}
 	if team == sharedTeam {
 		return nil
@@ -88,6 +95,16 @@ func (s *schemaSet) addStruct(team, name string, level int) *message {
 	}
 	s.messages = append(s.messages, m)
 	return m
+}
+
+// addLink adds a struct that holds the message before it.
+func (s *schemaSet) addLink(team, name string, level int) {
+	s.counter += 2
+	fields := []*member{
+		{name: "id", number: s.counter - 1},
+		{name: "part", number: s.counter, target: s.messages[len(s.messages)-1]},
+	}
+	s.messages = append(s.messages, &message{team: team, name: name, level: level, fields: fields})
 }
 
 func (s *schemaSet) addField(m *message, name string, target *message) {

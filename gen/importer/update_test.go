@@ -20,7 +20,7 @@ import (
 	"github.com/outboxgen/outboxgen/gen/importer"
 )
 
-var seeds = flag.Uint64("seeds", 12, "the number of random schema sets in each format")
+var seeds = flag.Uint64("seeds", 24, "the number of random schema sets in each format")
 
 // Each seed imports several teams' schemas, edits the catalogue as a team would, and then updates
 // it after one change at a time.
@@ -60,6 +60,7 @@ type project struct {
 func newProject(t *testing.T, format schemaFormat, seed uint64) *project {
 	p := &project{T: t, format: format, dir: t.TempDir()}
 	p.Rand = rand.New(rand.NewPCG(seed, 109))
+	p.isDeep = seed%2 == 1
 	p.schemaSet.addTeam(sharedTeam)
 	p.events = slices.Concat(p.schemaSet.addTeam("orders"), p.schemaSet.addTeam("stock"))
 
@@ -97,6 +98,10 @@ var laterComment = regexp.MustCompile(`(?m)^ *# (imported from .*|.* has seen: .
 func (p *project) forgetOrigins() {
 	p.text = laterComment.ReplaceAllString(p.text, "")
 }
+
+// hasOrigins reports whether an update may be given only some of the files. Without origins, it can
+// tell namesakes apart only if it has all of them.
+func (p *project) hasOrigins() bool { return strings.Contains(p.text, "# imported from") }
 
 // editAsTeam renames types and constants, and marks fields as personal data.
 func (p *project) editAsTeam() {
@@ -171,8 +176,7 @@ func (p *project) changeMessage() {
 	isReached := func(e *message) bool { return e.reaches(changed) }
 	events := slices.DeleteFunc(slices.Clone(p.events),
 		func(e *message) bool { return !isReached(e) && p.IntN(2) == 0 })
-	// Without origins, an update can tell namesakes apart only if it has all of them.
-	if len(events) == 0 || !strings.Contains(p.text, "# imported from") {
+	if len(events) == 0 || !p.hasOrigins() {
 		events = p.events
 	}
 
@@ -200,7 +204,7 @@ func (p *project) addTeam(team string) {
 	added := p.schemaSet.addTeam(team)
 	p.events = append(p.events, added...)
 	events := p.events
-	if p.IntN(2) == 0 {
+	if p.IntN(2) == 0 && p.hasOrigins() {
 		events = added
 	}
 	p.accept(p.run(events), events, before, func(e *message) bool { return e.team == team })
