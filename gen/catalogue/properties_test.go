@@ -13,6 +13,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/plaintext"
 )
 
 const preamble = `outboxgen: 1
@@ -167,7 +168,7 @@ func addSeeds(f *testing.F) {
 		"---\n...\n", "%YAML 1.2\n---\n", "? ?\n", "- - - -\n",
 		"a: &a [*a]\n", "a: [&x [&y [*x, *y]]]", strings.Repeat("[", 2000),
 		strings.Repeat("a:\n ", 50), "a: |2-\n   x\n", "a: >+\n\n\n", `a: "\ud800"`,
-		"\t\t", "a: b\n\t\n  \tc", "a: [\n\t\n",
+		"\t\t", "a: b\n\t\n  \tc", "a: [\n\t\n", "#t\r\r\ri",
 	} {
 		f.Add([]byte(s))
 	}
@@ -180,7 +181,7 @@ func FuzzParse(f *testing.F) {
 		if (c == nil) != list.HasErrors() {
 			t.Errorf("got a catalogue: %v, and errors: %v", c != nil, list.HasErrors())
 		}
-		lines := strings.Count(string(data), "\n") + 1
+		lines := strings.Count(string(plaintext.Decode(data)), "\n") + 1
 		for _, d := range list {
 			if d.Pos.Line < 0 || d.Pos.Line > lines || d.Pos.Column < 0 || d.Pos.End != 0 &&
 				d.Pos.End <= d.Pos.Column {
