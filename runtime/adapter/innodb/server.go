@@ -153,8 +153,11 @@ func (s *Server) inspect(ctx context.Context, conn *sql.Conn) error {
 }
 
 // ShowsUnflushed reports whether readers can see a commit before it is durable, as they can
-// without a synchronous binary log. Inspect must have succeeded.
-func (s *Server) ShowsUnflushed() bool { return (*s.settings.Load())["sync_binlog"] != "1" }
+// without a synchronous binary log. It reports true until the server has been inspected.
+func (s *Server) ShowsUnflushed() bool {
+	settings := s.settings.Load()
+	return settings == nil || (*settings)["sync_binlog"] != "1"
+}
 
 // MissingIndexes describes each index, given as table.index, that does not exist.
 func (s *Server) MissingIndexes(ctx context.Context, names []string) (problems []string, _ error) {
