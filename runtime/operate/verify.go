@@ -96,13 +96,16 @@ func runVerify(ctx context.Context, c *call) error {
 		v.program()
 	}
 	v.migrations(ctx)
-	if err := v.database(ctx); err != nil {
-		return err
-	}
-	if isOnlyStore {
+	// The broker is checked even if a migration is missing, as it is before an upgrade.
+	err := v.database(ctx)
+	if isOnlyStore && (err == nil || err == errProblems) {
 		v.broker(ctx)
 		v.checker().Schemas(ctx, v.serviceConfig())
 	}
+	if err != nil {
+		return err
+	}
+
 	if err := v.storedJobs(ctx, c.args.verify.sample); err != nil {
 		return err
 	}
