@@ -24,6 +24,7 @@ func (e *eraser) choose(r *candidate, t *erasestore.Type, owner owner) bool {
 	case clearedEvent, clearedJob:
 		if e.subject.isMentionedIn(r) {
 			e.mention(r, Unattributed)
+			e.awaitsRelay = e.awaitsRelay || clearedEvent
 		}
 	case owner == person && r.finished():
 		return true

@@ -17,6 +17,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -236,6 +237,8 @@ type eraser struct {
 	firsts   []*candidate // see postpone
 	keys     map[[3]string]bool
 
+	awaitsRelay bool // the last pass found a discarded event whose key has the id
+
 	entry   storage.Action      // this erasure's entry in the audit log
 	values  map[string]bool     // personal values that the log has been searched for
 	cleaned map[storage.ID]bool // entries that contained some
@@ -270,7 +273,7 @@ func (e *eraser) run(ctx context.Context) (err error) {
 	for clean := 0; ; {
 		listed := e.hasListed()
 		e.awaitConsumers(ctx)
-		if err := e.pass(ctx); err != nil {
+		if err := e.passAndAwaitRelay(ctx); err != nil {
 			return err
 		}
 		e.moved = listed && !e.hasListed()
@@ -283,6 +286,23 @@ func (e *eraser) run(ctx context.Context) (err error) {
 			return nil
 		}
 	}
+}
+
+// relayWait is the longest wait for a relay to remove a discarded event that held its key.
+const relayWait = 10 * time.Second
+
+// passAndAwaitRelay makes a pass, and repeats it while a relay has yet to remove such an event.
+func (e *eraser) passAndAwaitRelay(ctx context.Context) error {
+	err := e.pass(ctx)
+	deadline := time.Now().Add(min(e.Wait, relayWait))
+	for err == nil && e.awaitsRelay && !e.changing && time.Now().Before(deadline) {
+		if !waits.Sleep(ctx, time.Second) {
+			return ctx.Err()
+		}
+		e.progress.Pass--
+		err = e.pass(ctx)
+	}
+	return err
 }
 
 // furtherRounds returns how often a clean round of waiting and scanning must be repeated. During
