@@ -23,8 +23,9 @@ func (e DriverError) Cause() Cause {
 
 // IsFromPooler reports whether a pooler, such as PgBouncer, has refused or ended a connection.
 // PostgreSQL itself uses the same codes for a handler's faulty request and for a foreign server.
+// Supavisor refuses with XX000.
 func (e DriverError) IsFromPooler() bool {
-	return e.File == "" && slices.Contains([]string{"08P01", "08004", "08006"}, e.Code)
+	return e.File == "" && slices.Contains([]string{"08P01", "08004", "08006", "XX000"}, e.Code)
 }
 
 // IsRefusedCommit reports whether the error of a COMMIT proves that a deferred constraint or

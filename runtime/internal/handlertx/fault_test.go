@@ -25,6 +25,7 @@ func TestOnlyTheDriversErrorsAreTheServersFault(t *testing.T) {
 		"its text":                      {errors.New(fullDisk.Error()), fault.Own},
 		"a disk quota":                  {pg("XX000", "md.c"), fault.Server},
 		"a read-only file system":       {pg("42501", "md.c"), fault.Server},
+		"Supavisor has no room":         {pg("XX000", ""), fault.Server},
 		"another internal error":        {pg("XX000", "lsyscache.c"), fault.Own},
 		"a missing privilege":           {pg("42501", "aclchk.c"), fault.Own},
 		"a statement's temporary files": {pg("53100", "buffile.c"), fault.Ambiguous},

@@ -34,11 +34,13 @@ type exposure struct {
 // hold only the service's name and the versions of its tables. A function that every role may call
 // is no exposure if it runs with its caller's rights.
 const exposureQuery = `
-	WITH api AS (
+	WITH RECURSIVE assumed (oid) AS (
+		SELECT roleid FROM pg_catalog.pg_auth_members WHERE member = to_regrole('authenticator')
+		UNION SELECT roleid FROM pg_catalog.pg_auth_members JOIN assumed ON member = assumed.oid
+	), api AS (
 		SELECT oid, rolname, rolbypassrls FROM pg_catalog.pg_roles
 		WHERE rolname IN ('anon', 'anonymous', 'web_anon', 'authenticated') OR
-			NOT (rolsuper OR rolbypassrls) AND oid IN (SELECT roleid
-				FROM pg_catalog.pg_auth_members WHERE member = to_regrole('authenticator'))
+			NOT (rolsuper OR rolbypassrls) AND oid IN (SELECT oid FROM assumed)
 	), relation AS (
 		SELECT oid FROM own
 		UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN own ON own.oid = inhparent

@@ -31,8 +31,8 @@ var (
 	mysqlEnglish = regexp.MustCompile(
 		`(?s)^(Duplicate entry |[\w ]*ncorrect \w+ value: )'.*'( for (?:key|column) .*)`)
 
-	// PostgreSQL's class 22 is that of data exceptions. pgx and lib/pq put the code last.
-	postgresCode = regexp.MustCompile(` \((?:SQLSTATE )?22[0-9A-Z]{3}\)`)
+	// PostgreSQL's class 22 is that of data exceptions. The drivers put the code last.
+	postgresCode = regexp.MustCompile(` \((?:SQLSTATE[ =])?22[0-9A-Z]{3}\)`)
 )
 
 // quotationMarks are those of PostgreSQL's translations.

@@ -35,6 +35,8 @@ func TestColumnValuesAreRemovedInAnyLanguage(t *testing.T) {
 			`ERROR: invalid input syntax for type uuid: "…"` + syntax},
 		{errors.New("FEHLER: ungültige Eingabesyntax für Typ uuid: »ann«" + syntax),
 			`FEHLER: ungültige Eingabesyntax für Typ uuid: "…"` + syntax},
+		{errors.New(`ERROR: invalid input syntax for type uuid: "ann" (SQLSTATE=22P02)`), // bun
+			`ERROR: invalid input syntax for type uuid: "…" (SQLSTATE=22P02)`},
 		{fmt.Errorf(`step "a": %w`, dataException("pq: valeur « ann » invalide")),
 			`step "a": pq: valeur "…" invalide`},
 		{errors.New(`ERROR: relation "a" does not exist (SQLSTATE 42P01)`),
