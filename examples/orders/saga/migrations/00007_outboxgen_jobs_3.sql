@@ -50,9 +50,10 @@ CREATE FUNCTION "job_place"() RETURNS trigger
     SET enable_seqscan = off
 AS $place$
 BEGIN
-    -- If the schema has been renamed or copied, the table is in the schema of this function.
-    IF TG_RELID IS DISTINCT FROM to_regclass('"job"') THEN
-        PERFORM set_config('search_path', format('pg_catalog, %s, pg_temp', p.pronamespace::regnamespace), true)
+    -- If the schema has been renamed or copied, the table is in the schema of this function. The cast
+    -- and the qualified names keep out operators and functions that other roles add to that schema.
+    IF TG_RELID IS DISTINCT FROM pg_catalog.to_regclass('"job"')::oid THEN
+        PERFORM set_config('search_path', pg_catalog.format('pg_catalog, %s, pg_temp', p.pronamespace::regnamespace), true)
         FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid WHERE t.tgrelid = TG_RELID AND t.tgname = TG_NAME;
     END IF;
 

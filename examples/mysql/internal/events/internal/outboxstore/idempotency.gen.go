@@ -42,7 +42,7 @@ func (s *Store) ClaimKey(ctx context.Context, p idempotency.ClaimParams[Tx]) err
 		return failed("check the tables", err)
 	}
 	if s.handlerMayQueue() { // a replay need not wait for its turn
-		if r, err := s.ReadKey(ctx, p.ID); err == nil && r.Live {
+		if r, err := s.readKeyDurably(ctx, p.ID); err == nil && r.Live {
 			return p.Run(keyClaim{Record: r})
 		}
 	}
@@ -144,11 +144,21 @@ func (s *Store) claimKey(ctx context.Context, p keyParams) error {
 		return err
 	}
 	// At SERIALIZABLE, a read in the transaction would wait for the running request.
-	r, err := s.ReadKey(ctx, p.ID)
+	r, err := s.readKeyDurably(ctx, p.ID)
 	if err != nil {
 		return err
 	}
 	return p.Run(keyClaim{Record: r})
+}
+
+// readKeyDurably reads a key without its lock. The request that holds the lock may have a commit
+// that is visible but not yet on the disk, so a response is flushed before it is replayed.
+func (s *Store) readKeyDurably(ctx context.Context, id []byte) (idempotency.Record, error) {
+	r, err := s.ReadKey(ctx, id)
+	if err == nil && r.Live && s.server.ShowsUnflushed() {
+		err = failed("flush the log", s.db.FlushLog(ctx))
+	}
+	return r, err
 }
 
 func insertKey(ctx context.Context, db *queries, q outboxdb.InsertKeyParams) (bool, error) {

@@ -346,14 +346,15 @@ BEGIN
     -- by which the published event is then found and deleted.
     IF current_setting('wal_level') = 'logical' THEN
         IF EXISTS (SELECT FROM pg_replication_slots s
-                   WHERE s.database = current_database() AND starts_with(s.slot_name, 'outbox_capture_')) THEN
+                   WHERE s.database = current_database() AND pg_catalog.starts_with(s.slot_name, 'outbox_capture_')) THEN
             RETURN NULL;
         END IF;
     END IF;
 
-    -- If the schema has been renamed or copied, the table is in the schema of this function.
-    IF TG_RELID IS DISTINCT FROM to_regclass('"outbox"') THEN
-        PERFORM set_config('search_path', format('pg_catalog, %s, pg_temp', p.pronamespace::regnamespace), true)
+    -- If the schema has been renamed or copied, the table is in the schema of this function. The cast
+    -- and the qualified names keep out operators and functions that other roles add to that schema.
+    IF TG_RELID IS DISTINCT FROM pg_catalog.to_regclass('"outbox"')::oid THEN
+        PERFORM set_config('search_path', pg_catalog.format('pg_catalog, %s, pg_temp', p.pronamespace::regnamespace), true)
         FROM pg_trigger t JOIN pg_proc p ON p.oid = t.tgfoid WHERE t.tgrelid = TG_RELID AND t.tgname = TG_NAME;
     END IF;
 
