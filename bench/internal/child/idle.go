@@ -15,6 +15,7 @@ import (
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	"github.com/outboxgen/outboxgen/runtime/service"
@@ -137,10 +138,15 @@ func (i Idle) open(ctx context.Context) (service.Config, error) {
 	}
 	store := postgres.NewStore(pool)
 	handlers := postgres.Handlers{Capturer: unused, Chores: unused, Elsewhere: notIdle}
-	if i.Refuses {
-		handlers.Capturer = refuser{}
+	bound := handlers.Bind(store)
+	if i.Refuses { // the fixture's catalogue would let the keys continue
+		holder := postgres.NewCapturer(store, refuser{})
+		config := holder.Config()
+		config.OnFailure = inbox.PolicyHold
+		bound.Consumer("capturer").Inbox = holder.Configure(config)
 	}
+
 	// The parent lists the server's processes once, so none may start later.
 	err = (&lab.Database{Pool: pool}).Warm(ctx)
-	return service.Config{Store: store, Handlers: handlers.Bind(store)}, err
+	return service.Config{Store: store, Handlers: bound}, err
 }
