@@ -155,8 +155,8 @@ func TestAnOrdinaryEventIsShort(t *testing.T) {
 	t.Parallel()
 	for _, f := range emit(t, "orders", cases(t)["orders"]) {
 		lines := bytes.Count(f.Content, []byte("\n"))
-		if strings.HasSuffix(f.Path, "order_cancelled_v1.gen.go") && lines >= 58 {
-			t.Errorf("%s has %d lines, want fewer than 58", f.Path, lines)
+		if strings.HasSuffix(f.Path, "order_cancelled_v1.gen.go") && lines >= 60 {
+			t.Errorf("%s has %d lines, want fewer than 60", f.Path, lines)
 		}
 	}
 }

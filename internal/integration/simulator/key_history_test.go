@@ -88,10 +88,17 @@ func (w *jobWorld) checkHistoryOfJobs(key string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.observeJobs()
+	isOfKey := func(row jobs.Status) bool {
+		return row.Key == key &&
+			slices.ContainsFunc(entries, func(o output) bool { return o.ID == row.ID.String() })
+	}
+	mayBeByHeader := !slices.ContainsFunc(before, isOfKey) // some tenants are named like keys
+
 	last := 0
 	for _, row := range before {
 		at := slices.IndexFunc(entries, func(o output) bool { return o.ID == row.ID.String() })
 		switch _, remains := w.rows[row.ID]; {
+		case row.Key != key && mayBeByHeader && row.Headers[tenantHeader] == key:
 		case row.Key != key && at >= 0 && entries[at].Argument == "" && entries[at].Cause == "":
 			w.fail("history", "history %s has job %s of another key, without a reason", key, row.ID)
 		case row.Key != key:
