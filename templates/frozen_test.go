@@ -76,7 +76,7 @@ func allStatements(t *testing.T) map[string][]byte {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, m := range migrations {
+		for _, m := range slices.Concat(migrations, sql.Snapshots(db)) {
 			name := engine + "/" + m.ID()
 			for _, db.Schema = range schemas {
 				for _, marks := range []sql.Statement{{}, {Begin: "-- +begin", End: "-- +end"}} {

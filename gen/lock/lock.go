@@ -67,6 +67,8 @@ type Migration struct {
 	Statements string `json:"statements"`
 	// Baseline reports that File is the team's own, into which the migration has been squashed.
 	Baseline bool `json:"baseline,omitempty"`
+	// Snapshot reports that File has snapshots in the place of its features' first steps.
+	Snapshot bool `json:"snapshot,omitempty"`
 }
 
 // New returns a lock for a catalogue in a file of the given name.

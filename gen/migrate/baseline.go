@@ -113,8 +113,13 @@ var copiedInsert = regexp.MustCompile(firstService.String() + ` \) ; (create|gra
 // isConcatenation reports whether a file holds the steps of the first generated file, unchanged,
 // among other statements.
 func (p *planner) isConcatenation(f file) bool {
+	var pieces []*step
+	for _, s := range slices.Concat(p.steps[:1], p.recordedWith(p.steps[0])) {
+		pieces = append(pieces, p.pieceFor(s, withoutService(f.tokens)))
+	}
+
 	rest := f.tokens
-	for _, s := range slices.Compact(slices.Concat(p.steps[:1], p.recordedWith(p.steps[0]))) {
+	for _, s := range slices.Compact(pieces) {
 		before, after, found := bytes.Cut(rest, s.tokens)
 		if !found {
 			return false

@@ -27,6 +27,7 @@ type step struct {
 	up         []byte          // its statements without comments or extra white space
 	name       string          // in its file's name, such as outbox_2
 	parts      []*step         // the steps that it stands for, if it combines several
+	isFolded   bool            // snapshots take the place of some of its parts
 }
 
 // uncombined returns the steps that s stands for.

@@ -9,7 +9,8 @@ import (
 
 // combine replaces the steps that share the project's first file by one step for that file.
 //
-// An install migration is its steps joined in order. Since steps never change, every later release
+// An install migration is its steps joined in order. In a new project's, a snapshot takes the place
+// of a feature's first steps. Since neither steps nor snapshots ever change, every later release
 // can tell from the file alone which steps it contains.
 func (p *planner) combine() error {
 	install, err := p.findInstall()
@@ -28,11 +29,11 @@ func (p *planner) combine() error {
 		return p.replaceParts(install)
 	}
 	first := p.steps[0]
-	parts := p.recordedWith(first)
+	parts, isFolded := p.recordedWith(first), first.known != nil && first.known.Snapshot
 	if p.Combine && len(p.Known) == 0 && !slices.ContainsFunc(p.files, func(f file) bool {
 		return p.isKnown(f) || p.looksLike(first, f)
 	}) {
-		parts = slices.Clone(p.steps)
+		parts, isFolded = slices.Clone(p.steps), true
 	}
 	// The team may have replaced the recorded file by the step files of another branch.
 	if len(parts) < 2 || slices.ContainsFunc(p.files, func(f file) bool {
@@ -40,7 +41,7 @@ func (p *planner) combine() error {
 	}) {
 		return nil
 	}
-	s, err := p.newInstall(parts)
+	s, err := p.newInstall(parts, isFolded)
 	if err != nil {
 		return err
 	}
@@ -50,26 +51,44 @@ func (p *planner) combine() error {
 // findInstall returns the step for the install migration on disk, or nil if there is none.
 func (p *planner) findInstall() (*step, error) {
 	for _, f := range p.files {
-		parts := p.stepsIn(f)
+		parts, isFolded := p.stepsIn(f)
 		if len(parts) == 1 || p.wasBaseline(f) {
 			continue
 		}
-		if s, err := p.newInstall(parts); err != nil || s.isIn(f) {
+		if s, err := p.newInstall(parts, isFolded); err != nil || s.isIn(f) {
 			return s, err
 		}
 	}
 	return nil, nil
 }
 
-// stepsIn returns the steps that a file may combine, in the file's order. The first step is always
-// included without a search, because its text depends on the service's name.
-func (p *planner) stepsIn(f file) []*step {
-	at := func(s *step) int { return bytes.Index(f.tokens, s.tokens) }
-	later := slices.DeleteFunc(slices.Concat(p.steps[1:], p.others),
-		func(s *step) bool { return at(s) <= 0 })
-	slices.SortFunc(later, func(a, b *step) int { return at(a) - at(b) })
-	return slices.Concat(p.steps[:1], later)
+// stepsIn returns the steps that a file may combine, in the file's order, and whether a snapshot
+// stands for some of them. The first step is always included without a search, because its text
+// depends on the service's name.
+func (p *planner) stepsIn(f file) (steps []*step, isFolded bool) {
+	text, at := withoutService(f.tokens), map[*step]int{}
+	for _, s := range slices.Concat(p.steps[1:], p.others) {
+		piece := p.pieceFor(s, text)
+		if at[s] = bytes.Index(text, withoutService(piece.tokens)); at[s] > 0 || piece != s {
+			steps, isFolded = append(steps, s), isFolded || piece != s
+		}
+	}
+	slices.SortStableFunc(steps, func(a, b *step) int { return at[a] - at[b] })
+	return slices.Concat(p.steps[:1], steps), isFolded
 }
+
+// pieceFor returns the snapshot that stands for s in text from withoutService, or else s itself.
+func (p *planner) pieceFor(s *step, text []byte) *step {
+	for _, snapshot := range p.snapshots {
+		if snapshot.StandsFor(s.Migration) && bytes.Contains(text, withoutService(snapshot.tokens)) {
+			return snapshot
+		}
+	}
+	return s
+}
+
+// withoutService returns tokens without the name that the first migration gives the service.
+func withoutService(tokens []byte) []byte { return firstService.ReplaceAll(tokens, []byte("$1")) }
 
 // recordedWith returns the steps for which the lock names the same file as for s.
 func (p *planner) recordedWith(s *step) []*step {
@@ -78,10 +97,13 @@ func (p *planner) recordedWith(s *step) []*step {
 	})
 }
 
-func (p *planner) newInstall(parts []*step) (*step, error) {
+func (p *planner) newInstall(parts []*step, isFolded bool) (*step, error) {
 	var all []sql.Migration
 	for _, part := range parts {
 		all = append(all, part.Migration)
+	}
+	if isFolded {
+		all = sql.Fold(p.Catalogue.Database, all)
 	}
 	s, err := p.newStep(parts[0].known, all...)
 	if err != nil {
@@ -90,6 +112,7 @@ func (p *planner) newInstall(parts []*step) (*step, error) {
 	// The lock records a hash of statements for each part. planner.check compares the first part's
 	// record with the combined step, so the step takes that part's hash.
 	s.name, s.parts, s.statements = "install", parts, parts[0].statements
+	s.isFolded = len(all) < len(parts)
 	return s, nil
 }
 

@@ -122,7 +122,7 @@ func TestInstallIsProtectedLikeAStep(t *testing.T) {
 	t.Parallel()
 	w := installed(t, "goose")
 	path, text := w.first()
-	w.put(path, strings.Replace(text, "replays integer", "replays bigint", 1))
+	w.put(path, strings.Replace(text, "replays      integer", "replays bigint", 1))
 	w.wantRule(diag.MigrationImmutable, "edited")
 	w.known = nil
 	w.wantRule(diag.MigrationImmutable, "not listed")

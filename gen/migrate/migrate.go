@@ -83,6 +83,8 @@ type planner struct {
 	hidden bool     // the migrations are hidden from the service's own sqlc; see sqlcStop
 	result Result
 
+	snapshots []*step // of every feature; see sql.Snapshots
+
 	numbers map[*step]string // new numbers, which make room for the bridge
 
 	baseline string  // the file into which the team has squashed its migrations, or ""
@@ -111,6 +113,14 @@ func (p *planner) addSteps() error {
 		}
 		p.steps = append(p.steps, s)
 	}
+	for _, m := range sql.Snapshots(c.Database) {
+		s, err := p.newStep(nil, m)
+		if err != nil {
+			return err
+		}
+		p.snapshots = append(p.snapshots, s)
+	}
+
 	for _, known := range p.Known {
 		if known.Feature != bridge && !slices.ContainsFunc(p.steps, func(s *step) bool {
 			return s.Feature == known.Feature && s.Version == known.Version
@@ -318,7 +328,7 @@ func (p *planner) write(s *step, to string, data []byte) {
 		p.result.Known = append(p.result.Known, lock.Migration{
 			Feature: part.Feature, Version: part.Version, File: to,
 			Format: p.Catalogue.Migrations.Format,
-			Hash:   hash, Statements: part.statements,
+			Hash:   hash, Statements: part.statements, Snapshot: s.isFolded,
 		})
 	}
 	p.names = append(p.names, path.Base(to))

@@ -20,10 +20,17 @@ type Migration struct {
 	Feature catalogue.Feature
 	Version int    // counted from 1 in each feature
 	what    string // the description in its template's name, such as tables
+	through int    // the last version that a snapshot stands for, or 0; see Snapshots
 }
 
-// ID returns the name of a migration, such as outbox_2.
-func (m Migration) ID() string { return string(m.Feature) + "_" + strconv.Itoa(m.Version) }
+// ID returns the name of a migration, such as outbox_2, or of a snapshot, such as outbox_1_to_6.
+func (m Migration) ID() string {
+	id := string(m.Feature) + "_" + strconv.Itoa(m.Version)
+	if m.through > 0 {
+		id += "_to_" + strconv.Itoa(m.through)
+	}
+	return id
+}
 
 var migrationFile = regexp.MustCompile(`^([0-9]{4})_([a-z_]+)\.up\.sql\.tmpl$`)
 
@@ -118,39 +125,48 @@ func lock(db catalogue.Database, s Statement, tables []string) ([]byte, error) {
 	return append(text, '\n'), err
 }
 
-// function returns the statement with which a feature's first migration creates an SQL function.
+// function returns the statement with which a feature's migrations first create an SQL function.
 func function(db catalogue.Database, feature catalogue.Feature, name string) (string, error) {
-	text, err := Migration{Feature: feature, Version: 1, what: "tables"}.Up(db, "", Statement{})
+	db.Features = []catalogue.Feature{feature}
+	steps, err := Migrations(db)
 	if err != nil {
 		return "", err
 	}
-	start := regexp.QuoteMeta("CREATE FUNCTION " + qualified(db, name))
-	found := regexp.MustCompile(`(?s)` + start + `.*?\n\$\w+\$;`).Find(text)
-	if found == nil {
-		return "", fmt.Errorf("%s does not create function %s", feature, name)
+
+	start := "CREATE FUNCTION " + qualified(db, name)
+	for _, m := range steps {
+		source, err := fs.ReadFile(embedded.Templates, path.Join(db.Engine, m.template("up")))
+		if err != nil || !bytes.Contains(source, []byte(`FUNCTION {{table "`+name+`"}}`)) {
+			continue
+		}
+		text, err := m.Up(db, "", Statement{})
+		if _, rest, found := bytes.Cut(text, []byte(start)); found || err != nil {
+			return start + string(functionBody.Find(rest)), err
+		}
 	}
-	return string(found), nil
+	return "", fmt.Errorf("%s does not create function %s", feature, name)
 }
 
+// functionBody matches the text up to the end of the first function.
+var functionBody = regexp.MustCompile(`(?s)^.*?\n\$\w+\$;`)
+
 func (m Migration) template(direction string) string {
+	if m.through > 0 {
+		return fmt.Sprintf("migrations/snapshot/%s_%d.%s.sql.tmpl", m.Feature, m.through, direction)
+	}
 	return fmt.Sprintf("migrations/%s/%04d_%s.%s.sql.tmpl", m.Feature, m.Version, m.what, direction)
 }
 
-// schema returns the tables for sqlc: the statements of all migrations in order.
+// schema returns the tables for sqlc: the statements that a new project's first migration has.
 func schema(db catalogue.Database, service string) ([]byte, error) {
 	migrations, err := Migrations(db)
 	if err != nil {
 		return nil, err
 	}
 
-	f := functions(db, service, Statement{})
-	f["addColumns"] = func(table string, columns ...string) string { // sqlc runs no statement
-		return alter(db, table, "ADD", columns) + ";"
-	}
-
 	var all [][]byte
-	for _, m := range migrations {
-		text, err := render(db, m.template("up"), f)
+	for _, m := range Fold(db, migrations) {
+		text, err := m.Up(db, service, Statement{})
 		if err != nil {
 			return nil, err
 		}

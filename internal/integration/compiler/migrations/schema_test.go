@@ -21,11 +21,13 @@ import (
 
 // describe has, for each driver, a query that lists every object of the outbox as text.
 var describe = map[string]string{
-	"sqlite": `SELECT sql FROM sqlite_schema WHERE tbl_name LIKE '%box%' AND sql IS NOT NULL
+	"sqlite": `SELECT sql FROM sqlite_schema WHERE tbl_name NOT LIKE 'goose%'
+			AND tbl_name <> 'schema_migrations' AND sql IS NOT NULL
 		UNION ALL SELECT concat(feature, version, min_compatible) FROM outbox_schema
 		UNION ALL SELECT service FROM outbox_meta`,
-	"pgx": `WITH c AS (SELECT * FROM pg_class WHERE relname ~ '^(out|in)box')
-		SELECT (relname, relkind, relpersistence, relreplident, reloptions, relacl,
+	"pgx": `WITH c AS (SELECT * FROM pg_class WHERE relname ~ '^(outbox|inbox|job|idempotency)')
+		SELECT (relname, relkind, relpersistence, relreplident, reloptions,
+			coalesce(relacl, acldefault('r', relowner)),
 			pg_get_indexdef(oid), pg_get_viewdef(oid), pg_get_partkeydef(oid))::text FROM c
 		UNION ALL SELECT (relname, attnum, attname, atttypid, attnotnull, attidentity, attstorage,
 			attcompression, pg_get_expr(adbin, adrelid))::text
@@ -34,10 +36,14 @@ var describe = map[string]string{
 		UNION ALL SELECT (conname, pg_get_constraintdef(k.oid))::text
 			FROM c JOIN pg_constraint k ON conrelid = c.oid AND contype <> 'n'
 		UNION ALL SELECT (regexp_replace(pg_get_functiondef(oid), '(--[^\n]*|\s)+', ' ', 'g'),
-			proacl)::text FROM pg_proc WHERE proname ~ '^outbox'
+			proacl)::text FROM pg_proc WHERE proname ~ '^(outbox|job)'
+		UNION ALL SELECT (tgenabled, pg_get_triggerdef(g.oid))::text
+			FROM c JOIN pg_trigger g ON tgrelid = c.oid
 		UNION ALL SELECT s::text FROM outbox_schema s
 		UNION ALL SELECT m::text FROM outbox_meta m`,
 }
+
+var commentsAndSpace = regexp.MustCompile(`--.*|\s`)
 
 func TestInstallAndBridgeCreateTheSchemaOfTheSteps(t *testing.T) {
 	t.Parallel()
@@ -118,7 +124,7 @@ func schemaOf(t *testing.T, engine, format string, dir fstest.MapFS) (at string,
 	for rows.Next() {
 		var line string
 		check(t, rows.Scan(&line))
-		lines = append(lines, line)
+		lines = append(lines, commentsAndSpace.ReplaceAllString(line, ""))
 	}
 	check(t, rows.Err())
 	return at, lines
