@@ -31,12 +31,39 @@ CREATE TABLE "outbox" (
     -- The time of the enqueue, which must be in the years 1 to 9999.
     created_at   INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER))
                  CHECK (created_at BETWEEN -62135510400000000 AND 253402128000000000),
-    replays      INTEGER NOT NULL DEFAULT 0 -- how often an operator has replayed the event
+    replays      INTEGER NOT NULL DEFAULT 0, -- how often an operator has replayed the event
+    -- Settings for this event that override those of the relay, as words such as strict attempts=5.
+    -- NULL means that there are none.
+    policy       TEXT,
+    -- When the event became a dead letter that holds its key. Such an event stays in this table, and
+    -- its available_at is the largest integer, so later events of the key wait.
+    died_at      INTEGER
 ) STRICT;
 
 -- These indexes find the due retries, and the events with a given cause.
 CREATE INDEX "outbox_retry" ON "outbox" (available_at) WHERE available_at IS NOT NULL;
 CREATE INDEX "outbox_causation" ON "outbox" (causation_id) WHERE causation_id IS NOT NULL;
+
+-- The delayed events. The relay moves each to "outbox" when it is due, so they do not slow
+-- down publishing until then, however many there are.
+CREATE TABLE "outbox_delayed" (
+    number       INTEGER PRIMARY KEY,
+    -- When the event is due, which must be in the years 1 to 9999.
+    due_at       INTEGER NOT NULL CHECK (due_at BETWEEN -62135510400000000 AND 253402128000000000),
+    shard        INTEGER NOT NULL CHECK (shard >= 0),
+    id           BLOB    NOT NULL CHECK (length(id) = 16),
+    type         TEXT    NOT NULL CHECK (type GLOB '[a-z]*' AND type NOT GLOB '*[^a-z0-9_.]*' AND length(type) <= 100),
+    version      INTEGER NOT NULL CHECK (version > 0),
+    topic        TEXT    NOT NULL CHECK (topic <> ''),
+    key          TEXT    NOT NULL CHECK (length(CAST(key AS BLOB)) <= 1024),
+    payload      BLOB    NOT NULL,
+    content_type TEXT    NOT NULL,
+    headers      TEXT    CHECK (headers IS NULL OR json_type(headers) = 'object'),
+    causation_id BLOB,
+    policy       TEXT
+) STRICT;
+
+CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
 
 -- One row, with the name of the service that owns these tables.
 CREATE TABLE "outbox_meta" (
@@ -54,7 +81,7 @@ CREATE TABLE "outbox_schema" (
     min_compatible INTEGER NOT NULL  -- the oldest version whose code still works here
 ) STRICT, WITHOUT ROWID;
 
-INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 1, 1);
+INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 3, 1);
 
 -- The running relays. Each has a lease, which it renews for as long as it is alive. The processes
 -- of the service also leave their status reports here.
@@ -65,7 +92,10 @@ CREATE TABLE "outbox_relay" (
     expired    INTEGER NOT NULL DEFAULT 0, -- the lease ended before it was renewed
     -- Counts the writes of this relay. If the number falls, the database has lost transactions, for
     -- example because a backup was restored, and the relay starts again.
-    writes     INTEGER NOT NULL DEFAULT 0
+    writes     INTEGER NOT NULL DEFAULT 0,
+    -- The topics that the relay last reported as unreachable, and the time of that report.
+    unreachable TEXT    NOT NULL DEFAULT '',
+    reported_at INTEGER NOT NULL DEFAULT 0
 ) STRICT, WITHOUT ROWID;
 
 -- The relays share the work by dividing the outbox into shards. All events of a key are in one
@@ -95,64 +125,12 @@ CREATE TABLE "outbox_dead" (
     created_at   INTEGER NOT NULL,
     died_at      INTEGER NOT NULL DEFAULT (CAST(unixepoch('subsec') * 1000000 AS INTEGER)),
     replays      INTEGER NOT NULL,
+    policy       TEXT,
     PRIMARY KEY (id, type, version) -- the versions of an event share its id
 ) STRICT;
 
-CREATE INDEX "outbox_dead_died" ON "outbox_dead" (died_at, id);
-CREATE INDEX "outbox_dead_type" ON "outbox_dead" (type, died_at, id);
-
--- The state of each pending event and dead letter, for operators.
-CREATE VIEW outbox_status AS
-SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
-       lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
-       datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
-FROM "outbox"
-UNION ALL
-SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, last_error,
-       datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
-FROM "outbox_dead";
-
--- Adds delayed events, and settings that apply to single events, such as strict ordering.
-
--- Settings for this event that override those of the relay, as words such as strict attempts=5.
--- NULL means that there are none.
-ALTER TABLE "outbox" ADD COLUMN policy TEXT;
-ALTER TABLE "outbox_dead" ADD COLUMN policy TEXT;
-
--- When the event became a dead letter that blocks its key. Such an event stays in this table, and
--- its available_at is the largest integer, so later events of the key wait.
-ALTER TABLE "outbox" ADD COLUMN died_at INTEGER;
-
--- The delayed events. The relay moves each to "outbox" when it is due, so they do not slow
--- down publishing until then, however many there are.
-CREATE TABLE "outbox_delayed" (
-    number       INTEGER PRIMARY KEY,
-    -- When the event is due, which must be in the years 1 to 9999.
-    due_at       INTEGER NOT NULL CHECK (due_at BETWEEN -62135510400000000 AND 253402128000000000),
-    shard        INTEGER NOT NULL CHECK (shard >= 0),
-    id           BLOB    NOT NULL CHECK (length(id) = 16),
-    type         TEXT    NOT NULL CHECK (type GLOB '[a-z]*' AND type NOT GLOB '*[^a-z0-9_.]*' AND length(type) <= 100),
-    version      INTEGER NOT NULL CHECK (version > 0),
-    topic        TEXT    NOT NULL CHECK (topic <> ''),
-    key          TEXT    NOT NULL CHECK (length(CAST(key AS BLOB)) <= 1024),
-    payload      BLOB    NOT NULL,
-    content_type TEXT    NOT NULL,
-    headers      TEXT    CHECK (headers IS NULL OR json_type(headers) = 'object'),
-    causation_id BLOB,
-    policy       TEXT
-) STRICT;
-
-CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
-
-UPDATE "outbox_schema" SET version = 2 WHERE feature = 'outbox';
-
--- Adds what the commands for operators need: indexes for listing dead letters, an audit log, and
--- reports from the relays.
-
 -- Operators list dead letters in the order in which they died: all of them, those of one type, or
 -- those of one key.
-DROP INDEX "outbox_dead_died";
-DROP INDEX "outbox_dead_type";
 CREATE INDEX "outbox_dead_order" ON "outbox_dead" (died_at, seq);
 CREATE INDEX "outbox_dead_type_order" ON "outbox_dead" (type, died_at, seq);
 CREATE INDEX "outbox_dead_key_order" ON "outbox_dead" (key, died_at, seq);
@@ -171,11 +149,16 @@ CREATE TABLE "outbox_action" (
 
 CREATE INDEX "outbox_action_began" ON "outbox_action" (began_at, id);
 
--- The topics that the relay last reported as unreachable, and the time of that report.
-ALTER TABLE "outbox_relay" ADD COLUMN unreachable TEXT NOT NULL DEFAULT '';
-ALTER TABLE "outbox_relay" ADD COLUMN reported_at INTEGER NOT NULL DEFAULT 0;
-
-UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
+-- The state of each pending event and dead letter, for operators.
+CREATE VIEW outbox_status AS
+SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
+       lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
+FROM "outbox"
+UNION ALL
+SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
+FROM "outbox_dead";
 
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.

@@ -3,9 +3,8 @@
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.
 
--- Rejects rows that the relay could not read, or would never find. One function makes an INSERT
--- cheaper than nine separate constraints would. Its error names the rule but not the row, so
--- payloads stay out of the server log.
+-- Rejects delayed events that the relay could not read, or would never find. Its error names the
+-- rule but not the row, so payloads stay out of the server log.
 CREATE FUNCTION "outbox_readable"(seq bigint, shard integer, type text, version integer, topic text, key text, headers jsonb,
                                 attempts integer, created_at timestamptz) RETURNS boolean
     LANGUAGE plpgsql IMMUTABLE PARALLEL SAFE
@@ -64,216 +63,25 @@ CREATE TABLE "outbox" (
     available_at timestamptz,                    -- the end of a backoff or a delay, otherwise NULL
     last_error   text,
     created_at   timestamptz NOT NULL DEFAULT now(),
-    PRIMARY KEY (seq),
-    CONSTRAINT "outbox_is_readable" CHECK ("outbox_readable"(seq, shard, type, version, topic, key, headers, attempts, created_at))
+    replays      integer,                        -- how often an operator has replayed the event
+    -- Settings for this event that override those of the relay, as words such as strict attempts=5.
+    -- NULL means that there are none.
+    policy       text,
+    -- When the event became a dead letter that holds its key. Such an event stays in this table, and
+    -- its available_at is infinity, so later events of the key wait.
+    died_at      timestamptz,
+    -- The generated code validates its events and sets this column, so the check below skips them.
+    -- If you insert events with your own SQL, leave the column out.
+    validated    boolean     NOT NULL DEFAULT false,
+    -- Whether seq is final, because the event was sent together with COMMIT or has no order.
+    placed       boolean     NOT NULL DEFAULT false,
+    PRIMARY KEY (seq)
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000, autovacuum_vacuum_cost_delay = 0, vacuum_truncate = off);
 
 -- These indexes find the events of a shard, the due retries, and the events with a given cause.
 CREATE INDEX "outbox_read" ON "outbox" (shard, seq);
 CREATE INDEX "outbox_retry" ON "outbox" (shard, available_at) WHERE available_at IS NOT NULL;
 CREATE INDEX "outbox_causation" ON "outbox" (causation_id, seq) WHERE causation_id IS NOT NULL;
-
--- One row, with the name of the service that owns these tables. Every role may read it.
-CREATE TABLE "outbox_meta" (
-    singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
-    service   text    NOT NULL -- sent as the source of every event
-);
-
-INSERT INTO "outbox_meta" (service) VALUES ('acme/shop');
-
-GRANT SELECT ON "outbox_meta" TO PUBLIC;
-
--- The schema version of each feature. Relays and consumers compare it with the version that their
--- code needs. Every role may read it.
-CREATE TABLE "outbox_schema" (
-    feature        text    PRIMARY KEY,
-    version        integer NOT NULL, -- the newest migration that has been applied
-    min_compatible integer NOT NULL  -- the oldest version whose code still works here
-);
-
-INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 1, 1);
-
-GRANT SELECT ON "outbox_schema" TO PUBLIC;
-
--- The running relays. Each has a lease, which it renews for as long as it is alive. The processes
--- of the service also leave their status reports here.
---
--- The table is unlogged on purpose. PostgreSQL empties it after a crash, the promotion of a standby
--- or the restore of a base backup. Those are exactly the cases in which what a relay has read may
--- no longer be true, so a relay whose row is gone discards what it remembers and starts again.
-CREATE UNLOGGED TABLE "outbox_relay" (
-    relay      uuid        PRIMARY KEY,
-    expires_at timestamptz NOT NULL,              -- the end of the lease
-    expired    boolean     NOT NULL DEFAULT false -- the lease ended before it was renewed
-);
-
--- The relays share the work by dividing the outbox into shards. All events of a key are in one
--- shard, and only the relay that owns the shard publishes them.
-CREATE TABLE "outbox_shard" (
-    shard integer PRIMARY KEY,
-    relay uuid,                      -- the owner, or NULL
-    fence bigint  NOT NULL DEFAULT 0 -- grows with each new owner, which shuts out the former one
-);
-
--- The dead letters, which are the events that the relay has given up on. An operator can replay or
--- discard them.
-CREATE TABLE "outbox_dead" (
-    id           uuid        NOT NULL,
-    shard        integer     NOT NULL,
-    seq          bigint      NOT NULL,
-    type         text        NOT NULL,
-    version      integer     NOT NULL,
-    topic        text        NOT NULL,
-    key          text        NOT NULL,
-    payload      bytea       NOT NULL,
-    content_type text        NOT NULL,
-    headers      jsonb,
-    causation_id uuid,
-    attempts     integer     NOT NULL,
-    last_error   text        NOT NULL,
-    created_at   timestamptz NOT NULL,
-    died_at      timestamptz NOT NULL DEFAULT now(),
-    PRIMARY KEY (id, type, version) -- the versions of an event share its id
-);
-
-CREATE INDEX "outbox_dead_died" ON "outbox_dead" (died_at, id);
-
--- Returns a payload as text. Invalid UTF-8 is escaped instead of raising an error. The function
--- reads no table, so every role may call it.
-CREATE FUNCTION "outbox_text"(payload bytea) RETURNS text
-    LANGUAGE plpgsql IMMUTABLE STRICT
-    SET search_path = pg_catalog, pg_temp
-AS $text$
-BEGIN
-    RETURN pg_catalog.convert_from(payload, 'UTF8');
-EXCEPTION WHEN data_exception THEN
-    RETURN pg_catalog.encode(payload, 'escape');
-END
-$text$;
-
-GRANT EXECUTE ON FUNCTION "outbox_text"(bytea) TO PUBLIC;
-
--- The state of each pending event and dead letter, for operators.
-CREATE VIEW "outbox_status" AS
-SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
-       id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
-       available_at AS next_at
-FROM "outbox"
-UNION ALL
-SELECT 'dead', id, type, version, topic, key, "outbox_text"(payload), attempts, last_error, created_at, died_at
-FROM "outbox_dead";
-
--- Compresses payloads of a few kilobytes within their row, which is cheaper than storing them out
--- of line. A server that was built without lz4 keeps its default settings.
-DO $lz4$
-BEGIN
-    ALTER TABLE "outbox" ALTER COLUMN payload SET STORAGE MAIN;
-    ALTER TABLE "outbox" ALTER COLUMN payload SET COMPRESSION lz4;
-EXCEPTION WHEN feature_not_supported OR invalid_parameter_value THEN
-    NULL;
-END
-$lz4$;
-
--- Counts how often an operator has replayed an event. NULL means never.
-ALTER TABLE "outbox" ADD COLUMN replays integer;
-ALTER TABLE "outbox_dead" ADD COLUMN replays integer;
-
--- Operators list the dead letters of one type.
-CREATE INDEX "outbox_dead_type" ON "outbox_dead" (type, died_at, id);
-
-UPDATE "outbox_schema" SET version = 2 WHERE feature = 'outbox';
-
--- Adds delayed events, and settings that apply to single events, such as strict ordering.
-
--- Settings for this event that override those of the relay, as words such as strict attempts=5.
--- NULL means that there are none.
-ALTER TABLE "outbox" ADD COLUMN policy text;
-ALTER TABLE "outbox_dead" ADD COLUMN policy text;
-
--- When the event became a dead letter that blocks its key. Such an event stays in this table, and
--- its available_at is infinity, so later events of the key wait.
-ALTER TABLE "outbox" ADD COLUMN died_at timestamptz;
-
--- The delayed events. The relay moves each to "outbox" when it is due, so they do not slow
--- down publishing until then, however many there are.
-CREATE TABLE "outbox_delayed" (
-    -- The id of the transaction that enqueued the event. Tests use it to list what they enqueued.
-    xid          xid8        NOT NULL DEFAULT pg_current_xact_id(),
-    number       bigint      NOT NULL GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
-    due_at       timestamptz NOT NULL,
-    shard        integer     NOT NULL,
-    id           uuid        NOT NULL,
-    type         text        NOT NULL,
-    version      integer     NOT NULL,
-    topic        text        NOT NULL,
-    key          text        NOT NULL,
-    payload      bytea       NOT NULL,
-    content_type text        NOT NULL,
-    headers      jsonb,
-    causation_id uuid,
-    policy       text,
-    CONSTRAINT "outbox_delayed_is_readable" CHECK ("outbox_readable"(1, shard, type, version, topic, key, headers, 0, due_at))
-);
-
-CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
-
-
--- Gives each role the same rights to read and write the new table as it has on "outbox".
-DO $rights$
-DECLARE
-    r record;
-BEGIN
-    FOR r IN
-        SELECT a.privilege_type AS privilege, CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
-        FROM pg_catalog.pg_class c CROSS JOIN LATERAL pg_catalog.aclexplode(c.relacl) AS a
-        WHERE c.oid = '"outbox"'::regclass AND a.grantee <> c.relowner
-          AND a.privilege_type IN ('SELECT', 'INSERT', 'UPDATE', 'DELETE')
-    LOOP
-        EXECUTE pg_catalog.format('GRANT %s ON %s TO %s', r.privilege, '"outbox_delayed"', r.grantee);
-    END LOOP;
-END
-$rights$;
-
-UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
-
--- Adds what the commands for operators need: indexes for listing dead letters, an audit log, and
--- reports from the relays.
-
--- Operators list dead letters in the order in which they died: all of them, those of one type, or
--- those of one key.
-DROP INDEX "outbox_dead_died";
-DROP INDEX "outbox_dead_type";
-CREATE INDEX "outbox_dead_order" ON "outbox_dead" (died_at, seq);
-CREATE INDEX "outbox_dead_type_order" ON "outbox_dead" (type, died_at, seq);
-CREATE INDEX "outbox_dead_key_order" ON "outbox_dead" (key, died_at, seq);
-
--- The audit log, with a row for each command of an operator that changed events or showed personal
--- data.
-CREATE TABLE "outbox_action" (
-    id        uuid        PRIMARY KEY,
-    began_at  timestamptz NOT NULL DEFAULT now(),
-    actor     text        NOT NULL, -- who ran the command
-    reason    text        NOT NULL,
-    command   text        NOT NULL, -- such as dead replay
-    selection text        NOT NULL, -- which events the command selected
-    events    bigint      NOT NULL  -- how many of them it has changed or shown so far
-);
-
-CREATE INDEX "outbox_action_began" ON "outbox_action" (began_at, id);
-
--- The topics that the relay last reported as unreachable, and the time of that report.
-ALTER TABLE "outbox_relay" ADD COLUMN unreachable text NOT NULL DEFAULT '';
-ALTER TABLE "outbox_relay" ADD COLUMN reported_at timestamptz NOT NULL DEFAULT now();
-
-UPDATE "outbox_schema" SET version = 4 WHERE feature = 'outbox';
-
--- Makes enqueues faster by replacing the check constraint of "outbox" with triggers.
--- PostgreSQL prepares a constraint again for every statement, while your transaction holds its
--- locks.
---
--- The generated code validates its events and sets this column, so the insert trigger skips them.
--- If you insert events with your own SQL, leave the column out.
-ALTER TABLE "outbox" ADD COLUMN validated boolean NOT NULL DEFAULT false;
 
 -- Checks the same rules as "outbox_readable". It repeats them, because a call to that
 -- function would depend on the search path of the session that inserts.
@@ -310,27 +118,12 @@ REVOKE ALL ON FUNCTION "outbox_check_row"() FROM PUBLIC;
 CREATE TRIGGER outbox_check_insert BEFORE INSERT ON "outbox"
     FOR EACH ROW WHEN (NOT NEW.validated) EXECUTE FUNCTION "outbox_check_row"();
 
-CREATE TRIGGER outbox_check_update AFTER UPDATE OF seq, shard, type, version, topic, key, headers, attempts, created_at ON "outbox"
+CREATE TRIGGER outbox_check_update AFTER UPDATE OF shard, type, version, topic, key, headers, attempts, created_at ON "outbox"
     FOR EACH ROW EXECUTE FUNCTION "outbox_check_row"();
 
--- Like the constraint, the triggers also apply to sessions that set session_replication_role, as
--- bulk loads often do.
-ALTER TABLE "outbox" ENABLE ALWAYS TRIGGER outbox_check_insert, ENABLE ALWAYS TRIGGER outbox_check_update;
-
-ALTER TABLE "outbox" DROP CONSTRAINT "outbox_is_readable";
-
-UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
-
--- Orders the events of a key by the commits of their transactions. A trigger gives each event a new
--- seq at the commit, when the transaction holds all its row locks. Of two transactions that change
--- the same row, the one that commits later therefore has the higher seq.
-
--- Whether the seq of the event is final. The generated code sets the column if it sends the event
--- together with COMMIT, or if the event has no order. The trigger then has nothing to do.
-ALTER TABLE "outbox" ADD COLUMN placed boolean NOT NULL DEFAULT false;
-
--- Gives an event its final seq. The function runs with the rights of its owner, because a role that
--- enqueues needs only INSERT.
+-- Gives an event its final seq at the commit, when the transaction holds all its row locks. The
+-- events of a key therefore follow the order of their commits. The function runs with the rights of
+-- its owner, because a role that enqueues needs only INSERT.
 CREATE FUNCTION "outbox_place"() RETURNS trigger
     LANGUAGE plpgsql SECURITY DEFINER
     SET search_path = pg_catalog, pg_temp
@@ -375,13 +168,9 @@ CREATE CONSTRAINT TRIGGER outbox_place AFTER INSERT ON "outbox"
     WHEN (NOT NEW.placed AND NEW.validated AND NEW.key <> '' AND pg_catalog.current_query() IS NOT NULL)
     EXECUTE FUNCTION "outbox_place"();
 
--- A new seq comes from the sequence, and needs no check.
-DROP TRIGGER outbox_check_update ON "outbox";
-CREATE TRIGGER outbox_check_update AFTER UPDATE OF shard, type, version, topic, key, headers, attempts, created_at ON "outbox"
-    FOR EACH ROW EXECUTE FUNCTION "outbox_check_row"();
-
 -- The triggers also apply to sessions that set session_replication_role, as bulk loads often do.
-ALTER TABLE "outbox" ENABLE ALWAYS TRIGGER outbox_place, ENABLE ALWAYS TRIGGER outbox_check_update;
+ALTER TABLE "outbox" ENABLE ALWAYS TRIGGER outbox_check_insert, ENABLE ALWAYS TRIGGER outbox_check_update,
+    ENABLE ALWAYS TRIGGER outbox_place;
 
 -- Gives the function the owner and the schema of its table, so that it depends neither on the login
 -- that runs this migration nor on the search path of a session. Only the trigger runs the function,
@@ -412,23 +201,152 @@ BEGIN
 END
 $owner$;
 
+-- The delayed events. The relay moves each to "outbox" when it is due, so they do not slow
+-- down publishing until then, however many there are.
+CREATE TABLE "outbox_delayed" (
+    -- The id of the transaction that enqueued the event. Tests use it to list what they enqueued.
+    xid          xid8        NOT NULL DEFAULT pg_current_xact_id(),
+    number       bigint      NOT NULL GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
+    due_at       timestamptz NOT NULL,
+    shard        integer     NOT NULL,
+    id           uuid        NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL,
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    policy       text,
+    CONSTRAINT "outbox_delayed_is_readable" CHECK ("outbox_readable"(1, shard, type, version, topic, key, headers, 0, due_at))
+);
 
--- Lets the roles that have INSERT on single columns, and so can enqueue, also set the new column.
-DO $rights$
-DECLARE
-    r record;
+CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
+
+-- One row, with the name of the service that owns these tables. Every role may read it.
+CREATE TABLE "outbox_meta" (
+    singleton boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+    service   text    NOT NULL -- sent as the source of every event
+);
+
+INSERT INTO "outbox_meta" (service) VALUES ('acme/shop');
+
+GRANT SELECT ON "outbox_meta" TO PUBLIC;
+
+-- The schema version of each feature. Relays and consumers compare it with the version that their
+-- code needs. Every role may read it.
+CREATE TABLE "outbox_schema" (
+    feature        text    PRIMARY KEY,
+    version        integer NOT NULL, -- the newest migration that has been applied
+    min_compatible integer NOT NULL  -- the oldest version whose code still works here
+);
+
+INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 6, 1);
+
+GRANT SELECT ON "outbox_schema" TO PUBLIC;
+
+-- The running relays. Each has a lease, which it renews for as long as it is alive. The processes
+-- of the service also leave their status reports here.
+--
+-- The table is unlogged on purpose. PostgreSQL empties it after a crash, the promotion of a standby
+-- or the restore of a base backup. Those are exactly the cases in which what a relay has read may
+-- no longer be true, so a relay whose row is gone discards what it remembers and starts again.
+CREATE UNLOGGED TABLE "outbox_relay" (
+    relay       uuid        PRIMARY KEY,
+    expires_at  timestamptz NOT NULL,               -- the end of the lease
+    expired     boolean     NOT NULL DEFAULT false, -- the lease ended before it was renewed
+    -- The topics that the relay last reported as unreachable, and the time of that report.
+    unreachable text        NOT NULL DEFAULT '',
+    reported_at timestamptz NOT NULL DEFAULT now()
+);
+
+-- The relays share the work by dividing the outbox into shards. All events of a key are in one
+-- shard, and only the relay that owns the shard publishes them.
+CREATE TABLE "outbox_shard" (
+    shard integer PRIMARY KEY,
+    relay uuid,                      -- the owner, or NULL
+    fence bigint  NOT NULL DEFAULT 0 -- grows with each new owner, which shuts out the former one
+);
+
+-- The dead letters, which are the events that the relay has given up on. An operator can replay or
+-- discard them.
+CREATE TABLE "outbox_dead" (
+    id           uuid        NOT NULL,
+    shard        integer     NOT NULL,
+    seq          bigint      NOT NULL,
+    type         text        NOT NULL,
+    version      integer     NOT NULL,
+    topic        text        NOT NULL,
+    key          text        NOT NULL,
+    payload      bytea       NOT NULL,
+    content_type text        NOT NULL,
+    headers      jsonb,
+    causation_id uuid,
+    attempts     integer     NOT NULL,
+    last_error   text        NOT NULL,
+    created_at   timestamptz NOT NULL,
+    died_at      timestamptz NOT NULL DEFAULT now(),
+    replays      integer,
+    policy       text,
+    PRIMARY KEY (id, type, version) -- the versions of an event share its id
+);
+
+-- Operators list dead letters in the order in which they died: all of them, those of one type, or
+-- those of one key.
+CREATE INDEX "outbox_dead_order" ON "outbox_dead" (died_at, seq);
+CREATE INDEX "outbox_dead_type_order" ON "outbox_dead" (type, died_at, seq);
+CREATE INDEX "outbox_dead_key_order" ON "outbox_dead" (key, died_at, seq);
+
+-- The audit log, with a row for each command of an operator that changed events or showed personal
+-- data.
+CREATE TABLE "outbox_action" (
+    id        uuid        PRIMARY KEY,
+    began_at  timestamptz NOT NULL DEFAULT now(),
+    actor     text        NOT NULL, -- who ran the command
+    reason    text        NOT NULL,
+    command   text        NOT NULL, -- such as dead replay
+    selection text        NOT NULL, -- which events the command selected
+    events    bigint      NOT NULL  -- how many of them it has changed or shown so far
+);
+
+CREATE INDEX "outbox_action_began" ON "outbox_action" (began_at, id);
+
+-- Returns a payload as text. Invalid UTF-8 is escaped instead of raising an error. The function
+-- reads no table, so every role may call it.
+CREATE FUNCTION "outbox_text"(payload bytea) RETURNS text
+    LANGUAGE plpgsql IMMUTABLE STRICT
+    SET search_path = pg_catalog, pg_temp
+AS $text$
 BEGIN
-    FOR r IN
-        SELECT CASE a.grantee WHEN 0 THEN 'PUBLIC' ELSE a.grantee::regrole::text END AS grantee
-        FROM pg_catalog.pg_attribute c CROSS JOIN LATERAL pg_catalog.aclexplode(c.attacl) AS a
-        WHERE c.attrelid = '"outbox"'::regclass AND c.attname = 'payload' AND a.privilege_type = 'INSERT'
-    LOOP
-        EXECUTE pg_catalog.format('GRANT INSERT (placed) ON %s TO %s', '"outbox"', r.grantee);
-    END LOOP;
+    RETURN pg_catalog.convert_from(payload, 'UTF8');
+EXCEPTION WHEN data_exception THEN
+    RETURN pg_catalog.encode(payload, 'escape');
 END
-$rights$;
+$text$;
 
-UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
+GRANT EXECUTE ON FUNCTION "outbox_text"(bytea) TO PUBLIC;
+
+-- The state of each pending event and dead letter, for operators.
+CREATE VIEW "outbox_status" AS
+SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
+       id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
+       available_at AS next_at
+FROM "outbox"
+UNION ALL
+SELECT 'dead', id, type, version, topic, key, "outbox_text"(payload), attempts, last_error, created_at, died_at
+FROM "outbox_dead";
+
+-- Compresses payloads of a few kilobytes within their row, which is cheaper than storing them out
+-- of line. A server that was built without lz4 keeps its default settings.
+DO $lz4$
+BEGIN
+    ALTER TABLE "outbox" ALTER COLUMN payload SET STORAGE MAIN;
+    ALTER TABLE "outbox" ALTER COLUMN payload SET COMPRESSION lz4;
+EXCEPTION WHEN feature_not_supported OR invalid_parameter_value THEN
+    NULL;
+END
+$lz4$;
 
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
