@@ -80,7 +80,8 @@ func (p *planner) stepsIn(f file) (steps []*step, isFolded bool) {
 // pieceFor returns the snapshot that stands for s in text from withoutService, or else s itself.
 func (p *planner) pieceFor(s *step, text []byte) *step {
 	for _, snapshot := range p.snapshots {
-		if snapshot.StandsFor(s.Migration) && bytes.Contains(text, withoutService(snapshot.tokens)) {
+		if snapshot.StandsFor(s.Migration) &&
+			bytes.Contains(text, withoutService(snapshot.tokens)) {
 			return snapshot
 		}
 	}
