@@ -320,6 +320,7 @@ type withoutHolds[Tx any] struct{ inbox.Store[Tx] }
 func (withoutHolds[Tx]) ListHolds(
 	context.Context, inboxstore.ListHoldsParams,
 ) (inboxstore.ListHoldsResult, error) {
+	//lint:ignore ST1005 This is the text of MySQL's driver.
 	return inboxstore.ListHoldsResult{}, errors.New("Error 1142: SELECT command denied")
 }
 

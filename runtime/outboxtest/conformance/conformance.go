@@ -4,7 +4,6 @@ package conformance
 
 import (
 	"cmp"
-	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -40,8 +39,4 @@ func (l *logBuffer) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
-}
-
-func (l *logBuffer) logger() *slog.Logger {
-	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }

@@ -62,8 +62,7 @@ func (billing) RunPaymentCaptureV1(
 		return errors.New("the payment provider answered 503")
 	}
 	return job.Complete(ctx, func(tx events.PaymentCaptureTx) error {
-		receipt := events.ReceiptSendV1{OrderID: a.OrderID, Amount: a.Amount}
-		_, err := tx.EnqueueReceiptSendV1(ctx, receipt)
+		_, err := tx.EnqueueReceiptSendV1(ctx, events.ReceiptSendV1(a))
 		return err
 	})
 }
