@@ -2,11 +2,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
 	"github.com/outboxgen/outboxgen/gen/compat"
 	"github.com/outboxgen/outboxgen/gen/diag"
+	"github.com/outboxgen/outboxgen/gen/escape"
 )
 
 const diffHelp = `
@@ -14,6 +16,8 @@ Describes the changes to the catalogue FILE (default outbox.yaml) and their effe
 changes first. For a pull request description:
 
   outboxgen diff --against origin/main --merge-base --format markdown
+
+With DIR/..., it describes every catalogue in and below DIR. JSON then has one document for each.
 `
 
 func newDiffCommand(env Env) *cobra.Command {
@@ -35,16 +39,15 @@ func newDiffCommand(env Env) *cobra.Command {
 		if code, err := c.loadServices(ctx, *services); code != exitOK {
 			return code, err
 		}
-		s, err := c.open(ctx, args, false)
-		if err != nil {
-			return exitFailed, err
-		}
-		defer s.close()
-		return s.diff(ctx, *against, format.value)
+		return c.each(ctx, args, false, func(s *session) (int, error) {
+			return s.diff(ctx, *against, format.value, isPattern(args))
+		})
 	})
 }
 
-func (s *session) diff(ctx context.Context, against, format string) (int, error) {
+func (s *session) diff(
+	ctx context.Context, against, format string, isOneOfMany bool,
+) (int, error) {
 	result, err := s.compare(ctx, against)
 	if err != nil {
 		return exitFailed, err
@@ -64,8 +67,11 @@ func (s *session) diff(ctx context.Context, against, format string) (int, error)
 	case "markdown":
 		err = compat.WriteMarkdown(s.env.Stdout, result.Catalogue.Service, result.Changes)
 	case "json":
-		err = compat.WriteJSON(s.env.Stdout, result.Changes)
+		err = compat.WriteJSON(s.env.Stdout, result.Catalogue.Service, result.Changes)
 	default:
+		if isOneOfMany {
+			fmt.Fprintf(s.env.Stdout, "%s:\n", escape.Line(s.file))
+		}
 		err = compat.WriteText(s.env.Stdout, result.Changes)
 	}
 	if err != nil {

@@ -149,6 +149,15 @@ func (d declaration) reportRemoval(deprecated string, h harm) {
 // compareEmits compares the events and jobs that a declaration may enqueue. Removing one breaks
 // code, because each has an Enqueue method on the generated transaction type.
 func (d declaration) compareEmits(key string, old, next []string) {
+	d.check(key, list(old), list(next), d.losesEmitted(old, next), lostEnqueue)
+}
+
+var lostEnqueue = harm{diag.GoNameNoDelete, Source, "its transaction loses an Enqueue method",
+	"deprecate the event or job, which you can do in this change; or add an exception " +
+		"(breaking.allow)"}
+
+// losesEmitted reports whether next lacks an event or job of old that is still in use.
+func (d declaration) losesEmitted(old, next []string) bool {
 	c := d.c
 	// A removed event or job is reported elsewhere, and a deprecated one may leave the list.
 	isLive := func(name string) bool {
@@ -158,9 +167,5 @@ func (d declaration) compareEmits(key string, old, next []string) {
 			c.next.Events[name].Deprecated + c.next.Jobs[name].Deprecated
 		return (isEvent || isJob) && deprecations == ""
 	}
-	d.check(key, list(old), list(next),
-		slices.ContainsFunc(without(c.byNewName(old), next), isLive),
-		harm{diag.GoNameNoDelete, Source, "its transaction loses an Enqueue method",
-			"deprecate the event or job, which you can do in this change; or add an exception " +
-				"(breaking.allow)"})
+	return slices.ContainsFunc(without(c.byNewName(old), next), isLive)
 }

@@ -194,7 +194,6 @@ func (c *comparer) compareConsumer(name, former string, old, next lock.Consumer)
 		}
 	}
 	c.compareEmits(name, old, next)
-	declaration{c, "consumers", name}.compareEmits("emits", old.Enqueues, next.Enqueues)
 }
 
 // checkRemovedVersion reports a removed version of an event that the consumer still handles in

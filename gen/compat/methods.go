@@ -58,8 +58,8 @@ func hasConstraints(fields map[string]lock.Field) bool {
 	return false
 }
 
-// compareEmits compares the events that a consumer may enqueue. Removing one breaks code, because
-// each has an Enqueue method on the consumer's transaction type.
+// compareEmits compares the events and jobs that a consumer may enqueue. Removing one breaks code,
+// because each has an Enqueue method on the consumer's transaction type.
 func (c *comparer) compareEmits(name string, old, next lock.Consumer) {
 	at, start := []string{"consumers", name, "emits"}, len(c.changes)
 	for i, event := range c.byNewName(old.Emits) {
@@ -84,8 +84,17 @@ func (c *comparer) compareEmits(name string, old, next lock.Consumer) {
 		// Only warn, because calls of EnqueueVersions pass the version that is deprecated or
 		// removed.
 		c.last().Severity = diag.Warning
-	default:
+	case slices.Equal(old.Enqueues, next.Enqueues): // otherwise the jobs' change quotes the events
 		c.addCompatible(at, name,
-			fmt.Sprintf("emits of %s is %s", name, was(list(old.Emits), list(next.Emits))))
+			fmt.Sprintf("emits of %s is %s", name, was(emitsOf(old), emitsOf(next))))
+	}
+
+	if !slices.Equal(old.Enqueues, next.Enqueues) {
+		d := declaration{c, "consumers", name}
+		d.check("emits", emitsOf(old), emitsOf(next),
+			d.losesEmitted(old.Enqueues, next.Enqueues), lostEnqueue)
 	}
 }
+
+// emitsOf lists the events and jobs that a consumer may enqueue.
+func emitsOf(c lock.Consumer) string { return list(slices.Concat(c.Emits, c.Enqueues)) }

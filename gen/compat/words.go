@@ -114,7 +114,7 @@ func escapeMarkdown(s string) string {
 }
 
 // WriteJSON prints the changes as one JSON object: {"changes": [...]}. Empty fields are omitted.
-func WriteJSON(w io.Writer, changes []Change) error {
+func WriteJSON(w io.Writer, service string, changes []Change) error {
 	type change struct {
 		Subject  string   `json:"subject"`
 		Text     string   `json:"text"`
@@ -128,8 +128,9 @@ func WriteJSON(w io.Writer, changes []Change) error {
 		Consumers []Consumer `json:"consumers,omitempty"`
 	}
 	out := struct {
+		Service string   `json:"service"`
 		Changes []change `json:"changes"`
-	}{Changes: []change{}}
+	}{Service: service, Changes: []change{}}
 	for _, c := range changes {
 		x := change{Subject: c.Subject, Text: c.Text, Breaking: c.Breaking(), Rule: c.Rule,
 			Breaks: c.Breaks.Names(), Reaches: c.Reaches, Help: c.Help, Consumers: c.Consumers}

@@ -90,7 +90,10 @@ func TestAnAcceptedChangeIsNotBreaking(t *testing.T) {
 		Accepted string
 	}
 	var got struct{ Changes []change }
-	text := printed(t, compat.WriteJSON, breakingChange, acceptedChange, riskyChange)
+	writeJSON := func(w io.Writer, changes []compat.Change) error {
+		return compat.WriteJSON(w, "shop", changes)
+	}
+	text := printed(t, writeJSON, breakingChange, acceptedChange, riskyChange)
 	if err := json.Unmarshal([]byte(text), &got); err != nil {
 		t.Fatal(err)
 	}
