@@ -87,7 +87,7 @@ var jobLeases = jobTests{
 		w.awaitState(w.enqueue(jobArgs{N: 3}), jobs.StateRunning)
 		backlog, err := jobs.Count(w.ctx, w.store, 0)
 		w.must(err)
-		w.want("interrupted jobs still ready", backlog[1].Ready, 2)
+		w.want("interrupted jobs still ready", backlog[1].Due, 2)
 		g.Open()
 		w.awaitEmpty()
 		w.wantEffects(0, 1, 2, 3)

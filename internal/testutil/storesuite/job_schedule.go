@@ -47,7 +47,7 @@ func (w *jobWorld) runTicks(t *jobs.Type, at string) (got []string, logged strin
 	route.Run = func(_ context.Context, job *jobs.Attempt, _ jobs.Args) error {
 		mu.Lock()
 		defer mu.Unlock()
-		got = append(got, job.Info.Tick.Format("Jan 2 15:04"))
+		got = append(got, job.Info.Tick.UTC().Format("Jan 2 15:04"))
 		return nil
 	}
 	var runners sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
+	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -159,7 +160,7 @@ var jobUniqueOverlap = jobTests{
 		a := jobArgs{Kind: "unfinished"}
 		w.enqueue(a)
 		w.commit(func(tx any) {
-			jobstest.RequireEnqueued(w.T, w.store, tx, a)
+			w.startSnapshot(tx)
 			w.wantOrder([]int64{0}, a.Kind)
 			w.want("duplicate of a finished job", w.enqueueIn(tx, a).Duplicate, false)
 			w.cancelIn(tx, jobs.ByID(w.enqueue(jobArgs{N: 1}).ID), 1)
@@ -170,7 +171,7 @@ var jobUniqueOverlap = jobTests{
 		a := jobArgs{Kind: "revoke", Key: "user"}
 		w.enqueue(a)
 		w.commit(func(tx any) {
-			jobstest.RequireEnqueued(w.T, w.store, tx, a)
+			w.startSnapshot(tx)
 			w.enqueue(jobArgs{Kind: "grant", Key: "user", N: 1})
 			defer w.fill()()
 			a.N = 2
@@ -236,4 +237,13 @@ var jobUniqueOverlap = jobTests{
 		})
 		w.wantOrder([]int64{2}, "unfinished")
 	},
+}
+
+// startSnapshot reads the jobs in tx, which starts its snapshot if its level has one.
+func (w *jobWorld) startSnapshot(tx any) {
+	w.Helper()
+	s, err := w.store.JobStore().In(w.ctx, tx)
+	w.must(err)
+	_, err = s.List(w.ctx, jobstore.Page{Limit: 1})
+	w.must(err)
 }

@@ -194,11 +194,12 @@ func testDelayed(w *world) {
 	w.run(w.Store, r, config())
 	w.later(outboxtest.Event{Entity: "a", N: 1}, outbox.After(time.Hour))
 	w.later(outboxtest.Event{Entity: "a", N: 2}, outbox.At(time.Now().Add(time.Hour)))
-	due := time.Now().Add(50 * time.Millisecond)
+	began := time.Now()
+	due := began.Add(50 * time.Millisecond)
 	id := w.later(outboxtest.Event{Entity: "a", N: 3}, outbox.At(due))
-	latest := due
+	earliest, latest := due, due
 	if now := time.Now(); now.After(due) { // It was due before a slow machine had enqueued it.
-		latest = now
+		earliest, latest = began, now
 	}
 	w.later(outboxtest.Event{Entity: "a", N: 4})
 	messages := w.wait(r, 2)
@@ -209,7 +210,7 @@ func testDelayed(w *world) {
 	delayed := messages[slices.Index(numbers(messages, "a"), 3)]
 	w.equal("id of the delayed one", delayed.ID, id)
 	at := delayed.CreatedAt
-	if at.Before(due.Add(-time.Millisecond)) || at.After(latest.Add(time.Millisecond)) {
+	if at.Before(earliest.Add(-time.Millisecond)) || at.After(latest.Add(time.Millisecond)) {
 		w.Errorf("it says that it is of %v, want %v, when it was due", at, due)
 	}
 	eventually.Equal(w, "the outbox is empty", func() int { return len(w.all()) }, 0)

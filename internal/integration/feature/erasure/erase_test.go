@@ -41,7 +41,7 @@ func TestInterruptedErasureIsFinishedByTheNext(t *testing.T) {
 			}
 			return err
 		}))
-		annsFirst := w.rows("SELECT seq FROM outbox ORDER BY seq")[99]
+		annsFirst := w.rows("SELECT concat(seq) FROM outbox ORDER BY seq")[99]
 		ctx, cancel := context.WithCancel(w.Context())
 		defer cancel()
 		r, err := erase.Run(ctx, w.store, erase.Options{

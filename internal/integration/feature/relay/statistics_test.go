@@ -170,7 +170,7 @@ func (w *world) arguments() map[string]any {
 		"CountEvents.Ids":     dead, "FindEvents.Ids": dead, "HurryEvents.Ids": dead,
 		"EditDead.ID": dead[0], "Seq": seqs[0], "RecordAction.ID": dead[0], "Actor": "",
 		"Reason":  "",
-		"Command": "", "Selection": "", "Events": int64(1),
+		"Command": "", "Selection": "", "Header": "", "Events": int64(1),
 		"Hold": some, "Holds": dead, "Head": int64(59_000), "Failures": int32(1),
 		"Holder": "witness", "MessageState": int32(0), "Number": int64(1), "HandledAt": time.Now(),
 		"ListResolvedHeads": "witness", "ReadHorizon": "witness", "HurryHolds": []int64{1},
