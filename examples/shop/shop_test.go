@@ -185,7 +185,7 @@ func TestLedgerClosesOnTheDayOfItsTick(t *testing.T) {
 	}
 	servicetest.Run(t, store, handlers(store, nil).Bind, servicetest.Options{})
 
-	n := queryInt(db, "SELECT count(*) FROM closings WHERE at LIKE '2026-06-01 02:30%'")
+	n := queryInt(db, "SELECT count(*) FROM closings WHERE at LIKE '2026-06-01T02:30%'")
 	if n != 1 {
 		t.Errorf("got %d closings at 02:30 in Berlin, want 1", n)
 	}
