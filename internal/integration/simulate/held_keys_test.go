@@ -47,7 +47,7 @@ func TestEventsInFlightAfterACrashHoldNoKeys(t *testing.T) {
 		store.Exec("UPDATE outbox SET interrupted = 0, last_error = 'refused' WHERE key = 'k0'")
 		w.Status().Has(`^charges charge.created@1 6 \S+ 1 `, `keys held by a refused event: 1$`,
 			`error: \S`, `events retry-now --topic charges`)
-		w.Console(console.Config{})("/?all=1", "").Has(`keys held by a refused event: 1<`)
+		w.Console(console.Config{})("/?all=1", "").Has(`keys held by a refused event: 1 `)
 		close(refuse)
 	})
 }

@@ -76,7 +76,7 @@ func TestHistorySearchesEveryStore(t *testing.T) {
 		key := strings.TrimPrefix(all[1].Event(), "event ")
 		w.Start()
 		simulate.Pass(30 * time.Second)
-		w.Command(0, "history "+key).Has(`Store a: Nothing has this key`,
+		w.Command(0, "history "+key).Has(`Store a:\s+Nothing has this key`,
 			`(?s)Store b:.*capturer: parked: .*`+errRates.Error())
 	})
 }
@@ -84,15 +84,21 @@ func TestHistorySearchesEveryStore(t *testing.T) {
 func TestHistoryFindsDeadJobsBeyondItsBounds(t *testing.T) {
 	simulate.Test(t, func(w *simulate.World) {
 		store := w.Single()
-		store.Job(42)
-		store.Job(42)
+		addJob := func() { // with an argument that is named like the key of the charges
+			store.Job(42)
+			store.Exec(`UPDATE job SET type = 'receipt.send', version = 1,
+				payload = CAST('{"charge_id":"42"}' AS BLOB)
+				WHERE seq = (SELECT max(seq) FROM job)`)
+		}
+		addJob()
+		addJob()
 		store.Exec(`UPDATE job SET state = iif(seq = 1, 'dead', 'done'), last_error = 'no rates'`)
 		store.Exec(`WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 5100)
 			INSERT INTO job (id, queue, type, version, priority, state, payload, available_at)
 			SELECT randomblob(16), queue, type, 1, 3, 'done', CAST('{}' AS BLOB), 0
 			FROM n, job WHERE seq = 1`)
 		simulate.Pass(time.Minute)
-		store.Job(42)
+		addJob()
 		w.Command(0, "history 42").Has(`@1 dead`, `@1 ready`, `Older done jobs`).Lacks(`@1 done`)
 		w.Command(0, "history 42 --all").Has(`@1 done`).Lacks(`Older done jobs`)
 		w.Status().Has(`dead jobs: 1\n error: no rates`)

@@ -104,7 +104,7 @@ func TestStatusReportsOnlyJobsThatWaitForARetry(t *testing.T) {
 		a.Job(1)
 		a.Exec("UPDATE job SET state = 'running', attempts = 2")
 		w.Status("--store a").Lacks(`retrying jobs`, `run-now`)
-		w.Status("--store a --json").Has(`"name":"chores".*"retrying":1`)
+		w.Status("--store a --json").Has(`"queue":"chores".*"retrying":0.*"running":1`)
 		a.Exec("UPDATE job SET state = 'ready'")
 		w.Status("--store a").Has(`retrying jobs: 1`, `jobs run-now`)
 	})
