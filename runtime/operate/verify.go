@@ -124,6 +124,7 @@ func (v *verification) database(ctx context.Context) error {
 	if areBehind := checker.Sequences(ctx); areBehind {
 		return errProblems
 	}
+	asked := time.Now()
 	state, err := v.Store.Inspect(ctx, storage.InspectParams{Diagnose: true})
 	switch {
 	case errors.Is(err, storage.ErrUnusable):
@@ -135,7 +136,7 @@ func (v *verification) database(ctx context.Context) error {
 	v.report("tables", state.Problems...)
 	checker.Indexes(ctx, state.Problems)
 	checker.Triggers(ctx)
-	checker.Clock(state.Now)
+	checker.Clock(asked, state.Now)
 	checker.Notifications(ctx, v.args.verify.direct)
 	checker.Connections(ctx)
 	checker.Replication(ctx)

@@ -92,9 +92,10 @@ func (c Checker) Access(ctx context.Context) error {
 // producers do not mind, but people who compare their logs do.
 const maxClockOffset = 5 * time.Second
 
-// Clock compares the local time with the database's.
-func (c Checker) Clock(now time.Time) {
-	if offset := time.Since(now).Abs(); offset > maxClockOffset {
+// Clock compares the local time with the database's. The database may have read its clock at any
+// moment since it was asked, so a slow answer is no offset.
+func (c Checker) Clock(asked, database time.Time) {
+	if offset := max(asked.Sub(database), time.Until(database)); offset > maxClockOffset {
 		c.Report("clock", fmt.Sprintf("the local and database clocks differ by "+
 			"%s; synchronise them with NTP", offset.Round(time.Second)))
 	} else {
