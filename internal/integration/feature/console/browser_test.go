@@ -146,6 +146,7 @@ func TestServersBrowserNarrowsAGroupAndKeepsItsTicks(t *testing.T) {
 	b.click("#return")
 	confirm()
 	b.click("#reveal")
+	b.sees("Show whole payloads") // the confirmation has a field for a reason too
 	b.submitReason("ticket 9")
 	b.sees(secret + "-")
 	b.sees("2 dead letters will be discarded")

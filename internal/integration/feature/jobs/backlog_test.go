@@ -46,7 +46,7 @@ func TestBacklogsHideNoProblem(t *testing.T) {
 
 	var gauges jobGauges
 	w.start(jobs.Config{Observer: &gauges}, w.chores(nil))
-	for _, state := range []string{"dead", "ready"} {
+	for _, state := range []string{"dead", "retrying"} {
 		eventually.True(t, "one "+state+" job on the gauge", func() bool {
 			value, _ := gauges.Load(state)
 			return value == 1.0

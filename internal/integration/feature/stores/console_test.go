@@ -100,7 +100,7 @@ func TestConsoleListsTheStoresAndOpensEach(t *testing.T) {
 
 		b := w.console(console.Config{})
 		b.await(200, "/", `href="stores/a/"`, `b</a> <span class="badge">idle`, `bad">down`,
-			`1 store cannot be used`, `</td><td>1</td>`).lacks(`absent`)
+			`1 store cannot be used`, `href="stores/b/pending">1<`).lacks(`absent`)
 		b.await(303, "/stores/b", "./b/")
 		b.await(200, "/stores/b/pending", id.String(), "<b>b</b>", `href="../../"`)
 		b.await(200, "/stores/b/event?id="+wire, id.String())
