@@ -69,7 +69,8 @@ func (p *planner) stepsIn(f file) (steps []*step, isFolded bool) {
 	text, at := withoutService(f.tokens), map[*step]int{}
 	for _, s := range slices.Concat(p.steps[1:], p.others) {
 		piece := p.pieceFor(s, text)
-		if at[s] = bytes.Index(text, withoutService(piece.tokens)); at[s] > 0 || piece != s {
+		at[s] = bytes.Index(text, withoutService(piece.tokens))
+		if at[s] > 0 || piece != s {
 			steps, isFolded = append(steps, s), isFolded || piece != s
 		}
 	}
