@@ -10,6 +10,7 @@ sql:
         package: outboxdb
         out: examples/demo/shop/internal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: postgresql
@@ -21,7 +22,7 @@ sql:
         out: examples/orders/internal/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -34,7 +35,7 @@ sql:
         out: examples/tenants/internal/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -47,7 +48,7 @@ sql:
         out: examples/orm/internal/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -60,7 +61,7 @@ sql:
         out: internal/fixtures/postgresql/plain/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -73,7 +74,7 @@ sql:
         out: internal/fixtures/postgresql/databasesql/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -86,7 +87,7 @@ sql:
         out: internal/fixtures/postgresql/prefixed/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -99,7 +100,7 @@ sql:
         out: internal/fixtures/postgresql/captured/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -111,6 +112,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/sqlite/plain/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: sqlite
@@ -121,6 +123,7 @@ sql:
         package: outboxdb
         out: examples/billing/internal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
 
@@ -147,6 +150,7 @@ sql:
         package: outboxdb
         out: internal/integration/feature/console/demo/shop/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: postgresql
@@ -158,7 +162,7 @@ sql:
         out: internal/integration/transport/external/adoption/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -171,7 +175,7 @@ sql:
         out: internal/integration/release/upgrade/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -184,7 +188,7 @@ sql:
         out: internal/fixtures/postgresql/payments/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -196,6 +200,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/sqlite/payments/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: sqlite
@@ -206,6 +211,7 @@ sql:
         package: outboxdb
         out: examples/charges/internal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: sqlite
@@ -216,6 +222,7 @@ sql:
         package: outboxdb
         out: examples/shop/internal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: mysql
@@ -226,6 +233,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/mysql/plain/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         rename: {limit: Count, offset: Count}
         overrides:
@@ -245,6 +253,7 @@ sql:
         package: outboxdb
         out: examples/mysql/internal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         rename: {limit: Count, offset: Count}
         overrides:
@@ -264,6 +273,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/mysql/payments/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         rename: {limit: Count, offset: Count}
         overrides:
@@ -284,7 +294,7 @@ sql:
         out: examples/orders/saga/internal/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -297,7 +307,7 @@ sql:
         out: internal/integration/transport/registry/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -310,7 +320,7 @@ sql:
         out: internal/fixtures/postgresql/personal/events/outboxdb
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}
@@ -322,6 +332,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/sqlite/personal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true
   - engine: mysql
@@ -332,6 +343,7 @@ sql:
         package: outboxdb
         out: internal/fixtures/mysql/personal/events/outboxdb
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         rename: {limit: Count, offset: Count}
         overrides:

@@ -33,7 +33,7 @@ func TestLegacyProjectIsRefusedUntilItsCatalogueSaysFalse(t *testing.T) {
 	t.Parallel()
 	for name, makeLegacy := range map[string]func(lock []byte) []byte{
 		"a lock of release 0.2": func(lock []byte) []byte { // which lacks this file
-			return regexp.MustCompile(`.*identity\.gen\.go.*\n`).ReplaceAll(lock, nil)
+			return regexp.MustCompile(`.*queries\.gen\.go.*\n`).ReplaceAll(lock, nil)
 		},
 		"a lock that records the choice": func(lock []byte) []byte {
 			return bytes.Replace(lock, []byte(`"lock": 3`),

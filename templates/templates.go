@@ -1,18 +1,21 @@
-// Package templates holds the text that outboxgen renders: SQL, prose, and the Go that is the same
-// for every catalogue of a database engine. Only the generator reads it, so it is outside the
-// compatibility promise.
+// Package templates holds the text that outboxgen renders: SQL, prose, and the Go that connects a
+// catalogue to the runtime's store. Only the generator reads it, so it is outside the compatibility
+// promise.
 //
 // # The store's Go files
 //
-// Package gen/golang renders these folders with its type templateData. The adapter's file
-// NAME.gen.go is store/NAME.go.tmpl, followed by portable/NAME.go.tmpl for SQLite and MySQL, and
-// then by ENGINE/NAME.go.tmpl. Any of the three may be absent. With database/sql on PostgreSQL, a
-// template in postgresql/databasesql replaces the engine's template of the same name. The folder
-// package has the files of the user's own package, and handshake has the check of the runtime's
-// version.
+// Package gen/golang renders three folders with its type templateData. The folder package has the
+// files of the user's own package, store has those of its internal/outboxstore, and handshake has
+// the check of the runtime's version.
 //
 // These templates hold only declarations, because the generator adds the package clause and the
 // imports. A template that is named after a feature is skipped unless the catalogue uses it.
+//
+// # Queries
+//
+// ENGINE/queries has all of an engine's statements. Those that insert a service's own rows go into
+// its queries.sql; package gen/sql lists them. The others are compiled into internal/storedb, for
+// the runtime's store.
 //
 // # Functions in SQL templates
 //
@@ -29,7 +32,7 @@
 //	version FEATURE        the version of the feature's tables
 //	function FEATURE NAME  the CREATE FUNCTION statement from the feature's first migration
 //	publication            the name of Debezium's publication
-//	lockKey NAME           the key of an advisory lock
+//	lockKey NAME           the key of an advisory lock; storedb.Locks lists those of queries
 //	statement EDGE         the migration tool's marker at the "begin" or "end" of a statement that
 //	                       contains semicolons
 //
@@ -54,5 +57,5 @@ import "embed"
 // PostgreSQL also has legacy, the migration of commit 8041fb7b; bridge, which converts its tables;
 // and lock, the statement that precedes migrations of several tables.
 //
-//go:embed */*.tmpl */queries/*.tmpl */databasesql/*.tmpl */migrations/*/*.tmpl
+//go:embed */*.tmpl */queries/*.tmpl */migrations/*/*.tmpl
 var FS embed.FS

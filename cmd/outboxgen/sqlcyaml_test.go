@@ -40,7 +40,8 @@ func outboxdbDirs(t *testing.T, top string) []string {
 		if err == nil && d.IsDir() && (d.Name() == "testdata" || len(path) > 1 && path[0] == '.') {
 			return fs.SkipDir
 		}
-		if err == nil && d.IsDir() && d.Name() == sql.Package {
+		isRuntimes := strings.HasPrefix(path, "internal/storedb/") // precompiled checks those
+		if err == nil && d.IsDir() && d.Name() == sql.Package && !isRuntimes {
 			dirs = append(dirs, path)
 		}
 		return err

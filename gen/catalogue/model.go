@@ -126,7 +126,7 @@ type Database struct {
 	Prefixes Prefixes
 	// Features lists the features in use and those added by Keep.
 	Features []Feature
-	// Erasable reports that an event or job has a subject, so the store has the queries of erase.
+	// Erasable reports that an event or job has a subject, so the store supports erase.
 	Erasable bool
 
 	Pos, DriverPos, SchemaPos, PrefixPos diag.Pos // the zero Pos for a key that the catalogue lacks

@@ -29,10 +29,6 @@ type Dialect struct {
 	Quote   func(name string) string // quotes any text as an identifier
 	Literal func(text string) string // quotes any text as a string literal
 
-	// LockKey returns the SQL constant for the named advisory lock. It is nil if the engine has no
-	// advisory locks.
-	LockKey func(name string) string
-
 	// Tx is the transaction type that generated code accepts. Batch is the type that sends several
 	// statements in one round trip, or the zero GoType if the driver has none.
 	Tx, Batch GoType
@@ -40,10 +36,6 @@ type Dialect struct {
 	// Drivers lists the drivers that generated code can use. The first is the default, and Tx and
 	// Batch are its types.
 	Drivers []*Driver
-
-	// Portable reports whether the store uses templates/portable, whose algorithms need only simple
-	// statements in a transaction.
-	Portable bool
 }
 
 // IsSystemTable reports whether the engine reserves the table name.

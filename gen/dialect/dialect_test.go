@@ -61,8 +61,4 @@ func TestPostgreSQLQuotesWhateverATextHolds(t *testing.T) {
 	if !d.IsSystem("pg_toast") || !d.IsSystem("information_schema") || d.IsSystem("pgx") {
 		t.Error("the schemas of the system are pg_… and information_schema")
 	}
-	if a, b := d.LockKey("outbox/inbox"), d.LockKey("b_outbox/inbox"); a == b ||
-		a != d.LockKey("outbox/inbox") {
-		t.Errorf("got lock keys %s and %s", a, b)
-	}
 }

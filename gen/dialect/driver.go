@@ -3,6 +3,7 @@ package dialect
 // A Driver is a Go API for reaching a database. Several engines may share one.
 type Driver struct {
 	Name     string
+	Store    string // the name of its package in runtime/store
 	Pool, Tx GoType
 	Batch    GoType   // the zero GoType if the driver has no batches
 	Imports  []string // the packages outside the standard library that templates may use
@@ -10,10 +11,11 @@ type Driver struct {
 
 var pgx = Driver{
 	Name:    "pgx",
+	Store:   "pgxstore",
 	Pool:    GoType{Path: pgxPath + "/pgxpool", Package: "pgxpool", Name: "Pool", Pointer: true},
 	Tx:      GoType{Path: pgxPath, Package: "pgx", Name: "Tx"},
 	Batch:   GoType{Path: pgxPath, Package: "pgx", Name: "Batch", Pointer: true},
-	Imports: []string{pgxPath, pgxPath + "/pgconn", pgxPath + "/pgtype", pgxPath + "/pgxpool"},
+	Imports: []string{pgxPath, pgxPath + "/pgxpool", pgxPath + "/stdlib"},
 }
 
 var databaseSQL = Driver{
@@ -22,10 +24,11 @@ var databaseSQL = Driver{
 	Tx:   GoType{Path: "database/sql", Package: "sql", Name: "Tx", Pointer: true},
 }
 
-// bridged is the database/sql driver on PostgreSQL. It exposes the types of database/sql, but needs
-// pgx's imports too, because the queries are still compiled for pgx.
-var bridged = Driver{
-	Name: databaseSQL.Name, Pool: databaseSQL.Pool, Tx: databaseSQL.Tx, Imports: pgx.Imports,
+// databaseSQLWith returns the database/sql driver of the engine that has the given store.
+func databaseSQLWith(store string) *Driver {
+	driver := databaseSQL
+	driver.Store = store
+	return &driver
 }
 
 // Driver returns the named driver, the default one for "", or nil if the engine does not have it.

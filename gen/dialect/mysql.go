@@ -14,8 +14,7 @@ var mysql = Dialect{
 	Quote:         doubling("`"),
 	Literal:       mysqlLiteral,
 	Tx:            databaseSQL.Tx,
-	Drivers:       []*Driver{&databaseSQL},
-	Portable:      true,
+	Drivers:       []*Driver{databaseSQLWith("mysqlstore")},
 }
 
 // mysqlLiteral writes text in hexadecimal if its meaning could depend on the SQL mode, the

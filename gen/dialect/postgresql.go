@@ -1,8 +1,6 @@
 package dialect
 
 import (
-	"hash/fnv"
-	"strconv"
 	"strings"
 )
 
@@ -21,10 +19,9 @@ var postgresql = Dialect{
 	},
 	Quote:   doubling(`"`), // PostgreSQL manual, 4.1.1
 	Literal: doubling(`'`), // without backslash escapes: PostgreSQL manual, 4.1.2.1
-	LockKey: advisoryLock,
 	Tx:      pgx.Tx,
 	Batch:   pgx.Batch,
-	Drivers: []*Driver{&pgx, &bridged},
+	Drivers: []*Driver{&pgx, databaseSQLWith("pgsqlstore")},
 }
 
 // doubling returns a function that puts a text between two quotes, and doubles those within it.
@@ -32,14 +29,6 @@ func doubling(quote string) func(string) string {
 	return func(text string) string {
 		return quote + strings.ReplaceAll(text, quote, quote+quote) + quote
 	}
-}
-
-// advisoryLock returns the key of the named advisory lock. All applications in a database share one
-// space of keys, so the key is a hash of the name with the prefix "outboxgen/".
-func advisoryLock(name string) string {
-	h := fnv.New64a()
-	_, _ = h.Write([]byte("outboxgen/" + name))
-	return strconv.FormatUint(h.Sum64()>>1, 10)
 }
 
 // postgresqlReserved holds the reserved words from appendix C of the PostgreSQL manual.

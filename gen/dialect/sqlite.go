@@ -11,6 +11,5 @@ var sqlite = Dialect{
 	Quote:         doubling(`"`), // https://sqlite.org/lang_keywords.html
 	Literal:       doubling(`'`), // https://sqlite.org/lang_expr.html, "Literal Values"
 	Tx:            databaseSQL.Tx,
-	Drivers:       []*Driver{&databaseSQL},
-	Portable:      true,
+	Drivers:       []*Driver{databaseSQLWith("sqlitestore")},
 }

@@ -19,8 +19,10 @@ func (g *generator) consumerSource(c *catalogue.Consumer) source {
 	}
 	s.declarations = slices.Concat(
 		s.declarations, emitMethods(c, "Message"), g.setTx(c), g.formerConsumers(c))
-	s.declarations = append(s.declarations, jen.Func().Id("init").Params().Block(
-		jen.Qual(path.Join(g.importPath, adapterDir), "Consumers").Op("++")))
+	if g.countsConsumers() {
+		s.declarations = append(s.declarations, jen.Func().Id("init").Params().Block(
+			jen.Qual(path.Join(g.importPath, adapterDir), "Consumers").Op("++")))
+	}
 	return s
 }
 

@@ -8,8 +8,6 @@ import (
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 )
 
-const erasestorePath = runtimePath + "/erase/erasestore"
-
 // erasableEvent makes an init function that describes an event to package erase, under its current
 // and former names. It makes nothing unless the catalogue declares a data subject:
 //
@@ -17,7 +15,7 @@ const erasestorePath = runtimePath + "/erase/erasestore"
 //		outboxstore.AddErasable(outboxstore.Erasable{Name: "order.placed@1", Kind: "uuid", …})
 //	}
 func (g *generator) erasableEvent(e *catalogue.Event) []jen.Code {
-	members := erasableMembers(e.Subjects, e.Personal, e.Fields)
+	members := g.erasableMembers(e.Subjects, e.Personal, e.Fields)
 	if e.Personal {
 		members = append(members, pair("Topic", jen.Lit(e.Topic)))
 	}
@@ -45,7 +43,7 @@ func (g *generator) hasReconciledVersion(name string) bool {
 
 // erasableJob is like erasableEvent for a job.
 func (g *generator) erasableJob(j *catalogue.Job) []jen.Code {
-	members := append(erasableMembers(j.Subjects, j.Personal(), j.Args), pair("Job", jen.True()))
+	members := append(g.erasableMembers(j.Subjects, j.Personal(), j.Args), pair("Job", jen.True()))
 	if j.Personal() && len(j.Result) > 0 {
 		members = append(members, pair("PublicResult", publicPaths(j.Result)))
 	}
@@ -66,7 +64,7 @@ func (g *generator) addErasable(names []string, members []jen.Code) []jen.Code {
 	return []jen.Code{jen.Func().Id("init").Params().Block(calls...)}
 }
 
-func erasableMembers(
+func (g *generator) erasableMembers(
 	subjects [][]*catalogue.Field, personal bool, fields []*catalogue.Field,
 ) (members []jen.Code) {
 	if len(subjects) > 0 {
@@ -79,8 +77,8 @@ func erasableMembers(
 			path, kind := subjectOf(subject)
 			others = append(others, jen.Values(pair("Path", path), pair("Kind", kind)))
 		}
-		members = append(members, pair("OtherSubjects",
-			jen.Index().Qual(erasestorePath, "Subject").Add(valueLines(others...))))
+		list := jen.Index().Qual(path.Join(g.importPath, adapterDir), "Subject")
+		members = append(members, pair("OtherSubjects", list.Add(valueLines(others...))))
 	}
 	if personal {
 		members = append(members, pair("Personal", jen.True()), pair("Public", publicPaths(fields)))

@@ -60,7 +60,6 @@ var (
 		payloadPath: "payload",
 
 		reconcilePath:   "reconcile",
-		erasestorePath:  "erasestore",
 		idempotencyPath: "idempotency",
 	}
 )

@@ -28,42 +28,27 @@ const adapterDir = "internal/outboxstore"
 // imports that package, so after an upgrade the compiler reports the check's line and nothing else.
 const handshakeDir = adapterDir + "/handshake"
 
-// storeFiles returns the files that come from templates. Those in the folder package, such as
-// outbox.gen.go, go into the generated package. Each NAME.gen.go of the adapter joins the templates
-// store/NAME, portable/NAME (for a portable engine) and ENGINE/NAME, any of which may be absent.
-// Templates hold only declarations; the package clause and imports are added here.
+// templateDirs maps each folder of Go templates to its directory below the generated package.
+var templateDirs = map[string]string{"package": "", "store": adapterDir, "handshake": handshakeDir}
+
+// storeFiles returns the files that come from templates. Templates hold only declarations; the
+// package clause and imports are added here.
 func (g *generator) storeFiles() ([]File, error) {
 	h, err := g.templateData()
 	if err != nil {
 		return nil, fmt.Errorf("golang: %w", err)
 	}
 
-	all := template.New("").Option("missingkey=error")
 	bodies := map[string][]byte{}
-	dirs := []string{"store", g.dialect.Engine, "package", "handshake"}
-	if g.dialect.Portable {
-		dirs = slices.Insert(dirs, 1, "portable")
-	}
-	for _, dir := range dirs {
-		for _, at := range g.templatesIn(dir) {
+	for folder, dir := range templateDirs {
+		paths, _ := fs.Glob(embedded.Templates, folder+"/*.go.tmpl") // the pattern is valid
+		for _, at := range paths {
 			name := strings.TrimSuffix(path.Base(at), ".go.tmpl")
 			if !h.needs(name) {
 				continue
 			}
-			if dir == "handshake" {
-				name = path.Join(handshakeDir, name)
-			} else if dir != "package" {
-				name = path.Join(adapterDir, name)
-			}
-			out := bytes.NewBuffer(append(bodies[name], '\n'))
-			if _, err = all.ParseFS(embedded.Templates, at); err == nil {
-				err = all.ExecuteTemplate(out, path.Base(at), h)
-			}
-			if err != nil {
+			if bodies[path.Join(dir, name)], err = h.render(at); err != nil {
 				return nil, fmt.Errorf("golang: %s: %w", at, err)
-			}
-			if len(bytes.TrimSpace(out.Bytes())) > 0 {
-				bodies[name] = out.Bytes()
 			}
 		}
 	}
@@ -79,17 +64,15 @@ func (g *generator) storeFiles() ([]File, error) {
 	return files, nil
 }
 
-// templatesIn lists a folder's Go templates. If the catalogue chooses database/sql instead of the
-// engine's default driver, those in the subfolder databasesql replace their namesakes.
-func (g *generator) templatesIn(dir string) []string {
-	paths, _ := fs.Glob(embedded.Templates, dir+"/*.go.tmpl") // the patterns are valid
-	if g.catalogue.Database.Driver == "" {
-		return paths
+func (h templateData) render(file string) ([]byte, error) {
+	t, err := template.New(path.Base(file)).Option("missingkey=error").
+		ParseFS(embedded.Templates, file)
+	if err != nil {
+		return nil, err
 	}
-	own, _ := fs.Glob(embedded.Templates, dir+"/databasesql/*.go.tmpl")
-	return append(slices.DeleteFunc(paths, func(p string) bool {
-		return slices.Contains(own, path.Join(dir, "databasesql", path.Base(p)))
-	}), own...)
+	out := bytes.NewBufferString("\n")
+	err = t.Execute(out, h)
+	return out.Bytes(), err
 }
 
 // packageClause returns a store file's package clause, with the package's comment in its main file.
@@ -104,7 +87,8 @@ func (g *generator) packageClause(file string) string {
 	case handshakeDir + "/handshake":
 		return "// Package handshake checks the version of the runtime.\npackage handshake"
 	case adapterDir + "/store":
-		return "// Package outboxstore connects the runtime to sqlc's queries.\npackage outboxstore"
+		return "// Package outboxstore connects the catalogue to the runtime's store.\n" +
+			"package outboxstore"
 	}
 	return "package outboxstore"
 }
@@ -126,7 +110,7 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 	}
 	own := []string{
 		g.databasePath(), path.Join(g.importPath, adapterDir),
-		path.Join(g.importPath, handshakeDir),
+		path.Join(g.importPath, handshakeDir), runtimePath + "/store/" + g.driver.Store,
 	}
 	var imports strings.Builder
 	for _, p := range slices.Concat(slices.Collect(maps.Keys(standard)), storeImports,
@@ -141,43 +125,64 @@ func (g *generator) withImports(clause string, body []byte) ([]byte, error) {
 
 // storeImports lists the further packages that templates may use.
 var storeImports = []string{
-	runtimePath + "/adapter", runtimePath + "/adapter/pgsql", runtimePath + "/adapter/innodb",
-	runtimePath + "/adapter/pgxtx", runtimePath + "/adapter/overflow", idempotencyPath,
-	jobsPath, jobsPath + "/jobstore",
-	inboxPath, inboxPath + "/inboxstore",
-	outboxPath, outboxPath + "/storage", outboxPath + "/storage/xid",
-	outboxPath + "/storage/autoinc",
-	reconcilePath, erasestorePath,
-	runtimePath + "/adapter/migrator", "github.com/jackc/pgx/v5/stdlib",
+	idempotencyPath, jobsPath, inboxPath, outboxPath, outboxPath + "/storage", reconcilePath,
 }
 
 // templateData is the data of the store's templates.
 type templateData struct {
 	Engine, Service          string
 	Tx, Pool                 string // the driver's types
-	DBTX                     string // the variable tx as an outboxdb.DBTX
+	StorePackage             string // the name of the driver's package in runtime/store
 	Pgx                      bool   // the driver is pgx, without database/sql
 	Shards                   int
-	Retention, DeadRetention string              // Go expressions
-	Prefix                   string              // the prefix of the tables' names
-	Database                 *catalogue.Database // for the prefixes of features
-	Channel                  string              // for NOTIFY
-	Settle                   string              // the query that settles published events
-	Migrations               string              // the directory of the migrations, or ""
+	Retention, DeadRetention string // Go expressions
+	Database                 *catalogue.Database
+	Migrations               string // the directory of the migrations, or ""
 	Features                 []sql.Version
 
-	Consumers bool
-	Jobs      bool
-	Keys      bool   // the table of idempotency keys exists
-	Handlers  bool   // users' handlers run in the store's transactions
-	Owners    string // an expression that counts the consumers, plus 1 each for jobs and endpoints
-	Retains   bool   // the tables of published events exist
+	Consumers       bool
+	CountsConsumers bool
+	Jobs            bool
+	Endpoints       bool
+	Keys            bool // the table of idempotency keys exists
+	Handlers        bool // users' handlers run in the store's transactions
 
 	Reconciles bool
 	Debezium   debezium.Names // zero without the feature
 
 	PayloadsApart bool // another package declares the events
 }
+
+// Parts returns the names of the runtime's types that the store embeds beside Outbox.
+func (h templateData) Parts() (parts []string) {
+	for name, isUsed := range map[string]bool{
+		"Inbox": h.Consumers, "Jobs": h.Jobs, "Keys": h.Keys, "Eraser": h.Database.Erasable,
+		"Capture": h.Debezium != debezium.Names{},
+	} {
+		if isUsed {
+			parts = append(parts, name)
+		}
+	}
+	slices.Sort(parts)
+	return parts
+}
+
+// Names returns the fields of a storedb.Names literal that are not empty.
+func (h templateData) Names() (fields []string) {
+	n := sql.NamesOf(*h.Database)
+	for _, f := range [][2]string{
+		{"Schema", n.Schema}, {"Outbox", n.Outbox}, {"Inbox", n.Inbox}, {"Jobs", n.Jobs},
+		{"Idempotency", n.Idempotency}, {"Publication", h.Debezium.Publication},
+	} {
+		if f[1] != "" {
+			fields = append(fields, fmt.Sprintf("%s: %q", f[0], f[1]))
+		}
+	}
+	return fields
+}
+
+// Queries returns the statements of the service's queries.sql.
+func (h templateData) Queries() ([]sql.Query, error) { return sql.OwnQueries(*h.Database) }
 
 // Tables returns the quoted names of a PostgreSQL store's tables, as lines of Go literals.
 func (h templateData) Tables() ([]string, error) {
@@ -198,7 +203,7 @@ func (h templateData) Indexes() ([]string, error) {
 }
 
 func literalLines(names []string) (lines []string) {
-	const width = 88
+	const width = 84
 	for _, name := range names {
 		literal := fmt.Sprintf("%#q", name)
 		if last := len(lines) - 1; last >= 0 && len(lines[last])+len(literal) < width {
@@ -213,22 +218,12 @@ func literalLines(names []string) (lines []string) {
 // needs reports whether the catalogue uses the feature that a template is named after.
 func (h templateData) needs(name string) bool {
 	switch name {
-	case "inbox", "dead_inbox", "holds", "lone":
-		return h.Consumers
-	case "job", "job_edit", "job_hold", "job_tracked", "jobs":
+	case "jobs":
 		return h.Jobs
-	case "idempotency":
-		return h.Keys
-	case "retention":
-		return h.Retains
-	case "debezium":
-		return h.Debezium != debezium.Names{}
 	case "reconcile":
 		return h.Reconciles
 	case "migrate":
 		return h.Migrations == ""
-	case "erase":
-		return h.Database.Erasable
 	}
 	return true
 }
@@ -243,41 +238,33 @@ func (g *generator) templateData() (h templateData, err error) {
 		Shards:        c.Relay.Shards,
 		Retention:     duration(c.Relay.Retention),
 		DeadRetention: duration(c.Relay.DeadRetention),
-		Prefix:        c.Database.Prefix,
+		StorePackage:  g.driver.Store,
+		Pgx:           g.driver.Name == "pgx",
 		Database:      &c.Database,
-		Channel:       sql.Channel(c.Database),
-		Settle:        "MoveEventsToSent",
 		Migrations:    c.Migrations.Dir,
 		Consumers:     len(c.Consumers) > 0,
 		Jobs:          len(c.Jobs) > 0,
-		Handlers:      len(c.Consumers)+len(c.Jobs) > 0,
-		Retains:       c.Database.Has(catalogue.FeatureRetention),
+		Endpoints:     len(c.Endpoints) > 0,
+		Keys:          c.Database.Has(catalogue.FeatureIdempotency), // even if no endpoint remains
 		Reconciles:    slices.ContainsFunc(c.Events, isReconciled),
 		PayloadsApart: g.payloadsPath != "",
 	}
-	if c.Database.Has(catalogue.FeatureIdempotency) { // keys expire even if the endpoints are gone
-		h.Keys, h.Handlers = true, true
-	}
-	h.Owners = fmt.Sprint(min(1, len(c.Jobs)) + min(1, len(c.Endpoints)))
-	if h.Consumers {
-		h.Owners = strings.TrimSuffix("Consumers+"+h.Owners, "+0")
-	}
-	h.DBTX, h.Pgx = "tx", g.driver.Name == "pgx"
-	if c.Database.Driver != "" {
-		h.DBTX = "inTx(tx)"
-	}
+	h.Handlers = h.Consumers || h.Jobs || h.Keys
+	h.CountsConsumers = h.Consumers && g.countsConsumers()
 	if c.Database.Has(catalogue.FeatureDebezium) {
 		h.Debezium = debezium.NamesOf(c.Database, c.Service)
 	}
-	if c.Relay.Retention == 0 {
-		h.Settle = "DeleteEvents"
-	}
+
 	h.Features, err = sql.Versions(c.Database)
 	// A service works without the list of stores, so regenerating does not require that migration.
 	h.Features = slices.DeleteFunc(h.Features,
 		func(v sql.Version) bool { return v.Feature == catalogue.FeatureStores })
 	return h, err
 }
+
+// countsConsumers reports whether the store needs the number of consumers, to divide its
+// connections between them. SQLite runs one handler at a time.
+func (g *generator) countsConsumers() bool { return g.dialect.Engine != "sqlite" }
 
 func driverTypeText(t dialect.GoType) string {
 	if t.Pointer {

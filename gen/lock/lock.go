@@ -81,13 +81,14 @@ func New(name string, c *catalogue.Catalogue) *Lock {
 }
 
 // IsLegacy reports whether the generated code has the defaults of release 0.2. Locks up to
-// that release do not say so, but lack a file that every later release generates.
+// that release do not say so, but lack the files by which later releases are known.
 func (l *Lock) IsLegacy() bool {
 	if l.Model.Service != "" && l.Model.Database.Engine == "" { // Types alone have no store.
 		return l.Legacy
 	}
 	for name := range l.Files {
-		if strings.HasSuffix(name, "internal/outboxstore/identity.gen.go") {
+		isUpTo08 := strings.HasSuffix(name, "internal/outboxstore/identity.gen.go")
+		if isUpTo08 || strings.HasSuffix(name, "internal/outboxstore/queries.gen.go") {
 			return l.Legacy
 		}
 	}

@@ -28,6 +28,35 @@ func render(t *testing.T, schema, prefix string) sql.Files {
 	return f
 }
 
+// allQueries returns the text of every query, including those that only the runtime has.
+func allQueries(t *testing.T, db catalogue.Database) (text string) {
+	t.Helper()
+	queries, err := sql.Queries(db)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, q := range queries {
+		text += q.Text
+	}
+	return text
+}
+
+func TestAServicesQueriesOnlyInsert(t *testing.T) {
+	t.Parallel()
+	for _, engine := range catalogue.Engines() {
+		own, err := sql.OwnQueries(catalogue.Database{Engine: engine,
+			Features: catalogue.Features()})
+		if err != nil || len(own) == 0 {
+			t.Fatalf("%s: got %d queries and %v", engine, len(own), err)
+		}
+		for _, q := range own {
+			if !strings.Contains(q.Text, "INSERT INTO") {
+				t.Errorf("%s: %s inserts nothing", engine, q.Name)
+			}
+		}
+	}
+}
+
 func TestFilesSayWhoWroteThemAndEndInOneLineBreak(t *testing.T) {
 	t.Parallel()
 	for name, data := range render(t, "messaging", "shop_").ByName() {
@@ -63,8 +92,9 @@ func TestEveryEngineOfTheLanguageHasTemplates(t *testing.T) {
 
 func TestEveryTableHasItsSchemaAndPrefix(t *testing.T) {
 	t.Parallel()
-	f := render(t, "messaging", "shop_")
-	for name, data := range f.ByName() {
+	files := render(t, "messaging", "shop_").ByName()
+	files[sql.QueriesFile] = []byte(allQueries(t, database("messaging", "shop_")))
+	for name, data := range files {
 		for line := range strings.Lines(string(data)) {
 			line = strings.ReplaceAll(line, `"outbox-enqueued-us"`, "") // a header in JSON
 			for _, table := range []string{`"outbox`, `"inbox`} {
@@ -98,9 +128,8 @@ func TestNamesAreQuotedWhateverTheyAre(t *testing.T) {
 func TestOutboxesOfOneDatabaseDoNotShareLocksAndChannels(t *testing.T) {
 	t.Parallel()
 	a, b := database("", ""), database("", "b_")
-	if sql.Channel(a) == sql.Channel(b) ||
-		sql.Channel(catalogue.Database{Schema: "s"}) != "s.outbox" {
-		t.Errorf("got channels %q and %q", sql.Channel(a), sql.Channel(b))
+	if one, other := sql.NamesOf(a).Channel(), sql.NamesOf(b).Channel(); one == other {
+		t.Errorf("both have the channel %q", one)
 	}
 	key := func(f sql.Files) string {
 		_, rest, _ := strings.Cut(string(f.Schema), "pg_try_advisory_xact_lock(")
@@ -166,8 +195,8 @@ func TestTablesOfAFeatureAreThereForThoseWhoUseIt(t *testing.T) {
 			t.Fatal(err)
 		}
 		for text, wanted := range map[string]bool{
-			string(with.Schema) + string(with.Queries):       true,
-			string(without.Schema) + string(without.Queries): false,
+			string(with.Schema) + allQueries(t, db):     true,
+			string(without.Schema) + allQueries(t, one): false,
 		} {
 			if strings.Contains(text, f.made) != wanted ||
 				strings.Contains(text, f.query) != wanted {

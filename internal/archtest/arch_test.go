@@ -105,6 +105,15 @@ var imports = []struct {
 	{"runtime/adapter/pgsql", []string{"github.com/google/uuid", "github.com/jackc/pgx/v5/pgconn",
 		root + "/runtime/"}},
 	{"runtime/internal/replication/pgxwait", []string{"github.com/jackc/pgx/v5"}},
+	{"runtime/internal/store/postgres", []string{"github.com/jackc/pgx/v5", root + "/runtime/",
+		root + "/internal/storedb"}},
+	{"runtime/internal/store", []string{root + "/runtime/", root + "/internal/storedb"}},
+	{"runtime/store", []string{"github.com/jackc/pgx/v5", root + "/runtime/",
+		root + "/internal/storedb"}},
+	{"runtime/adapter", []string{"github.com/google/uuid", root + "/runtime/",
+		root + "/internal/storedb"}},
+	{"internal/storedb/postgres", []string{"github.com/jackc/pgx/v5", root + "/internal/storedb"}},
+	{"internal/storedb", []string{root + "/internal/storedb"}},
 	{"runtime/stores/postgres", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"runtime/login/pglogin", []string{"github.com/jackc/pgx/v5", root + "/runtime/"}},
 	{"runtime/idempotency/internal/rpc", []string{"github.com/google/uuid", root + "/runtime/",
@@ -133,6 +142,7 @@ var imports = []struct {
 		"github.com/santhosh-tekuri/jsonschema/v6", "golang.org/x/text/unicode/norm"}},
 	{"gen/layout", []string{root + "/gen", "gopkg.in/yaml.v3"}},
 	{"gen", []string{root + "/gen", root + "/internal/cron", root + "/internal/shape",
+		root + "/internal/storedb",
 		root + "/internal/protoscan", "golang.org/x/mod/module", "golang.org/x/mod/semver"}},
 	{"cmd", []string{root + "/gen", "github.com/spf13/cobra", "github.com/spf13/pflag"}},
 	// The generator and the runtime share these packages, so they import neither.
@@ -142,6 +152,7 @@ var imports = []struct {
 	{"internal/testutil/storesuite", []string{"github.com/google/uuid", root + "/runtime/",
 		root + "/internal/testutil/"}},
 	{"internal/testutil/servicetest", []string{root + "/runtime/", root + "/internal/testutil/"}},
+	{"internal/testutil/storequeries", []string{root + "/gen/", root + "/internal/storedb"}},
 	{"internal/testutil/corpus", []string{"github.com/rogpeppe/go-internal/txtar"}}, // for tests
 }
 

@@ -8,6 +8,7 @@ import (
 	"go/token"
 	"maps"
 	"os"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,14 +20,18 @@ import (
 
 // A commit that raises one of these limits must give the reason.
 const (
-	// maxProducerTokens limits our own code in a service that only enqueues, on pgx.
-	maxProducerTokens = 133_500
+	// maxProducerTokens limits our own code in a service that only enqueues, on pgx. That
+	// includes the whole store for PostgreSQL.
+	maxProducerTokens = 222_000
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
 	maxOperateTokens = 443_000
 	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 3_352
-	// maxQueries limits the queries in the templates of all engines.
+	// maxQueries limits the queries in the templates of all engines, each of which a store has to
+	// convert for and the failure sweep has to reach.
 	maxQueries = 637
+	// maxGeneratedLines limits what a service with one event and one consumer commits.
+	maxGeneratedLines = 2_250
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
 	maxStores = 25
@@ -50,11 +55,11 @@ const producerExtras = `  order.paid@1:
 relay: {retention: 72h}
 `
 
+var engines = []string{"postgresql", "postgresql, driver: database/sql", "mysql", "sqlite"}
+
 var runtimeImport = regexp.MustCompile(`"(` + root + `/runtime/[\w/]+)"`)
 
-// dependenciesOf generates a catalogue, and returns the files of each of our packages on which the
-// generated code depends.
-func dependenciesOf(t *testing.T, catalogue string) map[string][]string {
+func generate(t *testing.T, catalogue string) gen.Result {
 	t.Helper()
 	result, err := gen.Generate(t.Context(), gen.Input{
 		File: "outbox.yaml", Data: []byte(catalogue), Dir: fstest.MapFS{},
@@ -63,8 +68,15 @@ func dependenciesOf(t *testing.T, catalogue string) map[string][]string {
 	if err != nil || result.Diagnostics.HasErrors() {
 		t.Fatalf("generate: %v %v", err, result.Diagnostics)
 	}
+	return result
+}
+
+// dependenciesOf generates a catalogue, and returns the files of each of our packages on which the
+// generated code depends.
+func dependenciesOf(t *testing.T, catalogue string) map[string][]string {
+	t.Helper()
 	var imports []string
-	for _, f := range result.Plan.Files {
+	for _, f := range generate(t, catalogue).Plan.Files {
 		imports = append(imports, captures(runtimeImport, string(f.Data))...)
 	}
 	return importedFiles(t, imports...)
@@ -138,10 +150,12 @@ func TestCommentsAndLineBreaksAreNotTokens(t *testing.T) {
 }
 
 func TestProducerImportsNoEngine(t *testing.T) {
-	engines := []string{"postgresql", "postgresql, driver: database/sql", "mysql", "sqlite"}
 	for _, engine := range engines {
 		catalogue := producerCatalogue + producerExtras + "database: {engine: " + engine + "}"
 		for name := range dependenciesOf(t, catalogue) {
+			if outsideRuntime(name) {
+				continue
+			}
 			if layer, _ := layerOf(t, name); layer >= engineLayer {
 				t.Errorf("%s: a service that only enqueues imports %s", engine, name)
 			}
@@ -315,6 +329,28 @@ func TestSizesWithoutLimits(t *testing.T) {
 	service := dependenciesOf(t, producerCatalogue+"database: {engine: postgresql}")
 	maps.Copy(service, importedFiles(t, root+"/runtime/operate"))
 	t.Logf("a full service imports %d lines", measure(t, service, countLines))
+}
+
+const consumerCatalogue = producerCatalogue + `consumers:
+  inventory: {handles: [order.placed@1]}
+`
+
+// Teams review what they commit, so a small catalogue must give little code.
+func TestGeneratedLinesAreLimited(t *testing.T) {
+	for _, engine := range engines {
+		catalogue := strings.Replace(consumerCatalogue, "format: plain", "format: goose", 1)
+		lines := 0
+		for _, f := range generate(t, catalogue+"database: {engine: "+engine+"}").Plan.Files {
+			if path.Base(f.Path) != "outboxgen.lock" {
+				lines += countLines(f.Data)
+			}
+		}
+		t.Logf("%s: one event and one consumer give %d lines", engine, lines)
+		if lines > maxGeneratedLines {
+			t.Errorf("%s: want at most %d lines; move code to the runtime", engine,
+				maxGeneratedLines)
+		}
+	}
 }
 
 func TestGeneratedCodeIsLimited(t *testing.T) {

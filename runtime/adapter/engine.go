@@ -11,3 +11,10 @@ import (
 func SetEngine(bell *storage.Doorbell, engine string) {
 	(*wake.Bell)(bell).Judge().Engine = fault.Engine(engine)
 }
+
+// Describe tells the doorbell of a new store about the store's engine, pool and service.
+func Describe[P any](bell *storage.Doorbell, engine string, pool *P, service string) {
+	SetEngine(bell, engine)
+	NameWakeups(bell)
+	SetPool(bell, pool, service)
+}

@@ -35,10 +35,11 @@ func PurgeDeadLetters(ctx context.Context, s storage.Operator, before time.Time)
 }
 
 // ReadProblems runs queries that name every column the store reads, and describes their failures.
+// Inbox is nil for a catalogue without consumers.
 func ReadProblems(ctx context.Context, s interface {
 	storage.Store
 	storage.Operator
-}) (problems []string) {
+}, inbox inboxstore.Operator) (problems []string) {
 	try := func(_ any, err error) {
 		if handlertx.IsServerFault(err) || handlertx.IsCancelled(err) {
 			problems = append(problems, err.Error())
@@ -51,8 +52,8 @@ func ReadProblems(ctx context.Context, s interface {
 	try(s.Read(ctx, storage.ReadParams{Shards: []storage.ShardRead{{Limit: 1}}, MaxBytes: 1}))
 	try(s.ListActions(ctx, storage.ListActionsParams{}))
 	try(s.ListUnreachable(ctx, storage.ListUnreachableParams{}))
-	if consumers, ok := s.(inboxstore.Operator); ok {
-		try(consumers.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{Limit: 1}))
+	if inbox != nil {
+		try(inbox.ListDeadMessages(ctx, inboxstore.ListDeadMessagesParams{Limit: 1}))
 	}
 	return problems
 }

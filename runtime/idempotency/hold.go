@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
@@ -20,12 +21,8 @@ const (
 	reviewChunk = 2 * sweepEvery
 )
 
-// KeyExpiry is the expiry of a stored key. Only generated code needs it.
-type KeyExpiry struct {
-	ID       []byte
-	Endpoint string
-	At, Next time.Time // SetKeyExpiries changes At to Next
-}
+// KeyExpiry is the expiry of a stored key. Only stores need it.
+type KeyExpiry = keystore.KeyExpiry
 
 // holder is implemented by generated stores that can hold keys.
 type holder interface {

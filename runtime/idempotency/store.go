@@ -26,11 +26,8 @@ type Store[Tx any] interface {
 	keys() *BaseStore
 }
 
-// Sweeper deletes expired keys.
-type Sweeper interface {
-	// SweepKeys deletes up to limit expired keys, skipping locked ones, and returns their number.
-	SweepKeys(ctx context.Context, limit int) (int, error)
-}
+// Sweeper deletes expired keys. [keystore.Sweeper] lists its methods.
+type Sweeper = keystore.Sweeper
 
 // Record is a stored key. [keystore.Record] lists its fields.
 type Record = keystore.Record

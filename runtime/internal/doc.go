@@ -16,8 +16,13 @@
 //   - replication waits for PostgreSQL's synchronous standby.
 //   - replication/pgxwait sends the statements of that wait on pgx.
 //
-// # Generated stores and their tables
+// # Stores and their tables
 //
+//   - store explains the files of the three stores below it.
+//   - store/postgres is the store for PostgreSQL, on both drivers.
+//   - store/mysql is the store for MySQL and MariaDB.
+//   - store/sqlite is the store for SQLite.
+//   - store/share copies the files that those stores have in common.
 //   - meminbox is an inbox store in memory, for tests.
 //   - features finds the optional methods of a store.
 //   - refusal distinguishes the reasons for which a store refuses its database.

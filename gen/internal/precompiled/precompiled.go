@@ -1,12 +1,13 @@
-// Package precompiled embeds sqlc's Go output, so that users need no sqlc.
+// Package precompiled runs sqlc in this repository, so that users need no sqlc.
 //
-// Each engine has an archive, compiled from SQL with placeholder names. Its entries are:
+// The statements of a service's queries.sql are embedded here. Each engine has an archive, compiled
+// from SQL with placeholder names. Its entries are:
 //
-//	db.go, copyfrom.go    whole files
-//	head/FILE             the start of a file, with every import that it may need
-//	query/NAME/HASH       the declarations for a query whose SQL has that hash
-//	debezium/query/…      the same, where Debezium's columns change the expansion of *
-//	model/FEATURE/NAME    a struct that a feature adds or changes
+//	db.go, models.go    whole files
+//	head                the start of queries.sql.go, with every import that it may need
+//	query/NAME/HASH     the declarations for a query whose SQL has that hash
+//
+// All other statements are compiled into the packages of internal/storedb; see [BuildLibrary].
 package precompiled
 
 import (
@@ -31,7 +32,7 @@ var archives embed.FS
 
 const (
 	entryStart  = "\n=== " // followed by the entry's name and a newline
-	modelsFile  = "models.go"
+	headEntry   = "head"
 	queriesFile = "queries.sql.go"
 )
 
@@ -41,61 +42,40 @@ func Files(db catalogue.Database) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	rendered, err := sql.Render(withPlaceholders(db), "")
+	queries, err := sql.OwnQueries(withPlaceholders(db))
 	if err != nil {
 		return nil, err
 	}
-	rename := renamer(db)
+	rename, err := sql.NamesOf(db).Renamer()
+	if err != nil {
+		return nil, err
+	}
+
 	files, entries := map[string][]byte{}, map[string]string{}
 	for _, entry := range strings.Split(string(data), entryStart)[1:] {
 		name, text, _ := strings.Cut(entry, "\n")
-		entries[name] = rename(text)
-		if path.Dir(name) == "." {
-			files[name] = []byte(entries[name])
+		entries[name] = text
+		if path.Ext(name) == ".go" {
+			files[name] = []byte(text)
 		}
 	}
 
-	models := map[string]string{}
-	for _, feature := range db.Features {
-		for entry, text := range entries {
-			if path.Dir(entry) == "model/"+string(feature) {
-				models[rename(path.Base(entry))] = text
-			}
-		}
-	}
-	files[modelsFile] = assemble(entries["head/"+modelsFile], models)
-
-	_, queries := split(rendered.Queries, querySQL)
-	for name, text := range queries {
-		entry := queryEntry(name, text)
-		if db.Has(catalogue.FeatureDebezium) && entries["debezium/"+entry] != "" {
-			entry = "debezium/" + entry
-		}
-		if queries[name] = entries[entry]; queries[name] == "" {
+	declarations := map[string]string{}
+	for _, q := range queries {
+		code := entries[queryEntry(q)]
+		if code == "" {
 			return nil, fmt.Errorf("query %s has not been compiled: run \"make generate\" in "+
-				"outboxgen's repository, or pass --sqlc", name)
+				"outboxgen's repository, or pass --sqlc", q.Name)
 		}
+		declarations[q.Name] = rename(code)
 	}
-	files[queriesFile] = assemble(entries["head/"+queriesFile], queries)
+	files[queriesFile] = assemble(entries[headEntry], declarations)
 	return files, nil
 }
 
-func queryEntry(name, text string) string {
-	hash := output.Hash([]byte(text))
-	return "query/" + name + "/" + hash[len(hash)-12:]
-}
-
-var querySQL = regexp.MustCompile(`(?m)^-- name: (\w+)`)
-
-// split cuts text before each match of start. It returns the text before the first match, and the
-// other parts by the name that start captures.
-func split(text []byte, start *regexp.Regexp) (head string, parts map[string]string) {
-	head, parts = string(text), map[string]string{}
-	for _, m := range slices.Backward(start.FindAllStringSubmatchIndex(head, -1)) {
-		parts[head[m[2]:m[3]]] = strings.TrimSpace(head[m[0]:]) + "\n"
-		head = head[:m[0]]
-	}
-	return head, parts
+func queryEntry(q sql.Query) string {
+	hash := output.Hash([]byte(q.Text))
+	return "query/" + q.Name + "/" + hash[len(hash)-12:]
 }
 
 var (

@@ -2,10 +2,13 @@ package precompiled
 
 import (
 	"bytes"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/dialect"
+	"github.com/outboxgen/outboxgen/gen/sql"
 	"github.com/outboxgen/outboxgen/gen/sqlc"
 )
 
@@ -15,6 +18,53 @@ func TestArchivesAreUpToDate(t *testing.T) {
 		old, _ := archives.ReadFile("archives/" + engine + ".txt")
 		if _, err := Build(t.Context(), failing, engine, old); err != nil {
 			t.Errorf("%s: the SQL has changed; run make generate (%v)", engine, err)
+		}
+		old, _ = os.ReadFile(LibraryFile(engine))
+		if _, err := BuildLibrary(t.Context(), failing, engine, old); err != nil {
+			t.Errorf("%s: the runtime's SQL has changed; run make generate (%v)", engine, err)
+		}
+	}
+}
+
+// variants returns a database for each combination of an engine's features, with default names.
+func variants(engine string) (all []catalogue.Database) {
+	for features := range allFeatures(engine) + 1 {
+		db := databaseWith(engine, features)
+		db.Schema, db.Prefix, db.Prefixes = "", "", catalogue.Prefixes{}
+		all = append(all, db)
+	}
+	return all
+}
+
+// The runtime replaces names in compiled text. That must equal rendering the templates with them.
+func TestRenamedQueriesEqualRenderedOnes(t *testing.T) {
+	for _, engine := range dialect.Engines() {
+		from := databaseWith(engine, allFeatures(engine))
+		compiled, err := sql.Queries(from)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		for _, names := range []catalogue.Database{
+			{},
+			{Schema: "messaging", Prefix: "app_"},
+			{Schema: "zqschema", Prefix: "zqjobs_", Prefixes: catalogue.Prefixes{Jobs: "zqinbox_"}},
+		} {
+			db := from
+			db.Prefix, db.Prefixes = names.Prefix, names.Prefixes
+			if from.Schema != "" {
+				db.Schema = names.Schema
+			}
+			want, err := sql.Queries(db)
+			rename, renameErr := sql.NamesOf(db).Renamer()
+			if err != nil || renameErr != nil {
+				t.Fatal(err, renameErr)
+			}
+			for i, q := range compiled {
+				if got := rename(q.Text); got != want[i].Text {
+					t.Errorf("%s, %+v: got\n%s\nwant\n%s", engine, names, got, want[i].Text)
+				}
+			}
 		}
 	}
 }

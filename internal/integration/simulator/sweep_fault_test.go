@@ -153,7 +153,7 @@ const runtimePackages = "github.com/outboxgen/outboxgen/runtime/"
 
 // plumbing matches the packages that pass calls on for many callers.
 var plumbing = regexp.MustCompile(
-	`/(adapter|dbcall|enclosing|handlertx|wake|` +
+	`/(adapter|store|dbcall|enclosing|handlertx|wake|` +
 		`mysqlwatch|sqlconn|pgsession|replication|autoinc|xid)[./]`)
 
 func callers() (all []runtime.Frame) {

@@ -31,7 +31,8 @@ var silentOnServers = []silentCall{
 	// The call only saves time, or gives advice.
 	{`outbox\.duePositions\.follow`, "the polls read from the start, and report an outage"},
 	{`Server\.LastSeq .*advanceWatermark`, "the first reads pass over more deleted rows"},
-	{`Service\.warnOf(Sequences|Triggers)`, "a warning is left out, and the roles report an outage"},
+	{`Service\.warnOf(Sequences|Triggers)`,
+		"a warning is left out, and the roles report an outage"},
 	{`survey\.WritesAreLocked`, "status only asks whether this write waits for a lock"},
 	{`survey\.(barrier|semiSync)Waits`, "status leaves out whether commits wait for a standby"},
 	{`jobs\.(wakeRunners|Runner\.listen)`, "the runners poll"},
@@ -54,8 +55,6 @@ var unsweptOnServers = map[string]string{
 
 	"Peek": withStores, "ReadStoreList": withStores,
 
-	"CopyEvents": notByStore,
-
 	"FindDuplicateJob": "only a unique job whose id is already stored makes it",
 
 	"ClaimUnheld": "on MySQL, only a handler at READ COMMITTED makes it",
@@ -75,7 +74,6 @@ var unsweptOnServers = map[string]string{
 
 const (
 	byOutboxtest   = "only package outboxtest makes it"
-	notByStore     = "it is kept for programs that call it; the store does not"
 	withRivals     = "it needs two open transactions that enqueue the same job"
 	withoutSpare   = "it needs a server that refuses a second connection"
 	forgetsInOrder = "on PostgreSQL, the runtime forgets events by page instead"

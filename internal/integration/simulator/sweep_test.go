@@ -2,7 +2,6 @@ package simulator
 
 import (
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 )
 
@@ -173,11 +173,10 @@ func TestSweepReachesEveryQueryThatWrites(t *testing.T) {
 
 // queriesOf returns the texts of a fixture's generated queries by name, without their comments.
 func queriesOf(t *testing.T, fixture string) map[string]string {
-	text, err := os.ReadFile("../../fixtures/" + fixture + "/events/outboxdb/queries.sql")
-	must(t, err)
-	comments, queries := regexp.MustCompile(`--.*`), map[string]string{}
-	for _, query := range strings.Split(string(text), "-- name: ")[1:] {
-		queries[strings.Fields(query)[0]] = comments.ReplaceAllString(query, "")
+	queries := storequeries.Of(t, "../../fixtures/"+fixture)
+	comments := regexp.MustCompile(`--.*`)
+	for name, text := range queries {
+		queries[name] = comments.ReplaceAllString(text, "")
 	}
 	return queries
 }

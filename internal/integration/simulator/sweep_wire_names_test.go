@@ -15,9 +15,12 @@ var (
 	queryName  = regexp.MustCompile(`-- name: (\w+)`)
 	firstWords = regexp.MustCompile(`[A-Za-z_]+`)
 	closures   = regexp.MustCompile(`\.(func|Store\.|change\.).*`)
+	// storeFunction captures the name of a function in one of the runtime's stores.
+	storeFunction = regexp.MustCompile(
+		`/runtime/internal/store/\w+\.(?:(?:Store|Outbox|Inbox|Keys)\.)?(.*)`)
 
 	// engineCode matches the functions that differ from one engine or driver to another.
-	engineCode = regexp.MustCompile(`/outboxstore\.|/runtime/(adapter|inbox/pgsession|` +
+	engineCode = regexp.MustCompile(`/runtime/(adapter|inbox/pgsession|` +
 		`outbox/storage/(xid|autoinc)|internal/(handlertx|mysqlwatch|replication))[./]`)
 	// passesOn matches those of them that only lie between a caller and its callback or statement.
 	// They would use up the places in a name.
@@ -95,8 +98,8 @@ func (s *site) places(n int) string { return strings.Join(s.engine[:min(n, len(s
 // sites caches the results of currentSite, which would otherwise take half of a run's CPU time.
 var sites sync.Map
 
-// currentSite describes its caller's stack. A place in generated code is a function instead of a
-// line, so that the calls of two fixtures have the same name.
+// currentSite describes its caller's stack. A place in a store is a function instead of a line,
+// so that each engine has the same name for shared code.
 func currentSite() *site {
 	var stack [128]uintptr
 	runtime.Callers(2, stack[:])
@@ -108,9 +111,8 @@ func currentSite() *site {
 	for _, f := range callers() {
 		name := typeNoise.Replace(path.Base(f.Function))
 		s.functions += name + " "
-		if generated, ok := strings.CutPrefix(name, "outboxstore."); ok {
-			generated = strings.TrimPrefix(generated, "Store.")
-			s.engine = append(s.engine, closures.ReplaceAllString(generated, ""))
+		if m := storeFunction.FindStringSubmatch(typeNoise.Replace(f.Function)); m != nil {
+			s.engine = append(s.engine, closures.ReplaceAllString(m[1], ""))
 		} else if engineCode.MatchString(f.Function) && !passesOn.MatchString(name) {
 			s.engine = append(s.engine, lineOf(f))
 		}

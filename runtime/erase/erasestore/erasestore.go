@@ -18,9 +18,8 @@ type Source interface {
 	Erasure(tx any) (Store, error)
 }
 
-// Store has the statements of an erasure. Implementations embed Base.
+// Store has the statements of an erasure. Those for a table that the store lacks find nothing.
 type Store interface {
-	base()
 	Catalogue() Catalogue
 	// Scan returns a page of events or jobs, or nothing if the store lacks the table.
 	Scan(ctx context.Context, p Page) ([]Row, error)
@@ -47,29 +46,6 @@ type Store interface {
 	// RewriteAction replaces an entry's Reason and Selection.
 	RewriteAction(ctx context.Context, a storage.Action) error
 }
-
-// Base has the methods of features that a catalogue may lack.
-type Base struct{}
-
-func (Base) base() {}
-
-var _ interface{ base() } = Base{}
-
-// ClearSent finds nothing.
-func (Base) ClearSent(context.Context, Row) (bool, error) { return false, nil }
-
-// Messages finds nothing.
-func (Base) Messages(context.Context, int64, int, int) ([]inboxstore.DeadMessage, error) {
-	return nil, nil
-}
-
-// DiscardMessage finds nothing.
-func (Base) DiscardMessage(context.Context, inboxstore.DeadMessage) (bool, error) {
-	return false, nil
-}
-
-// LastKeyExpiry finds nothing.
-func (Base) LastKeyExpiry(context.Context, time.Time) (time.Time, error) { return time.Time{}, nil }
 
 // Table is the name of a table, without its prefix.
 type Table string

@@ -7,6 +7,7 @@
 package keystore
 
 import (
+	"context"
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
@@ -16,6 +17,19 @@ import (
 type Record struct {
 	Fingerprint, Response []byte
 	Live                  bool // the row exists and has not expired
+}
+
+// KeyExpiry is the expiry of a stored key.
+type KeyExpiry struct {
+	ID       []byte
+	Endpoint string
+	At, Next time.Time // SetKeyExpiries changes At to Next
+}
+
+// Sweeper deletes expired keys.
+type Sweeper interface {
+	// SweepKeys deletes up to limit expired keys, skipping locked ones, and returns their number.
+	SweepKeys(ctx context.Context, limit int) (int, error)
 }
 
 // ClaimParams are the parameters of idempotency.Store.ClaimKey.

@@ -2,15 +2,15 @@ package sqlite_test
 
 import (
 	"database/sql"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 )
 
 var (
-	queryNames = regexp.MustCompile(`-- name: (\w+) :`)
 	parameters = regexp.MustCompile(`@(\w+)`)
 	nullable   = regexp.MustCompile(`sqlc\.narg\((\w+)\)`)
 	// unfilled matches the tables that these tests do not cover.
@@ -66,16 +66,7 @@ func TestQueriesSearch(t *testing.T) {
 			for _, step := range steps {
 				w.exec(step)
 			}
-			text, err := os.ReadFile(fixtures + "personal/events/outboxdb/queries.sql")
-			w.must(err)
-			names := queryNames.FindAllStringSubmatchIndex(string(text), -1)
-			for i, at := range names {
-				end := len(text)
-				if i+1 < len(names) {
-					end = names[i+1][0]
-				}
-				query, statement := string(text[at[2]:at[3]]), string(text[at[1]:end])
-				_, statement, _ = strings.Cut(statement, "\n")
+			for query, statement := range storequeries.Of(t, fixtures+"personal") {
 				if unfilled.MatchString(statement) {
 					continue
 				}
@@ -93,10 +84,7 @@ func TestQueriesSearch(t *testing.T) {
 // an index, and that pages are read in the order of one.
 func TestDeadLettersAreFoundByAnIndex(t *testing.T) {
 	w := newWorld(t, "modernc")
-	text, err := os.ReadFile(fixtures + "plain/events/outboxdb/queries.sql")
-	w.must(err)
-	_, query, _ := strings.Cut(string(text), "-- name: FindEvents :many")
-	query, _, _ = strings.Cut(query, "-- name:")
+	query := storequeries.Of(t, fixtures+"plain")["FindEvents"]
 	plan := strings.Join(w.plan(query), "\n")
 	for _, want := range []string{
 		"SEARCH e USING INDEX sqlite_autoindex_outbox_dead_1 (id=?)",
@@ -139,16 +127,13 @@ func TestLiveWorkIsFoundWithoutReadingFinishedWork(t *testing.T) {
 	w.exec(`WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3000)
 		INSERT INTO app_job (id, queue, type, version, state, payload)
 		SELECT randomblob(16), 'chores', 'chore.call', 1, 'done', x'' FROM n; ANALYZE`)
-	text, err := os.ReadFile(fixtures + "personal/events/outboxdb/queries.sql")
-	w.must(err)
+	queries := storequeries.Of(t, fixtures+"personal")
 	for name, steps := range map[string][]string{
 		"FindJobs":          {"app_job_due (queue=? AND state=?)", "app_job_key (key=?"},
 		"CountDeadMessages": {"app_inbox_dead_waiting (consumer=?"},
 		"ListDeadMessages":  {"app_inbox_dead_waiting (consumer=?"},
 	} {
-		_, query, _ := strings.Cut(string(text), "-- name: "+name+" :many")
-		query, _, _ = strings.Cut(query, "-- name:")
-		plan := strings.Join(w.plan(query), "\n")
+		plan := strings.Join(w.plan(queries[name]), "\n")
 		for _, want := range steps {
 			if !strings.Contains(plan, want) {
 				t.Errorf("%s: %s is missing in:\n%s", name, want, plan)

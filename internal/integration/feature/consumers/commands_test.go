@@ -13,7 +13,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
@@ -167,7 +168,8 @@ func TestMySQLLocksTheReplaysThatADiscardSkips(t *testing.T) {
 	tx, err := db.BeginTx(t.Context(), &sql.TxOptions{Isolation: sql.LevelReadCommitted})
 	must(t, err)
 	defer tx.Rollback()
-	must(t, outboxdb.New(tx).CountDeadAsHandled(t.Context(),
+	statements := outboxdb.NewStatements(storedb.Names{}, storedb.Inbox, outboxdb.Own{})
+	must(t, outboxdb.New(tx, statements).CountDeadAsHandled(t.Context(),
 		outboxdb.CountDeadAsHandledParams{Numbers: []int64{replay.Number}, SkipReplays: 1}))
 	var number int64
 	err = db.QueryRowContext(t.Context(),

@@ -11,8 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -136,7 +137,8 @@ func TestShortProbeSkipsJobsThatAnOldSnapshotKeeps(t *testing.T) {
 			tx := own.(pgx.Tx)
 			w.must(execIn(ctx, tx, outboxdb.PlanRead))
 			w.must(tx.QueryRow(ctx, fetched, 0).Scan(&n))
-			_, err := outboxdb.New(tx).ProbeJobs(ctx, outboxdb.ProbeJobsParams{
+			statements := storequeries.Postgres(t, "../../../fixtures/postgresql/payments")
+			_, err := outboxdb.New(tx, statements).ProbeJobs(ctx, outboxdb.ProbeJobsParams{
 				Queues: []string{"q", "q"}, States: []string{"ready", "ready"},
 				Priorities: []int32{3, 1 << 30},
 				FromsUs:    []int64{-back.Microseconds(), 0}, TosUs: []int64{0, 0},

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -77,7 +77,7 @@ func (w *world) readCost(p storage.ReadParams) int {
 		limits = append(limits, int32(r.Limit))
 	}
 	// The parameters in the order of outboxdb.ReadShards.
-	return w.pages(outboxdb.PlanRead, outboxdb.ReadShards, int64(p.MaxBytes), shards, afters,
+	return w.pages(outboxdb.PlanRead, w.statements().ReadShards, int64(p.MaxBytes), shards, afters,
 		limits, p.Known)
 }
 
@@ -112,7 +112,8 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 	w.exec(`INSERT INTO outbox_dead (id, shard, seq, type, version, topic, key, payload,
 			content_type, attempts, last_error, created_at, died_at)
 		SELECT gen_random_uuid(), 0, n,
-			CASE WHEN n % 1000 = 0 THEN 'seldom.died' ELSE 'often.died' END, 1, 't', 'key ' || n / 4,
+			CASE WHEN n % 1000 = 0 THEN 'seldom.died' ELSE 'often.died' END, 1, 't',
+'key ' || n / 4,
 			'x', 'text/plain', 1, 'why', now(), now() - n * interval '1 second'
 		FROM generate_series(1, 20000) AS n`)
 	list, err := w.store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 2000})
@@ -130,7 +131,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 			"an id":           {Ids: []string{last.ID.String()}},
 		} {
 			// The parameters in the order of outboxdb.FindEvents.
-			pages := w.pages(outboxdb.PlanWrite, outboxdb.FindEvents, 1000, "dead", f.Ids,
+			pages := w.pages(outboxdb.PlanWrite, w.statements().FindEvents, 1000, "dead", f.Ids,
 				f.AfterAt, f.AfterSeq, time.Time{}, far, "", f.Type, 0, "", f.Key, "", 10)
 			if pages > 50 {
 				t.Errorf("%s: 10 of 20000 dead letters touch %d pages, want 50 at most",

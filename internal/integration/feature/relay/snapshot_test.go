@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -151,7 +151,7 @@ func TestCountOfWaitingMessagesReadsNoParkedOnes(t *testing.T) {
 	w.vacuum(`VACUUM (ANALYZE, INDEX_CLEANUP ON) inbox_dead`)
 	pages := func(state inbox.State) int {
 		e := &explainer{world: w, query: "CountDeadMessages", mode: "force_custom_plan"}
-		db := outboxdb.New(searchExplainer{e})
+		db := outboxdb.New(searchExplainer{e}, w.statements())
 		_, _ = db.CountDeadMessages(t.Context(), outboxdb.CountDeadMessagesParams{
 			Consumer: "witness", MessageState: int32(state), Before: time.Now(), Most: 10_000,
 		})

@@ -7,8 +7,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,7 +18,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
+	owndb "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 )
 
 // TestNoQueryReadsMoreForWhatTheStatisticsSay runs every query of a store on full tables, with
@@ -181,7 +185,9 @@ func (w *world) arguments() map[string]any {
 		"FindNewestExpired.After": firstHandled, "FindNewestExpired.UpTo": lastHandled,
 		"LastCopied": int64(0), "MovedAt": time.Time{},
 		"Mark": true, "FirstRow": "(100,0)", "EndRow": "(101,0)", "Newest": time.Now(),
-		"Skip": int32(0), "Policy": pgtype.Text{}, "DueAt": time.Now(), "DelayUs": int64(1000),
+		"Skip": int32(0), "Policy": pgtype.Text{},
+		"DueAt":   pgtype.Timestamptz{Time: time.Now(), Valid: true},
+		"DelayUs": int64(1000),
 		"Feature": "store:a", "Peek": int64(3e6), "Validated": true, "Placed": false,
 		"ReadPayloads": seqs, "ReadMessagePayloads": []int64{1, 2, 3}, "MaxPayload": int64(1000),
 		"LockReplays":   []int64{1, 2, 3},
@@ -191,28 +197,33 @@ func (w *world) arguments() map[string]any {
 	}
 }
 
+func (w *world) statements() *outboxdb.Statements {
+	return storequeries.Postgres(w, fixtures+"plain")
+}
+
 // explainAll calls every method that sqlc has generated, with an explainer as its database.
 func (w *world) explainAll() {
 	w.Helper()
 	arguments := w.arguments()
 	explained := 0
-	kind := reflect.TypeFor[*outboxdb.Queries]()
-	for i := range kind.NumMethod() {
-		method := kind.Method(i)
-		switch method.Name {
-		case "WithTx", "CopyEvents", "InsertEvents", "PlanRead", "PlanSettle", "PlanWrite":
+	statements := w.statements()
+	for _, name := range slices.Sorted(maps.Keys(storequeries.Of(w, fixtures+"plain"))) {
+		switch name {
+		case "InsertEvents", "PlanRead", "PlanSettle", "PlanWrite":
 			continue
 		}
-		in := []reflect.Value{reflect.ValueOf(w.Context())}
-		if method.Type.NumIn() == 3 {
-			in = append(in, w.argument(arguments, method.Name, method.Type.In(2)))
-		}
+
 		for _, mode := range []string{"force_generic_plan", "force_custom_plan"} {
-			e := &explainer{world: w, query: method.Name, mode: mode}
-			reflect.ValueOf(outboxdb.New(e)).Method(i).Call(in)
+			e := &explainer{world: w, query: name, mode: mode}
+			method := storequeries.Method(w, name, owndb.New(e), outboxdb.New(e, statements))
+			in := []reflect.Value{reflect.ValueOf(w.Context())}
+			if method.Type().NumIn() == 2 {
+				in = append(in, w.argument(arguments, name, method.Type().In(1)))
+			}
+			method.Call(in)
 			explained++
-			if most := mostPages(method.Name); e.pages > most {
-				w.Errorf("%s, %s: it touches %d pages, want %d at most\n%s", method.Name, mode,
+			if most := mostPages(name); e.pages > most {
+				w.Errorf("%s, %s: it touches %d pages, want %d at most\n%s", name, mode,
 					e.pages, most, e.plan)
 			}
 		}
@@ -296,12 +307,6 @@ func (e *explainer) Query(_ context.Context, sql string, args ...any) (pgx.Rows,
 func (e *explainer) QueryRow(_ context.Context, sql string, args ...any) pgx.Row {
 	e.explain("SELECT 1", sql, args)
 	return noRow{}
-}
-
-func (e *explainer) CopyFrom(
-	context.Context, pgx.Identifier, []string, pgx.CopyFromSource,
-) (int64, error) {
-	return 0, pgx.ErrNoRows
 }
 
 type noRow struct{}

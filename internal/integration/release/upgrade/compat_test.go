@@ -3,40 +3,66 @@
 package upgrade_test
 
 import (
+	"context"
 	"fmt"
 	"hash/crc32"
-	"os"
-	"regexp"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/sql"
+	owndb "github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
+	"github.com/outboxgen/outboxgen/internal/testutil/storequeries"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
-// query matches the text of a query in the Go that sqlc generates, with its name.
-var query = regexp.MustCompile("(?s)`-- name: (\\w+) [^`]*`")
+// preparer is a database that only asks the server to prepare each statement.
+type preparer struct {
+	conn    *pgx.Conn
+	refused bool
+}
 
-// refused returns the generated queries that the server refuses.
-func (w *world) refused() []string {
+func (p *preparer) Exec(ctx context.Context, text string, _ ...any) (pgconn.CommandTag, error) {
+	_, err := p.conn.Prepare(ctx, "", text)
+	p.refused = err != nil
+	return pgconn.CommandTag{}, pgx.ErrNoRows
+}
+
+func (p *preparer) Query(ctx context.Context, text string, _ ...any) (pgx.Rows, error) {
+	_, err := p.Exec(ctx, text)
+	return nil, err
+}
+
+func (p *preparer) QueryRow(ctx context.Context, text string, _ ...any) pgx.Row {
+	_, _ = p.Exec(ctx, text)
+	return p
+}
+
+func (*preparer) Scan(...any) error { return pgx.ErrNoRows }
+
+// refused returns the store's queries that the server refuses.
+func (w *world) refused() (names []string) {
 	w.Helper()
-	code, err := os.ReadFile("events/outboxdb/queries.sql.go")
-	w.must(err)
 	conn, err := w.pool.Acquire(w.Context())
 	w.must(err)
 	defer conn.Release()
-	var names []string
-	all := query.FindAllSubmatch(code, -1)
-	if len(all) < 20 {
-		w.Fatalf("found %d queries", len(all))
-	}
-	for _, q := range all {
-		if _, err := conn.Conn().Prepare(w.Context(), "",
-			strings.Trim(string(q[0]), "`")); err != nil {
-			names = append(names, string(q[1]))
+
+	db := &preparer{conn: conn.Conn()}
+	library := outboxdb.New(db, storequeries.Postgres(w, "."))
+	for name := range storequeries.Of(w, ".") {
+		method := storequeries.Method(w, name, owndb.New(db), library)
+		in := []reflect.Value{reflect.ValueOf(w.Context())}
+		if method.Type().NumIn() == 2 {
+			in = append(in, reflect.Zero(method.Type().In(1)))
+		}
+		if method.Call(in); db.refused {
+			names = append(names, name)
 		}
 	}
 	slices.Sort(names)

@@ -1,0 +1,70 @@
+// Package storequeries gives tests the statements that the store of a fixture runs.
+package storequeries
+
+import (
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/outboxgen/outboxgen/gen/catalogue"
+	"github.com/outboxgen/outboxgen/gen/sql"
+	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
+)
+
+func databaseOf(t testing.TB, dir string) catalogue.Database {
+	t.Helper()
+	file := filepath.Join(dir, "outbox.yaml")
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c, problems := catalogue.Parse(file, data)
+	if c == nil {
+		t.Fatal(problems)
+	}
+	return c.Database
+}
+
+// Of returns the SQL that sqlc reads for each query of the catalogue in dir, by name.
+func Of(t testing.TB, dir string) map[string]string {
+	t.Helper()
+	queries, err := sql.Queries(databaseOf(t, dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	texts := map[string]string{}
+	for _, q := range queries {
+		texts[q.Name] = q.Text
+	}
+	return texts
+}
+
+// Postgres returns the runtime's statements for the PostgreSQL catalogue in dir. They cannot run
+// the queries of the catalogue's own queries.sql.
+func Postgres(t testing.TB, dir string) *outboxdb.Statements {
+	t.Helper()
+	db := databaseOf(t, dir)
+	var features storedb.Features
+	for _, f := range db.Features {
+		if bit := slices.Index(storedb.FeatureNames, string(f)); bit >= 0 {
+			features |= 1 << bit
+		}
+	}
+	return outboxdb.NewStatements(sql.NamesOf(db), features, outboxdb.Own{})
+}
+
+// Method returns the function that sqlc generated for a query. It looks in each of the given
+// values of sqlc's type Queries, in order.
+func Method(t testing.TB, name string, queries ...any) reflect.Value {
+	t.Helper()
+	for _, q := range queries {
+		if method := reflect.ValueOf(q).MethodByName(name); method.IsValid() {
+			return method
+		}
+	}
+	t.Fatalf("there is no query %s", name)
+	return reflect.Value{}
+}

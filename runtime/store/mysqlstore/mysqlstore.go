@@ -1,0 +1,65 @@
+// Package mysqlstore is the store for MySQL and MariaDB.
+//
+// The package serves generated code, and is outside the compatibility promise.
+package mysqlstore
+
+import (
+	"database/sql"
+
+	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
+	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
+	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/mysql"
+)
+
+// The parts of a store. Every store has an Outbox.
+type (
+	Outbox = mysql.Outbox[*sql.Tx]
+	Inbox  = mysql.Inbox[*sql.Tx]
+	Jobs   = mysql.Jobs[*sql.Tx]
+	Keys   = mysql.Keys[*sql.Tx]
+	Eraser = mysql.Eraser[*sql.Tx]
+)
+
+// The description of a catalogue.
+type (
+	Settings  = adapter.Settings
+	Names     = storedb.Names
+	Tables    = adapter.Tables
+	Migration = migrator.Step
+	Erasable  = erasestore.Type
+	Subject   = erasestore.Subject
+)
+
+// Queries has a function for each statement of a service's queries.sql, and DB is what they run
+// on. Generated code converts their parameters to those of its own sqlc package, so it stops
+// compiling if a statement and the runtime disagree.
+type (
+	Queries = outboxdb.Own
+	DB      = outboxdb.DBTX
+
+	InsertEventParams           = outboxdb.InsertEventParams
+	InsertDelayedParams         = outboxdb.InsertDelayedParams
+	InsertEventWithPolicyParams = outboxdb.InsertEventWithPolicyParams
+	ClaimUnheldParams           = outboxdb.ClaimUnheldParams
+	ClaimEventParams            = outboxdb.ClaimEventParams
+	InsertJobParams             = outboxdb.InsertJobParams
+	InsertKeyParams             = outboxdb.InsertKeyParams
+	InsertJobsParams            = outboxdb.InsertJobsParams
+)
+
+// NewCatalogue returns what all the stores of a catalogue have in common.
+func NewCatalogue(s Settings, q Queries) *mysql.Catalogue { return mysql.NewCatalogue(s, q) }
+
+// AddErasable describes an event or job to package erase. Call it during initialisation.
+func AddErasable(c *mysql.Catalogue, e Erasable) { mysql.AddErasable(c, e) }
+
+// New returns a store that uses pool. Consumers is the number of the catalogue's consumers.
+func New(c *mysql.Catalogue, pool *sql.DB, consumers int) *Outbox {
+	return mysql.New(c, pool, consumers)
+}
+
+// Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
+func Detached(c *mysql.Catalogue) *Outbox { return mysql.Detached(c) }

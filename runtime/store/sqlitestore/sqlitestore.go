@@ -1,0 +1,62 @@
+// Package sqlitestore is the store for SQLite.
+//
+// The package serves generated code, and is outside the compatibility promise.
+package sqlitestore
+
+import (
+	"database/sql"
+
+	"github.com/outboxgen/outboxgen/internal/storedb"
+	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
+	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
+	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/sqlite"
+)
+
+// The parts of a store. Every store has an Outbox.
+type (
+	Outbox = sqlite.Outbox[*sql.Tx]
+	Inbox  = sqlite.Inbox[*sql.Tx]
+	Jobs   = sqlite.Jobs[*sql.Tx]
+	Keys   = sqlite.Keys[*sql.Tx]
+	Eraser = sqlite.Eraser[*sql.Tx]
+)
+
+// The description of a catalogue.
+type (
+	Settings  = adapter.Settings
+	Names     = storedb.Names
+	Tables    = adapter.Tables
+	Migration = migrator.Step
+	Erasable  = erasestore.Type
+	Subject   = erasestore.Subject
+)
+
+// Queries has a function for each statement of a service's queries.sql, and DB is what they run
+// on. Generated code converts their parameters to those of its own sqlc package, so it stops
+// compiling if a statement and the runtime disagree.
+type (
+	Queries = outboxdb.Own
+	DB      = outboxdb.DBTX
+
+	InsertEventParams           = outboxdb.InsertEventParams
+	InsertDelayedParams         = outboxdb.InsertDelayedParams
+	InsertEventWithPolicyParams = outboxdb.InsertEventWithPolicyParams
+	ClaimUnheldParams           = outboxdb.ClaimUnheldParams
+	ClaimEventParams            = outboxdb.ClaimEventParams
+	InsertJobParams             = outboxdb.InsertJobParams
+	InsertKeyParams             = outboxdb.InsertKeyParams
+)
+
+// NewCatalogue returns what all the stores of a catalogue have in common.
+func NewCatalogue(s Settings, q Queries) *sqlite.Catalogue { return sqlite.NewCatalogue(s, q) }
+
+// AddErasable describes an event or job to package erase. Call it during initialisation.
+func AddErasable(c *sqlite.Catalogue, e Erasable) { sqlite.AddErasable(c, e) }
+
+// New returns a store that uses pool.
+func New(c *sqlite.Catalogue, pool *sql.DB) *Outbox { return sqlite.New(c, pool) }
+
+// Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
+func Detached(c *sqlite.Catalogue) *Outbox { return sqlite.Detached(c) }
