@@ -14,7 +14,7 @@ var layers = []struct{ name, packages string }{
 		idempotency/keystore internal`},
 	{"producer", `outbox inbox/inboxstore inbox/pgsession erase/erasestore adapter binding
 		cloudevents reconcile internal/incoming internal/presence
-		internal/features internal/declared internal/meminbox store internal/store`},
+		internal/contract internal/declared internal/meminbox store internal/store`},
 	{"engines", `inbox jobs idempotency`},
 	{"delivery", `subscribe transport publish internal/upper/pausing internal/broker/report
 		internal/broker/codecs`},

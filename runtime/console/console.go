@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -81,7 +82,7 @@ func New(store storage.Operator, types []outbox.PayloadType, config Config) (*Ha
 	}
 	h.reader = survey.NewReader(store, config.Consumers)
 	h.headers = operation.PropagatedBy(store)
-	h.inbox, _ = store.(inbox.Operator)
+	h.inbox = contract.Of(store).Inbox
 	h.jobs, _ = store.(operation.JobStore)
 	h.queries.slots = make(chan struct{}, maxRunning)
 	h.recent.sampled = make(chan struct{})

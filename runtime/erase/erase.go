@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
@@ -173,8 +174,8 @@ func InTx(ctx context.Context, store storage.Store, tx any, o Options) (Report, 
 }
 
 func run(ctx context.Context, store storage.Store, tx any, o Options) (Report, error) {
-	source, ok := store.(erasestore.Source)
-	if !ok {
+	source := contract.Of(store).Erasure
+	if source == nil {
 		return Report{}, errors.New(`erase: no event or job has a subject; add "subject" to the ` +
 			"catalogue and run outboxgen generate")
 	}

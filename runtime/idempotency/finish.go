@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
@@ -42,8 +43,8 @@ func Finish[Tx any, Args jobs.Args](
 	ctx context.Context, store Store[Tx], e *Endpoint, r Request,
 	handle func(context.Context, Tx) (Args, error), opts ...Option,
 ) (Result, error) {
-	queue, ok := store.(jobs.Store)
-	if !ok {
+	queue := contract.Of(store).Jobs
+	if queue == nil {
 		return Result{}, errors.New("idempotency: Finish needs a store with jobs")
 	}
 	f := newFinisher(store, configure(e, opts),
@@ -72,7 +73,7 @@ func newFinisher[Tx, Args any](
 	enqueue func(context.Context, Tx, Args, ...jobs.Option) (jobs.Ref, error),
 ) finisher[Tx, Args] {
 	s.OptionalKey = false // a client needs its key to fetch the result
-	if _, ok := store.(holder); !ok {
+	if contract.Of(store).HeldKeys == nil {
 		s.log(context.Background(), slog.LevelWarn,
 			"keys can expire before their jobs are done; pass the generated store")
 	}
@@ -113,9 +114,9 @@ func (c *call[Tx]) awaitJob(ctx context.Context, a answer) (answer, error) {
 	if _, ok := c.store.(memoryKeys[Tx]); ok { // the job never runs
 		return a, ErrInFlight
 	}
-	store, ok := c.store.(jobs.Store)
+	store := contract.Of(c.store).Jobs
 	id, err := uuid.Parse(a.job)
-	if !ok || err != nil {
+	if store == nil || err != nil {
 		return a, unavailable(errors.New("a job finishes this request, and this release has none"))
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.FinishWait+databaseTimeout)

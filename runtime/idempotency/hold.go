@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
@@ -23,17 +24,6 @@ const (
 
 // KeyExpiry is the expiry of a stored key. Only stores need it.
 type KeyExpiry = keystore.KeyExpiry
-
-// holder is implemented by generated stores that can hold keys.
-type holder interface {
-	jobs.Store
-	// ReadKeyExpiry returns the key with this id, if it exists.
-	ReadKeyExpiry(ctx context.Context, id []byte) ([]KeyExpiry, error)
-	// ListKeyExpiries returns the first keys that expire between two times.
-	ListKeyExpiries(ctx context.Context, from, to time.Time, limit int) ([]KeyExpiry, error)
-	// SetKeyExpiries updates the keys that have not changed since they were read.
-	SetKeyExpiries(ctx context.Context, keys []KeyExpiry) error
-}
 
 // hold links a key to its job.
 type hold struct {
@@ -66,7 +56,9 @@ func (h hold) expiry(job jobstore.Job, now time.Time) time.Time {
 }
 
 // review updates the held keys that are due, and returns them.
-func review(ctx context.Context, s holder, keys []KeyExpiry, now time.Time) ([]KeyExpiry, error) {
+func review(
+	ctx context.Context, s contract.HeldKeys, keys []KeyExpiry, now time.Time,
+) ([]KeyExpiry, error) {
 	var due []KeyExpiry
 	var holds []hold
 	var ids []uuid.UUID
@@ -99,8 +91,8 @@ func review(ctx context.Context, s holder, keys []KeyExpiry, now time.Time) ([]K
 func reviewDue(
 	ctx context.Context, store Sweeper, within time.Duration, all bool,
 ) (more bool, _ error) {
-	s, ok := store.(holder)
-	if !ok {
+	s := contract.Of(store).HeldKeys
+	if s == nil {
 		return false, nil
 	}
 	now, err := s.JobStore().Now(ctx)
@@ -119,8 +111,8 @@ func reviewDue(
 // holdExpired reviews the request's key, and reports whether the answer that the request has read
 // may have expired. After an error the key stays live, which is safe.
 func (c *call[Tx]) holdExpired(ctx context.Context, read answer) bool {
-	s, ok := c.store.(holder)
-	if !ok || c.hold == nil {
+	s := contract.Of(c.store).HeldKeys
+	if s == nil || c.hold == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
@@ -148,7 +140,7 @@ func (c *call[Tx]) row() (endpoint string, ttl time.Duration) {
 	if c.keyless {
 		return c.Name, 0
 	}
-	if _, ok := c.store.(holder); ok && c.hold != nil && c.TTL < holdOffset/4 {
+	if contract.Of(c.store).HeldKeys != nil && c.hold != nil && c.TTL < holdOffset/4 {
 		return c.hold.format(c.Name), c.TTL + holdOffset
 	}
 	return c.Name, c.TTL

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -106,18 +107,13 @@ func (c *call[Tx]) sweepIfDue(ctx context.Context) {
 	}
 }
 
-// recentSweeper is implemented by the generated stores of databases with snapshots.
-type recentSweeper interface {
-	SweepRecentKeys(ctx context.Context, within time.Duration, limit int) (int, error)
-}
-
 // sweepChunk deletes and reviews one chunk of keys. An old snapshot keeps the index entries of
 // deleted keys, so it starts at the beginning of the index only once a minute, or if a backlog
 // remains. In between, it looks at the keys that have expired since then.
 func (c *call[Tx]) sweepChunk(ctx context.Context, now int64) (sweepErr, reviewErr error) {
 	b, within, deleted := c.store.keys(), holdOffset/2, 0
 	age := now - b.lastFull.Load()
-	if recent, ok := c.store.(recentSweeper); ok && age >= 0 && age < 60 {
+	if recent := contract.Of(c.store).RecentKeys; recent != nil && age >= 0 && age < 60 {
 		within = time.Duration(age+2) * time.Second // with an allowance for rounding
 		deleted, sweepErr = recent.SweepRecentKeys(ctx, within, sweepChunk)
 	} else {

@@ -24,7 +24,7 @@
 //   - store/sqlite is the store for SQLite.
 //   - store/share copies the files that those stores have in common.
 //   - meminbox is an inbox store in memory, for tests.
-//   - features finds the optional methods of a store.
+//   - contract says what the runtime may ask of a store.
 //   - refusal distinguishes the reasons for which a store refuses its database.
 //   - advice has the errors that recommend the migrate command.
 //   - pgcatalog examines a store's tables in PostgreSQL's own catalogue.

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/http"
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Erase is for package erase, which applications call instead. It removes the data of the job with
@@ -94,11 +92,6 @@ func eraseJob(
 
 // erase clears a locked job that is not running.
 func (r *record) erase(ctx context.Context, s jobstore.Statements) error {
-	clearer, ok := s.(jobstore.Clearer)
-	if !ok {
-		return fmt.Errorf("jobs: erasure needs a catalogue with a subject: %w",
-			storage.ErrUnsupported)
-	}
 	found, err := s.Get(ctx, []outbox.ID{r.ID}, true)
 	if len(found) == 0 || found[0].State != r.State {
 		return cmp.Or(err, errNewerJob)
@@ -111,7 +104,7 @@ func (r *record) erase(ctx context.Context, s jobstore.Statements) error {
 	if err := r.save(ctx, s.Editor()); err != nil {
 		return err
 	}
-	return clearer.Clear(ctx, r.Seq, failure)
+	return s.Clear(ctx, r.Seq, failure)
 }
 
 // answer is a stored Failure, in the form that package idempotency reads.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
@@ -32,7 +33,7 @@ func (r *Runner) checkSequence(ctx context.Context) error {
 	if i < 0 || !all[i].Readable {
 		return err
 	}
-	sequence, store, m := all[i], r.store.(pgcatalog.Store), &r.dataMove
+	sequence, store, m := all[i], contract.Of(r.store).Postgres, &r.dataMove
 	m.checking.Lock()
 	defer m.checking.Unlock()
 	behind, err := sequence.IsBehind(ctx, store)

@@ -11,7 +11,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -83,7 +83,7 @@ func (r *replay) findEdits(
 ) (map[revision]editedCopy, error) {
 	isRecipient := func(c binding.Consumer) bool { return c.Name == r.consumer }
 	if !slices.Contains(r.consumerNames(), r.consumer) &&
-		!slices.ContainsFunc(features.Of(r.Store).Consumers(), isRecipient) {
+		!slices.ContainsFunc(contract.Of(r.Store).Consumers(), isRecipient) {
 		return nil, nil // another service's consumer has no copies, and the search is costly
 	}
 	topics := map[string]bool{}

@@ -14,6 +14,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -79,8 +80,8 @@ func runEventsReplay(ctx context.Context, c *call) (err error) {
 // warnOfParked names the better command for events that the consumer has parked. The warning is
 // only advice, so it is omitted if the messages cannot be read.
 func (r *replay) warnOfParked(ctx context.Context, events []retained) {
-	store, ok := r.Store.(inbox.Operator)
-	if !ok {
+	store := contract.Of(r.Store).Inbox
+	if store == nil {
 		return
 	}
 	f := inbox.Filter{Consumer: r.consumer, Filter: storage.Filter{Key: r.filter.Key}}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
@@ -29,8 +30,8 @@ func reconcileFlags(c *call) {
 }
 
 func runReconcile(ctx context.Context, c *call) error {
-	store, ok := c.Store.(reconcile.Store)
-	if !ok {
+	store := contract.Of(c.Store).Reconcile
+	if store == nil {
 		return errors.New("reconcile: no event in the catalogue declares reconcile")
 	}
 	rules, err := selectRules(store, c.args.selection.typeName, c.args.selection.newer)
@@ -168,8 +169,8 @@ func (c *call) repairChange(
 
 // reconciliations checks that the reconciled tables can be read.
 func (v *verification) reconciliations(ctx context.Context) {
-	s, ok := v.Store.(reconcile.Store)
-	if !ok {
+	s := contract.Of(v.Store).Reconcile
+	if s == nil {
 		return
 	}
 	var problems []string

@@ -9,16 +9,12 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
-
-// renamer is a generated store whose name can be replaced.
-type renamer interface {
-	RenameStore(ctx context.Context, name string) error
-}
 
 // renameJSON is how --json prints the result of store rename and store scope-ids.
 type renameJSON struct {
@@ -63,9 +59,9 @@ func (t *multiStoreCommand) rename(ctx context.Context, from string) error {
 	}
 	defer st.Close()
 	c, name := t.callOn(st, t.Process), t.chosen[0].Name
-	store, ok := st.Store.(renamer)
+	store := contract.Of(st.Store).Renamer
 	switch {
-	case !ok:
+	case store == nil:
 		return errors.New("this command needs the generated store, which the program has wrapped")
 	case st.Identity.Name == "":
 		return advice.Migrate{Err: errors.New("the database has no name yet")}

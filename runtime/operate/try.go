@@ -14,8 +14,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -147,7 +147,7 @@ func (s *sample) message() (*outbox.Message, error) {
 // consumersToTry returns the consumers that have the name and the topic, where these are given.
 func (c *call) consumersToTry(name, topic string) (all []binding.Consumer, _ error) {
 	declared := c.Service.Handlers.Consumers
-	if store := features.Of(c.Store); store.Catalogue != nil && !c.isBound() {
+	if store := contract.Of(c.Store); store.Catalogue != nil && !c.isBound() {
 		declared = store.Consumers()
 	}
 	var known []string

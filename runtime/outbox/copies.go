@@ -18,9 +18,7 @@ const inOrder = " inorder"
 // copyStore is implemented by the generated stores of catalogues with consumers.
 type copyStore interface {
 	storage.Operator
-	// CopyEvent copies only an event that is still in the outbox, so that a copy cannot restore
-	// erased data.
-	CopyEvent(ctx context.Context, of *storage.Item, rows []Row) error
+	relayed.Copier[Row]
 }
 
 // IsCopy implements relayed.Event.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/health"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
@@ -141,7 +142,7 @@ func (c Config) Topology() transport.Topology {
 			continue
 		}
 		t.Topics = append(t.Topics, e.Topic)
-		if store, ok := c.Store.(storage.CaptureStore); ok && e.Captured {
+		if store := contract.Of(c.Store).Capture; store != nil && e.Captured {
 			t.HeartbeatTopic = store.HeartbeatTopic()
 		}
 	}

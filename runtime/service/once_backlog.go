@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
@@ -119,15 +120,10 @@ func (b *backlog) addQueues(s *survey.Survey) {
 	}
 }
 
-// holdLister is a store with waiting messages.
-type holdLister interface {
-	ListHolds(context.Context, inboxstore.ListHoldsParams) (inboxstore.ListHoldsResult, error)
-}
-
 func (b *backlog) addConsumer(ctx context.Context, store Store, c survey.Consumer) {
 	due := slices.ContainsFunc(c.Replays,
 		func(r survey.PendingReplay) bool { return r.Cause == nil })
-	if lister, ok := store.(holdLister); ok && c.Waiting.Count > 0 {
+	if lister := contract.Of(store).Holds; lister != nil && c.Waiting.Count > 0 {
 		first, err := lister.ListHolds(ctx, inboxstore.ListHoldsParams{Consumer: c.Name, Limit: 1})
 		b.addError(err)
 		due = due || len(first.Holds) > 0 && first.Holds[0].Due

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -46,7 +47,7 @@ func (s *Service) relay(ctx context.Context, started func()) error {
 	if from, to := c.Store.Doorbell(), c.RelayStore.Doorbell(); from != to {
 		s.background.Go(func() { forwardRings(ctx, from, to) })
 	}
-	if store, ok := c.Store.(reconcile.Store); ok && s.config.Relay.Observer != nil {
+	if store := contract.Of(c.Store).Reconcile; store != nil && s.config.Relay.Observer != nil {
 		config := reconcile.Config{Observer: c.Relay.Observer, Logger: c.Relay.Logger}
 		s.background.Go(func() { reconcile.Monitor(ctx, store, config) })
 	}

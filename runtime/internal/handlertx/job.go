@@ -39,8 +39,8 @@ func (r Runner[T]) RunJob(ctx context.Context, h jobstore.Handler, j Job[T]) err
 	}})
 }
 
-// pinner is implemented by the job statements of a generated PostgreSQL store.
-type pinner interface {
+// Pinner is implemented by the job statements of a generated PostgreSQL store.
+type Pinner interface {
 	LocateJob(context.Context, jobstore.Ref) (ctids []string, err error)
 	PinJob(ctx context.Context, ctid string) (rows int64, err error)
 }
@@ -53,7 +53,7 @@ type pinner interface {
 func (p Postgres) Pin(
 	ctx context.Context, h jobstore.Handler, s jobstore.Statements, exec func(string) error,
 ) error {
-	q, ok := s.(pinner)
+	q, ok := s.(Pinner)
 	if !p.Strict() || !ok || h.Pinned == nil {
 		return nil
 	}

@@ -8,13 +8,9 @@ import (
 	"errors"
 	"slices"
 	"strings"
-)
 
-// postgresStore is the part of a generated PostgreSQL store that Reassign uses.
-type postgresStore interface {
-	SchemaTables() []string
-	QuerySchema(ctx context.Context, statement string, args ...any) (string, error)
-}
+	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
+)
 
 // repairQuery returns the statement to run, or no row if there is nothing to repair. Relays queue
 // behind that statement's locks, so its wait is short.
@@ -29,7 +25,7 @@ const repairQuery = `SELECT format('DO %L', 'BEGIN SET LOCAL lock_timeout = 500;
 // Reassign gives the partitions that this login may alter to the owner of outbox_sent, if store has
 // that table on PostgreSQL. The verify command reports the other partitions.
 func Reassign(ctx context.Context, store any) error {
-	s, ok := store.(postgresStore)
+	s, ok := store.(pgcatalog.Store)
 	if !ok {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -99,7 +100,7 @@ func (r *Rights) Check(ctx context.Context) (missing []MissingGrant, failed erro
 				probe = r.member.ProbeNotices
 			}
 			ok := note(NoticesDenied, probe(ctx))
-			if reports, keeps := m.Store.(storage.ProcessStore); keeps && r.announcements {
+			if reports := contract.Of(m.Store).Processes; reports != nil && r.announcements {
 				ok = note(AnnouncementsDenied, probeAnnouncements(ctx, reports)) && ok
 			}
 			if ok {

@@ -129,4 +129,7 @@ type Statements interface {
 	Lock(ctx context.Context, name string) (Control, error)
 	SetControl(ctx context.Context, c Control) error
 	Controls(ctx context.Context) ([]Control, error)
+	// Clear removes a locked job's arguments, result and cursor, and replaces its failure. It also
+	// removes the key, unless the job's state is Ended.
+	Clear(ctx context.Context, seq int64, failure string) error
 }

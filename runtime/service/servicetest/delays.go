@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -32,10 +33,6 @@ func (r *run[Tx]) skip(ctx context.Context, handlers binding.Set) (more bool, _ 
 	return true, next.end()
 }
 
-type delayEnder interface {
-	EndDelay(context.Context, storage.EventStatus) error
-}
-
 func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
 	for _, state := range []storage.State{storage.StatePending, storage.StateDelayed} {
 		found, err := r.store.FindEvents(ctx,
@@ -45,7 +42,7 @@ func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
 		}
 		for _, e := range found.Events {
 			d := delay{id: e.Message.ID, seq: e.Seq, due: e.NextAt, end: func() error {
-				if store, ok := r.store.(delayEnder); ok {
+				if store := contract.Of(r.store).Delays; store != nil {
 					return store.EndDelay(ctx, e)
 				}
 				return errors.New("only a generated store can skip delays")
@@ -60,8 +57,8 @@ func (r *run[Tx]) waitingEvents(ctx context.Context) (all []delay, _ error) {
 }
 
 func (r *run[Tx]) waitingJobs(ctx context.Context, handlers binding.Set) (all []delay, _ error) {
-	store, ok := r.store.(jobs.Store)
-	if !ok {
+	store := contract.Of(r.store).Jobs
+	if store == nil {
 		return nil, nil
 	}
 	db := store.JobStore()

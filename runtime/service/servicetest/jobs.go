@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
@@ -20,8 +21,8 @@ func (r *run[Tx]) work(ctx context.Context, handlers binding.Set) (worked bool, 
 	for i, q := range queues {
 		queues[i] = withoutWaits(q).Use(r.aroundJob)
 	}
-	store, ok := r.store.(jobs.Store)
-	if !ok || len(queues) == 0 || r.faults.restarting.Load() {
+	store := contract.Of(r.store).Jobs
+	if store == nil || len(queues) == 0 || r.faults.restarting.Load() {
 		return false, nil
 	}
 	config := jobs.Config{Logger: r.log, MinRetryDelay: retryDelay, MaxRetryDelay: retryDelay}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/cron"
 	"github.com/outboxgen/outboxgen/runtime/binding"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 )
 
@@ -40,8 +41,8 @@ func (r *run[Tx]) findSchedules(handlers binding.Set) error {
 
 // nextTicks returns the next tick of each schedule.
 func (r *run[Tx]) nextTicks(ctx context.Context) (all []delay) {
-	store, ok := r.store.(jobs.Store)
-	if !ok || r.options.WithoutSchedules {
+	store := contract.Of(r.store).Jobs
+	if store == nil || r.options.WithoutSchedules {
 		return nil
 	}
 	for _, s := range r.schedules {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
@@ -19,32 +19,11 @@ import (
 // An outage usually leaves lone messages, so those share the statements with other keys instead.
 // Whatever a joint call does not settle continues with the statements for one key.
 
-// loneStore has the statements for many keys. A wrapper of the store may hide them.
-type loneStore[Tx any] interface {
-	// ReadLoneMessages returns the lone messages among those with the given numbers. It leaves out
-	// the payloads that exceed maxPayload.
-	ReadLoneMessages(
-		ctx context.Context, tx Tx, numbers []int64, maxPayload int) ([]DeadMessage, error)
-	// LockHolds locks and returns those of the holds that exist and are not locked already.
-	LockHolds(ctx context.Context, tx Tx, consumer string, ids []outbox.ID) ([]Hold, error)
-	// LeaseHolds makes locked holds due after d, and raises their Failures to at least one.
-	LeaseHolds(ctx context.Context, tx Tx, consumer string, ids []outbox.ID, d time.Duration) error
-	// DeleteHolds deletes locked holds.
-	DeleteHolds(ctx context.Context, tx Tx, consumer string, ids []outbox.ID) error
-	// BeginReplays is MarkReplay for requested replays that are not locked. It returns the numbers
-	// of those that it has taken.
-	BeginReplays(ctx context.Context, tx Tx, numbers []int64, text string) ([]int64, error)
-	// ListAttempts is ReadAttempts for version 0 of several events.
-	ListAttempts(
-		ctx context.Context, consumer string, events []outbox.ID,
-	) (map[outbox.ID]inboxstore.ReadAttemptsResult, error)
-}
-
 // lone makes the joint calls of one consumer. Each of its methods reports false if the caller must
 // use the statements for one key, as it always must if the receiver is nil.
 type lone[Tx any] struct {
 	owner *Store[Tx]
-	store loneStore[Tx]
+	store contract.LoneMessages[Tx]
 
 	taking, finishing joint[heldKey, loneHold]
 	reading           joint[int64, DeadMessage]
@@ -66,7 +45,7 @@ type loneHold struct {
 }
 
 func newLone[Tx any](w *Store[Tx]) *lone[Tx] {
-	store, ok := w.db.(loneStore[Tx])
+	store, ok := w.db.(contract.LoneMessages[Tx])
 	if !ok {
 		return nil
 	}

@@ -24,7 +24,8 @@ func (s *Store) FindEvents(
 		AfterSeq: p.After.Seq, Since: toTime(since), Before: toTime(before), Error: f.Error,
 		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
 		Header: f.Header.Member(),
-		Key:    f.Key, Count: toInt(p.Limit), MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
+		Key:    f.Key, Count: toInt(p.Limit),
+		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
 	})
 	events := adapter.Map(rows, func(r *outboxdb.FindEventsRow) storage.EventStatus {
 		i := itemOf(s, &eventRow{

@@ -189,7 +189,6 @@ func erasableJob(r *outboxdb.ScanJobsRow) erasestore.Row {
 	}
 }
 
-// Clear implements jobstore.Clearer.
 func (q jobQueries) Clear(ctx context.Context, seq int64, failure string) error {
 	err := q.latest().ClearJob(ctx, outboxdb.ClearJobParams{Seq: seq, Failure: failure})
 	return q.s.failed("jobs: erase", err)

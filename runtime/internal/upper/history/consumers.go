@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -16,7 +16,7 @@ import (
 // HandledBy returns the consumers whose inbox records an event, by the id that they have received.
 // A discarded message counts as handled.
 func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (names []string, _ error) {
-	claims := features.Of(r.Store).Claims
+	claims := contract.Of(r.Store).Claims
 	if claims == nil {
 		return nil, nil
 	}
@@ -48,7 +48,7 @@ func (r Reader) Consumers(ctx context.Context, row storage.EventStatus) ([]Deliv
 
 // addConsumers adds the consumers that have handled each event, and those that have yet to.
 func (s *search) addConsumers(ctx context.Context) {
-	declared := features.Of(s.Store).Consumers()
+	declared := contract.Of(s.Store).Consumers()
 	s.read(ctx, "inbox records", func(ctx context.Context) error {
 		for _, e := range s.Entries {
 			if e.Kind != "event" {

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
-	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
@@ -122,7 +122,7 @@ func (s *search) addEvent(row storage.EventStatus) {
 // may lack the seq that its published event had.
 func (s *search) place(e *Entry, row storage.EventStatus) {
 	table := tableOutbox
-	_, isPostgres := s.Store.(pgcatalog.Store)
+	isPostgres := contract.Of(s.Store).Postgres != nil
 	if row.State == storage.StatePublished && !isPostgres && row.OutboxSeq == 0 {
 		table = tableSent
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -85,7 +85,7 @@ func (s *search) firstEffect(id outbox.ID, first time.Time) time.Time {
 // typesHandledBy returns the names of the events that all of some consumers handle. Unless keyField
 // is empty, it returns only those whose key has that field.
 func (s *search) typesHandledBy(consumers []string, keyField string) (names []string) {
-	catalogue := features.Of(s.Store).Catalogue
+	catalogue := contract.Of(s.Store).Catalogue
 	if catalogue == nil || consumers == nil {
 		return nil
 	}

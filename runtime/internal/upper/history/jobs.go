@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -20,8 +20,8 @@ import (
 // key, unless that is empty. A small table is read whole. In a large one, dead and unfinished jobs
 // have their own bounds, so that done jobs cannot hide them.
 func (s *search) readJobs(ctx context.Context, key string, from time.Time) {
-	store, ok := s.Store.(jobs.Store)
-	if !ok {
+	store := contract.Of(s.Store).Jobs
+	if store == nil {
 		return
 	}
 	after, isReadable := int64(0), s.All
@@ -98,7 +98,7 @@ func (s *search) scanJobs(
 // keyFieldsOf returns the field of the key of each event and job in a store's catalogue.
 func keyFieldsOf(store storage.Operator) map[string]string {
 	fields := map[string]string{}
-	if catalogue := features.Of(store).Catalogue; catalogue != nil {
+	if catalogue := contract.Of(store).Catalogue; catalogue != nil {
 		for _, t := range catalogue.DeclaredHandlers().Types {
 			fields[t.String()] = t.KeyField
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -142,7 +143,7 @@ func (s *search) noteOlderEvents(ctx context.Context) {
 }
 
 func (s *search) readMessages(ctx context.Context, f storage.Filter) {
-	if _, ok := s.Store.(inbox.Operator); !ok {
+	if contract.Of(s.Store).Inbox == nil {
 		return
 	}
 	const rows = "parked and waiting messages"

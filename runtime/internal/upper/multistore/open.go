@@ -13,6 +13,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/advice"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -136,7 +137,7 @@ func Open(
 	if err == nil && (h.Store == nil || h.Handlers.Service == "") {
 		err = errors.New("stores.Config.Open must return a Store and Handlers")
 	}
-	if h.named, _ = h.Store.(storage.NamedStore); err == nil && h.named == nil {
+	if h.named = contract.Of(h.Store).Named; err == nil && h.named == nil {
 		err = errors.New("it cannot be one of several; run outboxgen generate, and do not wrap it")
 	}
 	if err != nil {

@@ -5,8 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -50,7 +49,7 @@ func withCopies(
 func consumersWithCopies(
 	ctx context.Context, o storage.Operator, state storage.State,
 ) (names []string, _ error) {
-	if _, hasConsumers := o.(inbox.Operator); !hasConsumers {
+	if contract.Of(o).Inbox == nil {
 		return nil, nil
 	}
 	r, err := o.CountEvents(ctx, storage.CountEventsParams{State: state, Limit: copySample})
@@ -62,7 +61,7 @@ func consumersWithCopies(
 		}
 	}
 	if counted >= copySample {
-		for _, c := range features.Of(o).Consumers() {
+		for _, c := range contract.Of(o).Consumers() {
 			names = append(names, c.Name)
 		}
 	}

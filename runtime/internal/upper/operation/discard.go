@@ -7,7 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -46,7 +46,7 @@ func discardCandidates(ctx context.Context, o storage.Operator, s Selection) ([]
 func reservedAmong(
 	ctx context.Context, o storage.Operator, keys map[int64]messageKey,
 ) (map[messageKey]bool, error) {
-	lists := features.Of(o).NoticeLists
+	lists := contract.Of(o).NoticeLists
 	if lists == nil {
 		return nil, nil
 	}
@@ -138,7 +138,7 @@ func discardMessages(
 // parkActive parks the rows that a consumer may run, if the store and the database's role can.
 func parkActive(ctx context.Context, o storage.Operator, rows []Row) error {
 	rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.key == messageKey{} })
-	messages, err := messagesOf(ctx, o.(inbox.Operator), rows)
+	messages, err := messagesOf(ctx, contract.Of(o).Inbox, rows)
 	if len(messages) > 0 {
 		_, err = parkMessages(ctx, o, rows, messages)
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -17,7 +17,7 @@ type Propagated []string
 
 // PropagatedBy returns the propagated headers of a generated store's catalogue.
 func PropagatedBy(store storage.Operator) (names Propagated) {
-	if catalogue := features.Of(store).Catalogue; catalogue != nil {
+	if catalogue := contract.Of(store).Catalogue; catalogue != nil {
 		declared := catalogue.DeclaredHandlers()
 		for _, t := range declared.Types {
 			names = append(names, strings.Fields(t.Propagate)...)

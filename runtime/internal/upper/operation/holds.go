@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -43,7 +43,7 @@ func releasingKeys(
 	apply func(context.Context, storage.Operator, []Row, []inbox.DeadMessage) (int, error),
 ) applyFunc {
 	return func(ctx context.Context, o storage.Operator, rows []Row) (int, error) {
-		messages, err := messagesOf(ctx, o.(inbox.Operator), rows)
+		messages, err := messagesOf(ctx, contract.Of(o).Inbox, rows)
 		if err != nil {
 			return 0, notBegun{err}
 		}
@@ -91,7 +91,7 @@ func outlast(parent context.Context, d time.Duration) (context.Context, context.
 
 // reserverOf returns any inbox of a generated store, or nil if the store declares none.
 func reserverOf(o storage.Operator) reserver {
-	for _, c := range features.Of(o).Consumers() {
+	for _, c := range contract.Of(o).Consumers() {
 		if keys, ok := c.Inbox.(reserver); ok {
 			return keys
 		}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -18,7 +18,7 @@ import (
 func parkMessages(
 	ctx context.Context, o storage.Operator, rows []Row, messages []inbox.DeadMessage,
 ) (int, error) {
-	store := o.(inbox.Operator)
+	store := contract.Of(o).Inbox
 	parked, err := parkInParts(ctx, store, rows, len(rows))
 	// A server can limit the size or duration of a transaction, as MySQL's group replication does.
 	// Each key's rows are in descending order, so its first message is then parked last.
@@ -103,7 +103,7 @@ func awaitHandler(ctx context.Context, o storage.Operator, m inbox.DeadMessage) 
 		}
 		return isApplied, err
 	}
-	claims := features.Of(o).Claims
+	claims := contract.Of(o).Claims
 	if claims == nil {
 		return false, nil
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -19,7 +19,7 @@ type Retry struct {
 
 // ReadRetry finds the next retry of a message that holds its key, or that waits behind another.
 func ReadRetry(ctx context.Context, o storage.Operator, d *inbox.DeadMessage) (Retry, error) {
-	store := features.Of(o).Retries
+	store := contract.Of(o).Retries
 	if store == nil || !d.Blocking {
 		return Retry{}, nil
 	}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 )
 
 // List is one store's copy of the names.
@@ -18,18 +20,12 @@ type List struct {
 	Age   time.Duration // by the database's clock; Save ignores it
 }
 
-// keeper is a generated store.
-type keeper interface {
-	ReadStoreList(context.Context) (names []string, since int64, age time.Duration, _ error)
-	SaveStoreList(ctx context.Context, names []string, since int64) error
-}
-
 var errOlderStore = errors.New("the generated code cannot keep the list of stores")
 
 // Read returns the copy of a generated store.
 func Read(ctx context.Context, store any) (l List, err error) {
-	k, ok := store.(keeper)
-	if !ok {
+	k := contract.Of(store).StoreList
+	if k == nil {
 		return l, withAdvice(errOlderStore)
 	}
 	l.Names, l.Since, l.Age, err = k.ReadStoreList(ctx)
@@ -38,8 +34,8 @@ func Read(ctx context.Context, store any) (l List, err error) {
 
 // Save replaces the copy of a generated store.
 func Save(ctx context.Context, store any, l List) error {
-	k, ok := store.(keeper)
-	if !ok {
+	k := contract.Of(store).StoreList
+	if k == nil {
 		return withAdvice(errOlderStore)
 	}
 	return withAdvice(k.SaveStoreList(ctx, l.Names, l.Since))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -108,7 +109,7 @@ func (r *Reader) JobBlocker(ctx context.Context, j jobs.Status, now time.Time) (
 	if j.Key == "" || j.State != jobs.StateReady && j.State != jobs.StateBlocked {
 		return Blocker{}, nil
 	}
-	store := r.store.(jobs.Store)
+	store := contract.Of(r.store).Jobs
 	holds := JobHolds{Store: store}
 
 	for _, f := range []jobs.Filter{

@@ -8,7 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -165,7 +165,7 @@ const reservedKey = "a key that inbox park or discard is changing, which continu
 // isReserved reports whether a command has reserved d's key. The answer only explains a wait, so it
 // is false if the database cannot say.
 func isReserved(ctx context.Context, store inbox.Operator, d *inbox.DeadMessage) bool {
-	notices := features.Of(store).Notices
+	notices := contract.Of(store).Notices
 	if notices == nil {
 		return false
 	}

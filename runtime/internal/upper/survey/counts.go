@@ -10,6 +10,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -18,7 +19,7 @@ import (
 
 // countJobs returns the backlog of a store with jobs. The limit is as for census.Count.
 func (r *Reader) countJobs(ctx context.Context, limit int) ([]jobs.Backlog, error) {
-	store := r.store.(jobs.Store)
+	store := contract.Of(r.store).Jobs
 	db := jobrows.Counted{DB: store.JobStore(), Census: &r.census, Limit: limit}
 	return jobs.Count(ctx, countedJobs{store, db}, 0)
 }

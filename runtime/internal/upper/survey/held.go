@@ -8,6 +8,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
@@ -165,7 +166,7 @@ func (q *Queue) findHeldKeys(ctx context.Context, db jobstore.DB) error {
 
 // findBlocker finds the job for which the queue's first blocked job waits.
 func (q *Queue) findBlocker(ctx context.Context, r *Reader, now time.Time) error {
-	store := r.store.(jobs.Store)
+	store := contract.Of(r.store).Jobs
 	blocked := jobs.Filter{Queue: q.Queue, State: jobs.StateBlocked}
 	for j, err := range jobs.List(ctx, store, blocked) {
 		if err == nil {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
@@ -32,12 +32,15 @@ func WritesAreLocked(ctx context.Context, store storage.Operator, limit time.Dur
 func writeWaits(ctx context.Context, store storage.Operator, limit time.Duration) bool {
 	write, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	if lock := features.Of(store).WriteLock; lock != nil {
+	if lock := contract.Of(store).WriteLock; lock != nil {
 		return lock.IsLockKept(write) && ctx.Err() == nil
 	}
-	reports, ok := store.(storage.ProcessStore)
+	reports := contract.Of(store).Processes
+	if reports == nil {
+		return false
+	}
 	// This deletes the report of a process that does not exist.
-	if !ok || reports.SaveProcess(write, storage.Process{}) == nil || write.Err() == nil {
+	if reports.SaveProcess(write, storage.Process{}) == nil || write.Err() == nil {
 		return false
 	}
 	read, cancel := context.WithTimeout(ctx, lockTimeout/2)
@@ -48,7 +51,7 @@ func writeWaits(ctx context.Context, store storage.Operator, limit time.Duration
 
 // LockReason describes the lock that WritesAreLocked has found.
 func LockReason(store storage.Operator) string {
-	if features.Of(store).WriteLock != nil {
+	if contract.Of(store).WriteLock != nil {
 		return "a transaction, such as that of a slow handler or a backup, keeps SQLite's only " +
 			"write lock; wait for it to end, or restart its process"
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
@@ -60,7 +61,7 @@ func relaysOf(shards []storage.ShardStatus) (r Relays) {
 // ReadBacklog is a cheaper form of ReadOutbox for the gauges, and needs a storage.Store. It fills
 // in only the topics' pending and dead events, with the same query as a relay's gauges.
 func (r *Reader) ReadBacklog(ctx context.Context, s *Survey) error {
-	backlog, err := r.census.Backlog(ctx, r.store.(storage.Store), s.Limit)
+	backlog, err := r.census.Backlog(ctx, contract.Of(r.store).Relay, s.Limit)
 	for _, t := range backlog.Topics {
 		totals := Totals{Pending: t.Pending, Dead: t.DeadLetters, Oldest: t.Oldest}
 		s.Topics = append(s.Topics, Topic{Name: t.Topic, Totals: totals})
@@ -71,8 +72,8 @@ func (r *Reader) ReadBacklog(ctx context.Context, s *Survey) error {
 // ReadCapture reads Debezium's replication slots. Call it after ReadOutbox, because a topic needs
 // no relay while Debezium reads a slot.
 func (r *Reader) ReadCapture(ctx context.Context, s *Survey) error {
-	store, ok := r.store.(storage.CaptureStore)
-	if !ok || s.Relays.Unknown { // only the primary knows the slots
+	store := contract.Of(r.store).Capture
+	if store == nil || s.Relays.Unknown { // only the primary knows the slots
 		return nil
 	}
 	state, err := store.InspectCapture(ctx, storage.InspectCaptureParams{})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
@@ -109,8 +110,8 @@ func (r *Reader) Processes(ctx context.Context) ([]Process, error) {
 
 // StoredProcesses returns the recent reports in a store, or none if it does not keep them.
 func StoredProcesses(ctx context.Context, store storage.Operator) (all []Process, _ error) {
-	reports, ok := store.(storage.ProcessStore)
-	if !ok {
+	reports := contract.Of(store).Processes
+	if reports == nil {
 		return nil, nil
 	}
 	rows, err := presence.Reports(ctx, reports)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -28,7 +28,7 @@ const replayPage, maxReplayPages, maxReplayKeys = 10, 5, 3
 func pendingReplays(
 	ctx context.Context, store inbox.Operator, consumer string,
 ) (all []PendingReplay, _ error) {
-	reader := features.Of(store).Waiting
+	reader := contract.Of(store).Waiting
 	p, seen := inboxstore.ReadWaitingParams{Consumer: consumer, Limit: replayPage},
 		map[string]bool{}
 	for page := 0; reader != nil && page < maxReplayPages && len(all) == 0; page++ {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
@@ -26,7 +26,7 @@ const standbyTries = 2
 
 // CommitsWait reports whether the database answers, but its commits wait for a standby.
 func CommitsWait(ctx context.Context, store storage.Operator) bool {
-	if semiSync := features.Of(store).SemiSync; semiSync != nil {
+	if semiSync := contract.Of(store).SemiSync; semiSync != nil {
 		return semiSyncWaits(ctx, semiSync)
 	}
 	withBell, ok := store.(interface{ Doorbell() *storage.Doorbell })
@@ -63,7 +63,7 @@ func barrierWaits(ctx context.Context, barrier *replication.Barrier) bool {
 }
 
 // semiSyncWaits reports whether MySQL's commits wait, and no replica confirms any for some time.
-func semiSyncWaits(ctx context.Context, store features.SemiSync) bool {
+func semiSyncWaits(ctx context.Context, store contract.SemiSync) bool {
 	read := func() (confirmed string, isWaiting bool) {
 		values, _ := store.ReadSemiSync(ctx) // other reads report an outage
 		hasWaiters := values["wait_sessions"] != "0"

@@ -11,7 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -93,7 +93,7 @@ func NewReader(store storage.Operator, consumers []string) *Reader {
 	for _, name := range consumers {
 		r.consumers[name] = nil
 	}
-	if store := features.Of(store); store.Catalogue != nil {
+	if store := contract.Of(store); store.Catalogue != nil {
 		r.declares = true
 		declared := store.Catalogue.DeclaredHandlers()
 		for _, t := range declared.Types {
@@ -155,7 +155,7 @@ func (r *Reader) readStalls(ctx context.Context, s *Survey) (err error) {
 
 // ReadWork reads only the consumers, or the queues and schedules, or both.
 func (r *Reader) ReadWork(ctx context.Context, s *Survey, consumers, queues bool) (err error) {
-	if store, ok := r.store.(inbox.Operator); ok && consumers {
+	if store := contract.Of(r.store).Inbox; store != nil && consumers {
 		err = r.Denials.Try("consumers", func() error { return r.readConsumers(ctx, s, store) })
 	}
 	if store, ok := r.store.(operation.JobStore); ok && queues {

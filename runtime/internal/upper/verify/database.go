@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/features"
+	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
@@ -40,7 +40,7 @@ func (c Checker) Order(ctx context.Context) {
 		if !s.Readable {
 			continue
 		}
-		order, err := s.Examine(ctx, c.Store.(pgcatalog.Store), time.Time{}, concurrentWrites)
+		order, err := s.Examine(ctx, contract.Of(c.Store).Postgres, time.Time{}, concurrentWrites)
 		switch {
 		case err != nil:
 			c.Warn("sequences", err.Error())
@@ -123,10 +123,10 @@ func (c Checker) Notifications(ctx context.Context, direct bool) {
 
 // Connections reports whether a MySQL pool is watched. Either kind of pool is correct.
 func (c Checker) Connections(ctx context.Context) {
-	store, isMySQL := c.Store.(interface{ IsWatched(context.Context) bool })
-	if isMySQL && store.IsWatched(ctx) {
+	store := contract.Of(c.Store).Watched
+	if store != nil && store.IsWatched(ctx) {
 		c.Report("watched connections")
-	} else if isMySQL {
+	} else if store != nil {
 		c.Report("ordinary connections")
 	}
 }
@@ -159,7 +159,7 @@ func (c Checker) Publishing(ctx context.Context) {
 // Indexes warns of the schema's indexes that do not exist, apart from those that the check of the
 // tables has already reported as problems.
 func (c Checker) Indexes(ctx context.Context, reported []string) {
-	store := features.Of(c.Store).Indexes
+	store := contract.Of(c.Store).Indexes
 	if store == nil {
 		return
 	}
@@ -190,7 +190,7 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 	if hasSeveralStores {
 		conditions = append(conditions, pgcatalog.WithSeveralStores)
 	}
-	for _, consumer := range features.Of(c.Store).Consumers() {
+	for _, consumer := range contract.Of(c.Store).Consumers() {
 		if consumer.Inbox != nil && consumer.Inbox.Config().Retention > 0 {
 			conditions = append(conditions, pgcatalog.WithInboxRetention)
 		}
@@ -206,7 +206,7 @@ func (c Checker) Grants(ctx context.Context, hasSeveralStores bool, reported []s
 
 // Replication warns if the service can act on a commit that the server's replica lacks.
 func (c Checker) Replication(ctx context.Context) {
-	if store := features.Of(c.Store).SemiSync; store != nil {
+	if store := contract.Of(c.Store).SemiSync; store != nil {
 		c.checkSemiSync(ctx, store)
 		return
 	}
@@ -223,7 +223,7 @@ func (c Checker) Replication(ctx context.Context) {
 
 // checkSemiSync warns if MySQL has stopped waiting for its replicas. That is not a problem for a
 // release, because the server starts to wait again when a replica has caught up.
-func (c Checker) checkSemiSync(ctx context.Context, store features.SemiSync) {
+func (c Checker) checkSemiSync(ctx context.Context, store contract.SemiSync) {
 	switch values, err := store.ReadSemiSync(ctx); {
 	case err != nil:
 		c.Warn("replication", err.Error())
