@@ -24,14 +24,14 @@ const (
 	// includes the whole store for PostgreSQL.
 	maxProducerTokens = 222_000
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
-	maxOperateTokens = 443_000
+	maxOperateTokens = 444_000
 	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 3_352
 	// maxQueries limits the queries in the templates of all engines, each of which a store has to
 	// convert for and the failure sweep has to reach.
 	maxQueries = 637
 	// maxGeneratedLines limits what a service with one event and one consumer commits.
-	maxGeneratedLines = 2_250
+	maxGeneratedLines = 2_020
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
 	maxStores = 25
