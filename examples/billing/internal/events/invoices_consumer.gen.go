@@ -7,7 +7,6 @@ import (
 	"database/sql"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/examples/billing/internal/events/internal/outboxstore"
 	"github.com/outboxgen/outboxgen/examples/billing/internal/events/orders"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -70,8 +69,4 @@ func (tx InvoicesTx) enqueue(
 ) (outbox.ID, error) {
 	opts = append(slices.Clip(opts), outbox.WithCausation(tx.Message.ID))
 	return enqueueVersions(ctx, tx.Tx, versions, opts)
-}
-
-func init() {
-	outboxstore.Consumers++
 }

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/examples/shop/internal/events/internal/outboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -60,8 +59,4 @@ func (tx InventoryTx) enqueue(
 ) (outbox.ID, error) {
 	opts = append(slices.Clip(opts), outbox.WithCausation(tx.Message.ID))
 	return enqueueVersions(ctx, tx.Tx, versions, opts)
-}
-
-func init() {
-	outboxstore.Consumers++
 }

@@ -10,5 +10,6 @@ sql:
         package: outboxdb
         out: .
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         emit_pointers_for_null_types: true

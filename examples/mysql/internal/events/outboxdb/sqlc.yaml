@@ -10,6 +10,7 @@ sql:
         package: outboxdb
         out: .
         omit_sqlc_version: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         rename: {limit: Count, offset: Count}
         overrides:

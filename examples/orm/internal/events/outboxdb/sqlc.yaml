@@ -11,7 +11,7 @@ sql:
         out: .
         sql_package: pgx/v5
         omit_sqlc_version: true
-        emit_exported_queries: true
+        omit_unused_structs: true
         emit_result_struct_pointers: true
         overrides:
           - {db_type: timestamptz, go_type: time.Time}

@@ -6,28 +6,18 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
+	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
 func (s *Store) Migrate(ctx context.Context) error {
 	db := stdlib.OpenDBFromPool(s.pool)
 	defer func() { _ = db.Close() }() // the pool stays open
-	err := migrations.Apply(ctx, db)
-	if err == nil {
-		err = adapter.Protect(ctx, s)
-	}
-	return err
+	return s.ApplyMigrations(ctx, db, migrations)
 }
 
-var migrations = migrator.Plan{
-	Engine: "postgresql",
-	Schema: "",
-	Prefix: "",
-	Needs:  schema,
-	Steps: []migrator.Step{
-		{Feature: "outbox", Version: 1, SQL: `
+var migrations = []pgxstore.Migration{
+	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.
 
@@ -202,7 +192,7 @@ EXCEPTION WHEN feature_not_supported OR invalid_parameter_value THEN
 END
 $lz4$;
 `},
-		{Feature: "outbox", Version: 2, SQL: `
+	{Feature: "outbox", Version: 2, SQL: `
 -- Locks the tables that this migration changes. It takes all the locks or none, so it cannot
 -- deadlock with a running service, and waiting transactions proceed between its attempts. The
 -- lock_timeout of the session limits the total wait.
@@ -246,7 +236,7 @@ CREATE INDEX "outbox_dead_type" ON "outbox_dead" (type, died_at, id);
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'outbox';
 `},
-		{Feature: "outbox", Version: 3, SQL: `
+	{Feature: "outbox", Version: 3, SQL: `
 -- Locks the tables that this migration changes. It takes all the locks or none, so it cannot
 -- deadlock with a running service, and waiting transactions proceed between its attempts. The
 -- lock_timeout of the session limits the total wait.
@@ -334,7 +324,7 @@ $rights$;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
 `},
-		{Feature: "outbox", Version: 4, SQL: `
+	{Feature: "outbox", Version: 4, SQL: `
 -- Locks the tables that this migration changes. It takes all the locks or none, so it cannot
 -- deadlock with a running service, and waiting transactions proceed between its attempts. The
 -- lock_timeout of the session limits the total wait.
@@ -400,7 +390,7 @@ ALTER TABLE "outbox_relay" ADD COLUMN reported_at timestamptz NOT NULL DEFAULT n
 
 UPDATE "outbox_schema" SET version = 4 WHERE feature = 'outbox';
 `},
-		{Feature: "outbox", Version: 5, SQL: `
+	{Feature: "outbox", Version: 5, SQL: `
 -- Makes enqueues faster by replacing the check constraint of "outbox" with triggers.
 -- PostgreSQL prepares a constraint again for every statement, while your transaction holds its
 -- locks.
@@ -455,7 +445,7 @@ ALTER TABLE "outbox" DROP CONSTRAINT "outbox_is_readable";
 
 UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
 `},
-		{Feature: "outbox", Version: 6, SQL: `
+	{Feature: "outbox", Version: 6, SQL: `
 -- Orders the events of a key by the commits of their transactions. A trigger gives each event a new
 -- seq at the commit, when the transaction holds all its row locks. Of two transactions that change
 -- the same row, the one that commits later therefore has the higher seq.
@@ -565,7 +555,7 @@ $rights$;
 
 UPDATE "outbox_schema" SET version = 6 WHERE feature = 'outbox';
 `},
-		{Feature: "inbox", Version: 1, SQL: `
+	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
@@ -579,7 +569,7 @@ CREATE TABLE "inbox" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 1, 1);
 `},
-		{Feature: "inbox", Version: 2, SQL: `
+	{Feature: "inbox", Version: 2, SQL: `
 -- Creates the tables for messages that a consumer could not handle at once.
 
 -- Counts the failed attempts of each consumer at each event. An event that is handled at the first
@@ -637,7 +627,7 @@ CREATE INDEX "inbox_dead_waiting" ON "inbox_dead" (consumer, number) WHERE repla
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'inbox';
 `},
-		{Feature: "inbox", Version: 3, SQL: `
+	{Feature: "inbox", Version: 3, SQL: `
 -- Lets a consumer keep the order of a key while its messages wait, and recognise messages that are
 -- older than the records in its inbox.
 
@@ -665,7 +655,7 @@ CREATE TABLE "inbox_horizon" (
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
 `},
-		{Feature: "stores", Version: 1, SQL: `
+	{Feature: "stores", Version: 1, SQL: `
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 
@@ -697,5 +687,4 @@ $rights$;
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('stores', 1, 1);
 `},
-	},
 }

@@ -5,22 +5,16 @@ package outboxstore
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
+	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
 func (s *Store) Migrate(ctx context.Context) error {
-	err := migrations.Apply(ctx, s.pool)
-	return err
+	return s.ApplyMigrations(ctx, s.pool, migrations)
 }
 
-var migrations = migrator.Plan{
-	Engine: "sqlite",
-	Schema: "",
-	Prefix: "",
-	Needs:  schema,
-	Steps: []migrator.Step{
-		{Feature: "outbox", Version: 1, SQL: `
+var migrations = []sqlitestore.Migration{
+	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.
 --
@@ -133,7 +127,7 @@ SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT),
        datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
 FROM "outbox_dead";
 `},
-		{Feature: "outbox", Version: 2, SQL: `
+	{Feature: "outbox", Version: 2, SQL: `
 -- Adds delayed events, and settings that apply to single events, such as strict ordering.
 
 -- Settings for this event that override those of the relay, as words such as strict attempts=5.
@@ -168,7 +162,7 @@ CREATE INDEX "outbox_delayed_due" ON "outbox_delayed" (due_at, number);
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'outbox';
 `},
-		{Feature: "outbox", Version: 3, SQL: `
+	{Feature: "outbox", Version: 3, SQL: `
 -- Adds what the commands for operators need: indexes for listing dead letters, an audit log, and
 -- reports from the relays.
 
@@ -200,7 +194,7 @@ ALTER TABLE "outbox_relay" ADD COLUMN reported_at INTEGER NOT NULL DEFAULT 0;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
 `},
-		{Feature: "inbox", Version: 1, SQL: `
+	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
 
@@ -214,7 +208,7 @@ CREATE TABLE "inbox" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 1, 1);
 `},
-		{Feature: "inbox", Version: 2, SQL: `
+	{Feature: "inbox", Version: 2, SQL: `
 -- Creates the tables for messages that a consumer could not handle at once.
 
 -- Counts the failed attempts of each consumer at each event. An event that is handled at the first
@@ -271,7 +265,7 @@ CREATE INDEX "inbox_dead_waiting" ON "inbox_dead" (consumer, number) WHERE repla
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'inbox';
 `},
-		{Feature: "inbox", Version: 3, SQL: `
+	{Feature: "inbox", Version: 3, SQL: `
 -- Lets a consumer keep the order of a key while its messages wait, and recognise messages that are
 -- older than the records in its inbox.
 
@@ -299,7 +293,7 @@ CREATE TABLE "inbox_horizon" (
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
 `},
-		{Feature: "retention", Version: 1, SQL: `
+	{Feature: "retention", Version: 1, SQL: `
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.
 
@@ -347,7 +341,7 @@ FROM "outbox_dead";
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('retention', 1, 1);
 `},
-		{Feature: "jobs", Version: 1, SQL: `
+	{Feature: "jobs", Version: 1, SQL: `
 -- Creates the tables for background jobs. Your service enqueues a job in the same transaction as
 -- its own data, and a job runner starts it once that transaction has committed.
 
@@ -401,7 +395,7 @@ CREATE TABLE "job_control" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('jobs', 1, 1);
 `},
-		{Feature: "jobs", Version: 2, SQL: `
+	{Feature: "jobs", Version: 2, SQL: `
 -- Creates a table for the unfinished jobs that no index of "job" can find: unique jobs
 -- whose unique_key has been cleared, and jobs that have snoozed, failed or crashed. It is a
 -- separate table because adding an index to "job" would block enqueues.
@@ -429,7 +423,7 @@ CREATE INDEX "job_tracked_age" ON "job_tracked" (queue, postponed_at) WHERE post
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'jobs';
 `},
-		{Feature: "jobs", Version: 3, SQL: `
+	{Feature: "jobs", Version: 3, SQL: `
 -- Creates the table of the keys that dead jobs hold. It starts empty, so a job that is already dead
 -- holds nothing. It is a separate table because adding an index to "job" would block
 -- enqueues.
@@ -451,7 +445,7 @@ ALTER TABLE "job" ADD COLUMN strikes INTEGER NOT NULL DEFAULT 0;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'jobs';
 `},
-		{Feature: "stores", Version: 1, SQL: `
+	{Feature: "stores", Version: 1, SQL: `
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.
 
@@ -467,5 +461,4 @@ CREATE TABLE IF NOT EXISTS "outbox_store_list" (
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('stores', 1, 1);
 `},
-	},
 }
