@@ -81,22 +81,18 @@ nav:
   - Reference:
       - reference/catalogue.md
       - reference/cli.md
-      - reference/json-output.md
       - reference/settings.md
       - reference/rules.md
       - reference/metrics.md
+      - reference/rights.md
       - reference/wire-formats.md
-      - reference/compatibility.md
+      - reference/handlers.md
+      - reference/running.md
+      - reference/transports.md
+      - reference/contracts.md
+      - reference/erasure.md
+      - reference/upgrading.md
       - reference/performance.md
   - Internals:
       - internals/architecture.md
-      - internals/failures.md
       - internals/testing.md
-      - internals/relay.md
-      - internals/consumers.md
-      - internals/jobs.md
-      - internals/transactions.md
-      - internals/transports.md
-      - internals/stores.md
-      - internals/contracts.md
-      - internals/erasure.md

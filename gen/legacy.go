@@ -28,6 +28,6 @@ var errLegacyDefaults = errors.New(
   2. With sql.Open behind PgBouncer, move custom settings from connect_query to ALTER ROLE ... SET.
   3. Set "unknown: park" on consumers of other services' events, unless you always start a release
      that handles a new event before that event is first published.
-  4. Review the differences in outboxgen's docs/reference/compatibility.md, write
+  4. Review the differences in outboxgen's CHANGELOG.md, write
      "legacy_defaults: false" in the catalogue, and generate again. A delayed job with a unique
      window can run twice during that deploy`)

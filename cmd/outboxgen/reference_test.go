@@ -31,8 +31,15 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 	section.Table(rows, "Group", "Command", "Purpose")
 	section.Paragraph("The exit codes are:\n\n```text\n%s```", exitCodes)
 
+	var flags refdoc.Flags
 	for _, c := range commands {
+		flags = append(flags, flagsOf(c))
+	}
+	section.SharedFlags(flags)
+
+	for i, c := range commands {
 		describeCommand(&section, c)
+		section.CommandFlags(flags, i, "Flag", "Meaning", "Default")
 	}
 	section.Check(t, "../../docs/reference/cli.md", "generator commands")
 }
@@ -48,8 +55,10 @@ func describeCommand(section *refdoc.Section, c *cobra.Command) {
 			section.Paragraph("%s", refdoc.Prose(paragraph))
 		}
 	}
+}
 
-	var rows [][]string
+// flagsOf returns a row for each of a command's flags.
+func flagsOf(c *cobra.Command) (rows [][]string) {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		name, meaning, initial := refdoc.Flag(&flag.Flag{
 			Name: cmp.Or(f.Shorthand, f.Name), Usage: f.Usage, DefValue: f.DefValue,
@@ -57,7 +66,7 @@ func describeCommand(section *refdoc.Section, c *cobra.Command) {
 		})
 		rows = append(rows, []string{name, meaning, initial})
 	})
-	section.Table(rows, "Flag", "Meaning", "Default")
+	return rows
 }
 
 // standardValue tells package flag which of cobra's flags take no argument.

@@ -2,7 +2,6 @@ package compat_test
 
 import (
 	"flag"
-	"fmt"
 	"maps"
 	"os"
 	"path"
@@ -181,31 +180,6 @@ func TestIncidentsAreCaughtAsTheySay(t *testing.T) {
 			if _, err := os.Stat(filepath.Join("../..", path[1])); err != nil {
 				t.Errorf("%s: %v", file, err)
 			}
-		}
-	}
-}
-
-func TestTheDocumentationHasEveryIncident(t *testing.T) {
-	t.Parallel()
-	data, err := os.ReadFile("../../docs/internals/contracts.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	doc := string(data)
-	files, err := filepath.Glob("testdata/incidents/[0-9]*.txtar")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, file := range files {
-		archive, err := txtar.ParseFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, row, _ := strings.Cut(doc, fmt.Sprintf("\n| %d. ", i+1))
-		row, _, _ = strings.Cut(row, "\n")
-		if m := caughtBy.FindSubmatch(archive.Comment); row == "" ||
-			m != nil && !strings.Contains(row, "`"+string(m[1])+"`") {
-			t.Errorf("docs/guides/evolution.md does not say what catches %s", file)
 		}
 	}
 }

@@ -10,7 +10,7 @@
 // merges the result into the catalogue (update.go).
 //
 // Package importer implements "outboxgen import". These rules add to those in
-// docs/internals/contracts.md.
+// docs/reference/contracts.md.
 //
 // # Names
 //

@@ -60,16 +60,31 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-func TestFailuresPageCitesExistingTests(t *testing.T) {
-	page := readProse(t, "docs/internals/failures.md")
+// Users need nothing from docs/internals, which is outside the compatibility promise.
+func TestUserPagesDoNotLinkToInternals(t *testing.T) {
+	for _, page := range findFiles(t, `^docs/.*\.md$`) {
+		if page == "docs/README.md" || strings.HasPrefix(page, "docs/internals/") {
+			continue
+		}
+		for _, link := range captures(linkTarget, readProse(t, page)) {
+			if strings.Contains(link, "internals/") {
+				t.Errorf("%s links to %s; give the fact in a guide or the reference", page, link)
+			}
+		}
+	}
+}
+
+func TestTestingPageCitesExistingTests(t *testing.T) {
+	const file = "docs/internals/testing.md"
+	page := readProse(t, file)
 	check := func(cited *regexp.Regexp, exists func(name string) bool) {
 		names := captures(cited, page)
 		if len(names) == 0 {
-			t.Errorf("docs/internals/failures.md has no match for %s", cited)
+			t.Errorf("%s has no match for %s", file, cited)
 		}
 		for _, name := range names {
 			if !exists(name) {
-				t.Errorf("docs/internals/failures.md cites %q, which does not exist", name)
+				t.Errorf("%s cites %q, which does not exist", file, name)
 			}
 		}
 	}

@@ -40,9 +40,16 @@ func TestCommandReferenceIsCurrent(t *testing.T) {
 		"the commands that inspect or change a store accept the other flags below.")
 	section.Table(rows, "Flag", "Meaning", "Default")
 
+	var flags refdoc.Flags
 	for _, name := range names {
+		flags = append(flags, flagsOf(t, groups[name]))
+	}
+	section.SharedFlags(flags)
+
+	for i, name := range names {
 		section.Paragraph("### outbox %s", name)
 		describeGroup(t, &section, groups[name])
+		section.CommandFlags(flags, i, "Flag", "Meaning", "Default", "Commands")
 	}
 	section.Check(t, "../../docs/reference/cli.md", "operator commands")
 }
@@ -59,33 +66,38 @@ func callWithFlags(t *testing.T, name string) *call {
 	return c
 }
 
-// describeGroup describes related commands in one table, because they share most of their flags.
+// runsService reports whether a command's flags are the service's settings.
+func runsService(flags *flag.FlagSet) bool { return flags.Lookup("drain-timeout") != nil }
+
+// describeGroup gives the synopses of related commands.
 func describeGroup(t *testing.T, section *refdoc.Section, group []command) {
 	var synopses []string
-	acceptedBy := map[[3]string][]string{}
-	runsService := false
 	for _, c := range group {
 		synopses = append(synopses, strings.TrimSpace("outbox "+c.name+" [FLAGS] "+c.args))
+	}
+	section.Paragraph("```text\n%s\n```", strings.Join(synopses, "\n"))
+
+	if runsService(callWithFlags(t, group[0].name).flags) {
+		section.Paragraph("Its flags are the [service's settings](settings.md#the-service).")
+	}
+}
+
+// flagsOf returns one table for related commands, because they share most of their flags.
+func flagsOf(t *testing.T, group []command) (rows [][]string) {
+	acceptedBy := map[[3]string][]string{}
+	for _, c := range group {
 		_, verb, _ := strings.Cut(c.name, " ")
 		defined := callWithFlags(t, c.name).flags
-		runsService = defined.Lookup("drain-timeout") != nil
 		defined.VisitAll(func(f *flag.Flag) {
-			if onSettingsPage := runsService && isSetting(f); !onSettingsPage && f.Name != "json" {
+			onSettingsPage := runsService(defined) && isSetting(f)
+			if !onSettingsPage && f.Name != "json" {
 				name, meaning, initial := refdoc.Flag(f)
 				cells := [3]string{name, meaning, initial}
 				acceptedBy[cells] = append(acceptedBy[cells], refdoc.Code(verb))
 			}
 		})
 	}
-	section.Paragraph("```text\n%s\n```", strings.Join(synopses, "\n"))
-	if len(group) == 1 {
-		section.Paragraph("%s.", refdoc.Prose(group[0].summary))
-	}
-	if runsService {
-		section.Paragraph("Its flags are the [service's settings](settings.md#the-service).")
-	}
 
-	var rows [][]string
 	for cells, verbs := range acceptedBy {
 		if len(group) == 1 {
 			verbs = nil
@@ -95,5 +107,5 @@ func describeGroup(t *testing.T, section *refdoc.Section, group []command) {
 		rows = append(rows, append(cells[:], strings.Join(verbs, ", ")))
 	}
 	slices.SortFunc(rows, slices.Compare)
-	section.Table(rows, "Flag", "Meaning", "Default", "Commands")
+	return rows
 }

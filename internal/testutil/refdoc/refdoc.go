@@ -41,6 +41,55 @@ func (s *Section) Table(rows [][]string, titles ...string) {
 	}
 }
 
+// Flags holds a table of flags for each command. A row has a flag's name, meaning and default, and
+// may have further cells.
+type Flags [][][]string
+
+// isShared reports whether several commands have the row's flag, with the same meaning and default.
+func (f Flags) isShared(row []string) bool {
+	isSame := func(other []string) bool { return slices.Equal(other[:3], row[:3]) }
+	commands := 0
+	for _, rows := range f {
+		if slices.ContainsFunc(rows, isSame) {
+			commands++
+		}
+	}
+	return commands > 2
+}
+
+// SharedFlags adds the table of the flags that several commands have.
+func (s *Section) SharedFlags(all Flags) {
+	var shared [][]string
+	for _, row := range slices.Concat(all...) {
+		if all.isShared(row) {
+			shared = append(shared, row[:3])
+		}
+	}
+	slices.SortFunc(shared, slices.Compare)
+
+	s.Paragraph("These flags are shared by several commands:")
+	s.Table(slices.CompactFunc(shared, slices.Equal), "Flag", "Meaning", "Default")
+}
+
+// CommandFlags adds the table of the command at an index. It only names the shared flags.
+func (s *Section) CommandFlags(all Flags, index int, titles ...string) {
+	var own [][]string
+	var shared []string
+	for _, row := range all[index] {
+		if all.isShared(row) {
+			name, _, _ := strings.Cut(strings.Trim(row[0], "`"), " ")
+			shared = append(shared, Code(name))
+		} else {
+			own = append(own, row)
+		}
+	}
+
+	s.Table(own, titles...)
+	if len(shared) > 0 {
+		s.Paragraph("Shared flags: %s.", strings.Join(shared, ", "))
+	}
+}
+
 // Check fails the test unless the file has the section between the markers of the given name.
 // With -update, it rewrites that part of the file instead.
 func (s *Section) Check(t *testing.T, file, name string) {

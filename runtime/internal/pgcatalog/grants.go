@@ -33,7 +33,7 @@ type grant struct {
 const allPrivileges = "SELECT, INSERT, UPDATE, DELETE"
 
 // requiredGrants lists the grants without which a role's work stalls. A test compares it with the
-// table of rights in docs/operations/operating.md. The grants for enqueueing are among these.
+// table of rights in docs/reference/rights.md. The grants for enqueueing are among these.
 var requiredGrants = []struct {
 	role   string
 	grants []grant

@@ -12,7 +12,7 @@ import (
 )
 
 // schema returns a random JSON Schema over the few names and values that instance uses. All its
-// open objects declare the same members; see the exceptions in docs/guides/import.md.
+// open objects declare the same members; see the exceptions in docs/reference/contracts.md.
 func (d dice) schema(depth int) string {
 	if depth == 0 {
 		return d.pick(`true`, `false`, `{"type":"null"}`, `{"type":["string","integer"]}`,

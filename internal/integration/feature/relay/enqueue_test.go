@@ -85,7 +85,7 @@ func TestEnqueueingNeedsNoRightButToInsert(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	role := w.role()
-	w.exec(`GRANT INSERT ON outbox TO ` + role) // as docs/operations/operating.md says
+	w.exec(`GRANT INSERT ON outbox TO ` + role) // as docs/reference/rights.md says
 	for _, n := range []int{1, 2, many} {
 		tx := w.begin()
 		_, err := tx.Exec(t.Context(), `SET LOCAL ROLE `+role)

@@ -159,7 +159,7 @@ func TestTheDocumentedRightsSuffice(t *testing.T) {
 	relay := w.role()
 	w.exec(`GRANT SELECT, INSERT, UPDATE, DELETE
 		ON outbox, outbox_delayed, outbox_relay, outbox_shard, outbox_dead TO ` + relay + `;
-		GRANT SELECT ON SEQUENCE outbox_seq TO ` + relay) // as docs/operations/operating.md says
+		GRANT SELECT ON SEQUENCE outbox_seq TO ` + relay) // as docs/reference/rights.md says
 	store := events.NewStore(w.as(relay))
 	w.maintain(store)
 	w.enqueue(manyThings(20)...)

@@ -35,7 +35,7 @@ func TestTheDocumentedRightsOfOperatorsSuffice(t *testing.T) {
 			}
 		}
 	}
-	// These are the rights that docs/operations/operating.md names.
+	// These are the rights that docs/reference/rights.md names.
 	w.exec(`GRANT SELECT ON ` + tables + ` TO ` + role + `;
 		GRANT SELECT ON SEQUENCE outbox_seq TO ` + role)
 	run(operate.ExitOK, "status", "dead list", "events list", "dead replay --all", "inbox list",

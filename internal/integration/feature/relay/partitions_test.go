@@ -162,7 +162,7 @@ func TestTheRelaysRoleNeedsNoRightToCreateTables(t *testing.T) {
 	t.Parallel()
 	w, _ := retaining(t)
 	role := w.role()
-	// These are the rights that docs/operations/operating.md names.
+	// These are the rights that docs/reference/rights.md names.
 	w.exec(`GRANT USAGE ON SCHEMA messaging TO ` + role + `;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON messaging.app_outbox,
 			messaging.app_outbox_delayed, messaging.app_outbox_relay,

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// carrier is a transport under test. Its count supports the limit in docs/operations/scaling.md.
+// carrier is a transport under test. Its count supports the limit in docs/reference/running.md.
 type carrier struct {
 	connect  func(*world) func(*service.Config) // sets up a broker
 	waiting  int                                // messages of an unavailable store

@@ -14,6 +14,6 @@
 // New messages normally pass straight on to the pool and wait there, because the pgx adapter saves
 // a round trip when it can hand a connection to a waiting transaction.
 //
-// docs/internals/consumers.md lists the limits of these rules. The remedy for each is a larger
+// docs/reference/handlers.md lists the limits of these rules. The remedy for each is a larger
 // pool.
 package schedule

@@ -9,7 +9,7 @@ import (
 )
 
 // These functions name the states for the commands' tables and for the console, so that both use
-// the words that docs/start/concepts.md and docs/operations/operating.md define.
+// the words that docs/start/concepts.md and docs/reference/running.md define.
 
 // EventState returns the word for an event's state.
 func EventState(e *storage.EventStatus) string {

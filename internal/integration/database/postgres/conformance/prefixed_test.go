@@ -24,7 +24,7 @@ func TestPrefixedInbox(t *testing.T) {
 }
 
 // TestTheDocumentedRightsOfConsumersSuffice runs the suites as a role that has the rights which
-// docs/operations/operating.md names, and no others.
+// docs/reference/rights.md names, and no others.
 func TestTheDocumentedRightsOfConsumersSuffice(t *testing.T) {
 	t.Parallel()
 	storesuite.TestDeadInbox(t, openWithRights("inbox_attempt, inbox_dead")) // before an upgrade
