@@ -48,8 +48,21 @@
 // A proto3 scalar or enum gets its zero value as default. An Avro field with a default keeps it or
 // becomes optional. With --external, Protobuf lists, maps and bytes are optional. The well-known
 // types that the codec converts need no file, nor do Any, FieldMask, Money, LatLng and TimeOfDay.
-// A uint64 becomes a non-negative int64, a record without fields is raw JSON, and extensions are
-// skipped, each with a warning.
+// A record without fields is raw JSON, and extensions are skipped, each with a warning.
+//
+// # Updates
+//
+// New events and types go into the main file, beside their neighbours in the schema or the
+// alphabet, so that two branches seldom conflict. A field changes in the file that declares it.
+//
+//   - Events are matched by origin, then by record, then by topic and wire type. A name alone
+//     counts only if the event has no origin or record, or if its file has lost the message.
+//   - Types are paired through the fields that lead to them. A new field gets the existing type
+//     that has its schema's origin.
+//   - A message has moved if its recorded file is gone, and the import has the message in a file of
+//     the same base name. Among several such files, the longest common ending of the paths decides.
+//   - Without a list of the messages that it has seen, an update leaves out the events that the
+//     lock remembers, and the messages of the lock's definitions.
 //
 // # References
 //
