@@ -44,14 +44,13 @@
 //
 // # Packages for extensions
 //
-// A new transport uses transport, subscribe, cloudevents and backoff, and is tested with
+// A new transport uses transport, subscribe and cloudevents, and is tested with
 // outboxtest/conformance. Another telemetry library connects through metrics and tracing. Operator
 // tools use the interfaces in outbox/storage.
 //
 // # Packages for generated code
 //
-// Applications do not need adapter and its subpackages, inbox/pgsession, inbox/inboxstore,
-// jobs/jobstore, idempotency/keystore, erase/erasestore or the subpackages of outbox/storage. Apart
-// from innodb.Watch, these are outside the compatibility promise. So are the compiler's packages
-// gen and templates, and any other name that only generated code calls.
+// Applications do not need the packages below runtime/store, which are outside the compatibility
+// promise. So are the compiler's packages gen and templates, and any other name that only generated
+// code calls.
 package outboxgen

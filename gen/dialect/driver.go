@@ -11,7 +11,7 @@ type Driver struct {
 
 var pgx = Driver{
 	Name:    "pgx",
-	Store:   "pgxstore",
+	Store:   "pgstore",
 	Pool:    GoType{Path: pgxPath + "/pgxpool", Package: "pgxpool", Name: "Pool", Pointer: true},
 	Tx:      GoType{Path: pgxPath, Package: "pgx", Name: "Tx"},
 	Batch:   GoType{Path: pgxPath, Package: "pgx", Name: "Batch", Pointer: true},

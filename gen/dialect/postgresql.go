@@ -21,7 +21,7 @@ var postgresql = Dialect{
 	Literal: doubling(`'`), // without backslash escapes: PostgreSQL manual, 4.1.2.1
 	Tx:      pgx.Tx,
 	Batch:   pgx.Batch,
-	Drivers: []*Driver{&pgx, databaseSQLWith("pgsqlstore")},
+	Drivers: []*Driver{&pgx, databaseSQLWith("pgstore")},
 }
 
 // doubling returns a function that puts a text between two quotes, and doubles those within it.

@@ -10,11 +10,10 @@ import (
 // them. A package may import its own layer and those below. An entry also covers the packages in
 // its directory, unless they have their own.
 var layers = []struct{ name, packages string }{
-	{"base", `payload backoff metrics tracing health outbox/storage jobs/jobstore
-		idempotency/keystore internal`},
-	{"producer", `outbox inbox/inboxstore inbox/pgsession erase/erasestore adapter binding
-		cloudevents reconcile internal/incoming internal/presence
-		internal/contract internal/declared internal/meminbox store internal/store`},
+	{"base", `payload metrics tracing health outbox/storage internal`},
+	{"producer", `outbox inbox/inboxstore adapter binding cloudevents reconcile internal/incoming
+		internal/presence internal/contract internal/delivery internal/meminbox store
+		internal/store`},
 	{"engines", `inbox jobs idempotency`},
 	{"delivery", `subscribe transport publish internal/upper/pausing internal/broker/report
 		internal/broker/codecs`},

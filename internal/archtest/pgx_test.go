@@ -11,7 +11,7 @@ import (
 func TestStoreTypesEmbedThePgxInterfacesThatTheyImplement(t *testing.T) {
 	t.Parallel()
 	var source []byte
-	for _, pattern := range []string{"*.go.tmpl", "*/*.go.tmpl", "../../runtime/*/pgxtx/*.go"} {
+	for _, pattern := range []string{"*.go.tmpl", "*/*.go.tmpl", "../../runtime/*/store/p*/*.go"} {
 		files, _ := filepath.Glob("../../templates/postgresql/" + pattern)
 		for _, file := range files {
 			data, err := os.ReadFile(file)

@@ -26,12 +26,19 @@ const (
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
 	maxOperateTokens = 444_000
 	// maxExportedNames limits the API of runtime/.
-	maxExportedNames = 3_352
+	maxExportedNames = 1_835
+	// maxPublicPackages limits the packages below runtime/ that users can import.
+	maxPublicPackages = 52
+	// maxInternalPackages limits the packages in runtime/internal, apart from the stores.
+	maxInternalPackages = 36
+	// maxGoLines limits all the Go in the repository, including tests and generated code,
+	// but not the directories named testdata.
+	maxGoLines = 440_000
 	// maxQueries limits the queries in the templates of all engines, each of which a store has to
 	// convert for and the failure sweep has to reach.
 	maxQueries = 637
 	// maxGeneratedLines limits what a service with one event and one consumer commits.
-	maxGeneratedLines = 2_020
+	maxGeneratedLines = 2_000
 	// Every change to a template rewrites each store, and CI compiles them all. A test that needs
 	// another event or consumer should add it to an existing catalogue.
 	maxStores = 25
@@ -200,6 +207,33 @@ func TestExportedNamesAreLimited(t *testing.T) {
 	t.Logf("runtime/ exports %d names", names)
 	if names == 0 || names > maxExportedNames {
 		t.Errorf("want 1 to %d; export less, or raise the limit with a reason", maxExportedNames)
+	}
+}
+
+func TestPackagesAreLimited(t *testing.T) {
+	public, internal := map[string]bool{}, map[string]bool{}
+	for _, name := range findFiles(t, `^runtime/.*\.go$`) {
+		dir := path.Dir(name)
+		switch {
+		case strings.HasSuffix(name, "_test.go"), strings.HasPrefix(dir, "runtime/internal/store"):
+		case strings.HasPrefix(dir, "runtime/internal/"):
+			internal[dir] = true
+		case !strings.Contains(name, "/internal/"):
+			public[dir] = true
+		}
+	}
+
+	t.Logf("runtime/ has %d public packages, and runtime/internal %d", len(public), len(internal))
+	if len(public) == 0 || len(public) > maxPublicPackages || len(internal) > maxInternalPackages {
+		t.Errorf("want at most %d and %d", maxPublicPackages, maxInternalPackages)
+	}
+}
+
+func TestLinesOfGoAreLimited(t *testing.T) {
+	lines := countLines([]byte(readFiles(t, `\.go$`)))
+	t.Logf("the repository has %d lines of Go", lines)
+	if lines > maxGoLines {
+		t.Errorf("want at most %d; remove code, or raise the limit with a reason", maxGoLines)
 	}
 }
 

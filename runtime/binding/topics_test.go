@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 type movingInbox struct{ inboxstore.Maintained }

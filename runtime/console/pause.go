@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type pauseView struct{ Verb, Kind, Name string }

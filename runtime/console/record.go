@@ -9,14 +9,14 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // record is an event, a parked message or a job. Its exported fields are already masked, and

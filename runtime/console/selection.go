@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // selection selects the rows of a list, and those of its actions. It adds the conditions that

@@ -3,9 +3,9 @@ package erase
 import (
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"

@@ -11,9 +11,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const databaseTimeout = 2 * time.Second
@@ -83,7 +82,7 @@ func checkDatabase(ctx context.Context, store storage.Operator) error {
 			return fmt.Errorf("the role lacks a grant on %s %s; run verify", object[1], object[2])
 		}
 		return errors.New("the role lacks a grant; run verify")
-	case errors.As(err, new(refusal.Setting)):
+	case errors.As(err, new(storage.RefusedSetting)):
 		return errors.New("a setting or a policy of the database is wrong; run verify")
 	}
 	return errors.New("the database is unreachable or read-only")

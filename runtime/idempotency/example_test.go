@@ -7,8 +7,8 @@ import (
 	"net/http/httptest"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // A retry gets the stored response without reaching the handler. With generated code, write

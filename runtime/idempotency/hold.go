@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // The key of a request with "finish" must last for its ttl after the job is done, which can be at

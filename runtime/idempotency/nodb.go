@@ -3,14 +3,14 @@ package idempotency
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 )
 
 // memoryKeys keeps the keys of a store that has no database; see outboxtest.WithoutDatabase. It
 // needs no lock on a key, because duplicates within a process never reach ClaimKey together.
 type memoryKeys[Tx any] struct {
 	Store[Tx]
-	recorder *nodb.Recorder
+	recorder *enclosing.Recorder
 }
 
 func (memoryKeys[Tx]) SweepKeys(context.Context, int) (int, error) { return 0, nil }
@@ -25,7 +25,7 @@ func (m memoryKeys[Tx]) ReadKey(_ context.Context, id []byte) (Record, error) {
 func (m memoryKeys[Tx]) ClaimKey(ctx context.Context, p ClaimParams[Tx]) error {
 	stored, _ := m.ReadKey(ctx, p.ID)
 	rollBack := m.recorder.Savepoint()
-	return nodb.Transact(m.recorder, func(tx Tx) error {
+	return enclosing.RecordTransaction(m.recorder, func(tx Tx) error {
 		return p.Run(Claim[Tx]{
 			Record: stored, Tx: tx, Locked: true,
 			Undo: func() error {

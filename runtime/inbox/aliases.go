@@ -1,6 +1,6 @@
 package inbox
 
-import "github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+import "github.com/outboxgen/outboxgen/internal/store/inboxstore"
 
 // Handler receives messages from subscribers, possibly concurrently. [inboxstore.Handler] lists its
 // methods.

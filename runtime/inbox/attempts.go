@@ -6,10 +6,10 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // A crash during several counted attempts does not show which message caused it. Each of them
@@ -23,12 +23,12 @@ type attempts struct {
 	running map[*attempt]bool
 	owed    map[inboxstore.EndAttemptParams]bool
 
-	repaying longlock.Mutex
+	repaying waits.Mutex
 }
 
 type attempt struct {
 	mark     inboxstore.BeginAttemptParams
-	once     longlock.Once // writes the mark, or rules that out
+	once     waits.Once // writes the mark, or rules that out
 	isMarked bool
 }
 

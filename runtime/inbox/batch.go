@@ -9,14 +9,14 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // batchMember is a delivery that waits for a batch, or is in one.

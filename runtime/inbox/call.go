@@ -8,16 +8,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -161,7 +160,7 @@ func (i *Inbox[Tx]) abandon(ctx context.Context, m *outbox.Message, ended <-chan
 		case <-time.After(abandonAfter):
 		}
 	}
-	log := declared.Logger(slog.Default(), i, m)
+	log := delivery.LoggerOf(slog.Default(), i, m)
 	log.WarnContext(ctx, "inbox: a handler ignores the end of its context, so its transaction was "+
 		"rolled back without waiting for it; pass the context to every call that can block",
 		"consumer", i.consumer, "handlers", n)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

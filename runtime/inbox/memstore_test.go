@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

@@ -3,9 +3,9 @@ package inbox
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 )
 
@@ -15,9 +15,9 @@ func init() {
 	}
 	scrub.Constant(ErrHeld.Error(), ErrUnknownEvent.Error(), ErrTxEnded.Error(),
 		errUnhandled.Error(), errForgotten.Error(), waiting.ErrRowChanged.Error(),
-		waiting.ErrRowTaken.Error(), waiting.ErrVersionParked.Error(), replaymark.Text)
-	for n := 1; n <= replaymark.MaxStarts; n++ {
-		scrub.Constant(replaymark.Format(n))
+		waiting.ErrRowTaken.Error(), waiting.ErrVersionParked.Error(), received.ReplayText)
+	for n := 1; n <= received.MaxStarts; n++ {
+		scrub.Constant(received.FormatReplay(n))
 	}
 }
 

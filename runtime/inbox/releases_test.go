@@ -7,10 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -74,7 +73,7 @@ func TestUnhandledImportedEventWaitsOnlyWhileItMayBeHandled(t *testing.T) {
 func TestIdleReleaseCountsUntilItMissesAPoll(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		limits := &shared.Resources{PollInterval: func() time.Duration { return time.Second }}
+		limits := &env.Resources{PollInterval: func() time.Duration { return time.Second }}
 		ctx := env.With(t.Context(), env.Env{Shared: limits})
 		s := countingStore{newMemStore(), map[inboxstore.ReadAttemptsParams]int32{}}
 		start := func(handles string) *inbox.Inbox[*memTx] {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -68,7 +67,8 @@ func (i *Inbox[Tx]) checkRepeat(
 	case !ok && mayBeCorrected && view.Has(m.ID):
 		return ctx, OutcomeFailed, true, i.failure(m, false, errUncompared)
 	case isSuperseded:
-		declared.Logger(slog.Default(), i, m).WarnContext(ctx, "inbox: dropped a message, because "+
+		log := delivery.LoggerOf(slog.Default(), i, m)
+		log.WarnContext(ctx, "inbox: dropped a message, because "+
 			"a later payload with its id is dead or waiting", "consumer", i.consumer)
 		return ctx, OutcomeDuplicate, true, nil
 	case isParked:

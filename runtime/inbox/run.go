@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -88,7 +88,7 @@ type place struct {
 
 func (r *run) start(ctx context.Context, attempt func(context.Context) (Outcome, error)) *place {
 	p := &place{
-		Result: Result{Err: goexit.Err}, run: r,
+		Result: Result{Err: handlertx.ErrGoexit}, run: r,
 		joined: make(chan struct{}), released: make(chan struct{}), done: make(chan struct{}),
 	}
 	go func() {

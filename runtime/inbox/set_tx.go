@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/schedule"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/waiting"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // errExcluded rolls back a set that has claimed an event that it must not apply.

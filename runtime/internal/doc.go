@@ -1,20 +1,15 @@
 // Package internal has no code. It is a map of the packages below it, grouped by purpose.
 //
 // The packages in the directory upper may import inbox, jobs and idempotency. Most of the others
-// lie below those three; internal/archtest/layers_test.go has the layers. Released modules import
-// some of these packages, which must keep their names; internal/archtest/released_test.go checks
-// that.
+// lie below those three; internal/archtest/layers_test.go has the layers. The types that a store
+// exchanges with the runtime are in the top-level directory internal/store.
 //
 // # Transactions and connections
 //
 //   - handlertx runs the transactions of consumers, jobs and endpoints.
-//   - fault decides whether a failure uses an attempt.
 //   - enclosing carries a handler's transaction in its context.
-//   - mysqlwatch shows a MySQL connection's statements to the store.
 //   - sqlconn adds hooks to the connections of database/sql.
 //   - silence leaves connections that have stopped answering.
-//   - replication waits for PostgreSQL's synchronous standby.
-//   - replication/pgxwait sends the statements of that wait on pgx.
 //
 // # Stores and their tables
 //
@@ -23,28 +18,31 @@
 //   - store/mysql is the store for MySQL and MariaDB.
 //   - store/sqlite is the store for SQLite.
 //   - store/share copies the files that those stores have in common.
+//   - store/adapter has the decisions that the stores have in common.
+//   - store/adapter/internal/sqlite handles SQLite's connections and its one writer.
+//   - store/pgxtx handles connections and transactions on pgx.
+//   - store/pgsql does the same for PostgreSQL on database/sql.
+//   - store/pgxwait sends the statements on pgx that wait for a synchronous standby.
+//   - store/pgsession isolates handlers that share a PostgreSQL transaction.
+//   - store/innodb handles connections and transactions on MySQL and MariaDB.
+//   - store/mysqlwatch shows a MySQL connection's statements to the store.
+//   - store/overflow lends a connection beyond the pool's limit.
+//   - store/migrator applies the migrations of a store that has no migration tool.
 //   - meminbox is an inbox store in memory, for tests.
 //   - contract says what the runtime may ask of a store.
-//   - refusal distinguishes the reasons for which a store refuses its database.
-//   - advice has the errors that recommend the migrate command.
 //   - pgcatalog examines a store's tables in PostgreSQL's own catalogue.
-//   - partitions keeps the partitions of outbox_sent with that table's owner.
-//   - nodb lets a store work without a database, in tests.
 //   - sizing limits reads in bytes, and makes requests smaller while they fail.
-//   - wake tells relays and job runners which shards and queues were written.
 //
 // # Messages on their way to a consumer
 //
-//   - broker has the code that the transports share.
+//   - broker has the code that the transports share, including their settings and credentials.
 //   - broker/codecs applies a service's codec for the transports.
 //   - broker/report collects the findings of a transport's check.
 //   - durability holds the topics whose events a broker would lose.
 //   - relayed connects the relay with publishers that deliver straight to consumers.
 //   - incoming turns received messages into events.
 //   - external has the type names of other systems' messages.
-//   - received keeps a message as the broker delivered it, for a replay.
 //   - delivery holds what a transport knows about a message, for the inbox.
-//   - declared passes a consumer's failure policy to whoever retries its messages.
 //   - presence records the running processes, their events and the paused consumers.
 //   - propagation keeps the headers that follow the work in a context.
 //   - upper/pausing pauses consumers that have no broker.
@@ -52,8 +50,6 @@
 // # State that workers write and operators read
 //
 //   - jobrows decodes the state that a runner keeps in the tables of jobs.
-//   - jobcrash defines the traces that a crash leaves in a job's row.
-//   - replaymark marks a dead message whose replay has begun.
 //   - census completes the counts on which alerts depend.
 //
 // # Endpoints
@@ -62,11 +58,9 @@
 //
 // # Services with several stores
 //
-//   - shared tells a relay, a runner or a handler what its store shares with the others.
 //   - connbudget keeps the stores' connection pools within one budget.
 //   - workshare divides workers between the stores.
 //   - upper/multistore runs the stores.
-//   - upper/storelist reads and writes the list of the stores' names.
 //
 // # The operators' commands and the console
 //
@@ -79,15 +73,10 @@
 // # Configuration
 //
 //   - env carries a worker's logger, observer and shared resources, and reads no variables.
-//   - environ finds misspelt environment variables.
-//   - rotating keeps credentials up to date with their files.
 //
 // # Helpers
 //
 //   - scrub keeps personal data out of errors and displayed payloads.
 //   - logs limits repeated log lines, and names the work to which a line belongs.
-//   - goexit has the errors of handlers that panic or call runtime.Goexit.
-//   - optional declares the optional methods of handlers, transports and errors.
-//   - longlock has locks that may be held during a long wait.
-//   - waits has the ways in which loops wait and wake each other.
+//   - waits has the ways in which loops wait, back off and wake each other.
 package internal

@@ -6,10 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
 
@@ -22,7 +21,7 @@ const maxBulkJobs, maxBulkBytes = 5000, 4 << 20
 func EnqueueMany[A Args](
 	ctx context.Context, store Store, tx any, args []A, opts ...Option,
 ) (_ []Ref, err error) {
-	if recorder := nodb.Of(store.Doorbell()); recorder != nil {
+	if recorder := enclosing.RecorderOf(store.Doorbell()); recorder != nil {
 		return recordJobs(recorder, optionsOf(ctx, opts), args...)
 	}
 

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -9,15 +9,14 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 	"github.com/outboxgen/outboxgen/runtime/tracing"
 )
@@ -120,7 +119,7 @@ func ForRequest() Option { return func(o *options) { o.headers.Request = true } 
 func Enqueue(
 	ctx context.Context, store Store, tx any, args Args, opts ...Option,
 ) (_ Ref, err error) {
-	if recorder := nodb.For(ctx, store.Doorbell()); recorder != nil {
+	if recorder := enclosing.RecorderFor(ctx, store.Doorbell()); recorder != nil {
 		refs, err := recordJobs(recorder, optionsOf(ctx, opts), args)
 		return refs[0], err
 	}
@@ -168,7 +167,7 @@ type caller struct {
 }
 
 func callerOf(ctx context.Context, store Store, tx any) (caller, error) {
-	if nodb.Of(store.Doorbell()) != nil {
+	if enclosing.RecorderOf(store.Doorbell()) != nil {
 		return caller{}, errors.New("jobs: a store without a database cannot change jobs")
 	}
 	if err := enclosing.CheckEnqueue(ctx, tx); err != nil {

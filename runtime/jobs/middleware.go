@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
 )
 
 // Call describes a call of a handler or an OnDead hook to middleware.

@@ -4,22 +4,22 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 )
 
 // This file serves stores that have no database; see outboxtest.WithoutDatabase.
 
 // recordJobs validates jobs, and records them instead of enqueueing them.
-func recordJobs[A Args](r *nodb.Recorder, o options, all ...A) ([]Ref, error) {
+func recordJobs[A Args](r *enclosing.Recorder, o options, all ...A) ([]Ref, error) {
 	refs := make([]Ref, len(all))
-	return refs, nodb.Transact(r, func(any) error {
+	return refs, enclosing.RecordTransaction(r, func(any) error {
 		for i, args := range all {
 			d, err := o.draft(args)
 			if err != nil {
 				return err
 			}
 			refs[i].ID = d.job.ID
-			r.Write(nodb.Job{Args: args})
+			r.Write(enclosing.RecordedJob{Args: args})
 		}
 		return nil
 	})
@@ -27,14 +27,14 @@ func recordJobs[A Args](r *nodb.Recorder, o options, all ...A) ([]Ref, error) {
 
 // withoutRunner runs a transaction of a job whose handler was called directly.
 func withoutRunner(ctx context.Context, f func(tx any) (any, error)) error {
-	r := nodb.For(ctx, nil)
+	r := enclosing.RecorderFor(ctx, nil)
 	if r == nil {
 		return errors.New("jobs: this job was not started by a runner; see jobstest.Drain")
 	}
-	return nodb.Transact(r, func(tx any) error {
+	return enclosing.RecordTransaction(r, func(tx any) error {
 		result, err := f(tx)
 		if result != nil {
-			r.Write(nodb.Result{Value: result})
+			r.Write(enclosing.RecordedResult{Value: result})
 		}
 		return err
 	})

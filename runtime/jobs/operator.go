@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 )
 
 // Rate limits a queue to Jobs attempts in any period of length Per, across all runners. Attempts

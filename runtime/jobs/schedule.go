@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/cron"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // ScheduleStatus describes the schedule of a job. Its times are in UTC.

@@ -8,15 +8,15 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // dataMove is what a runner knows about a copy of the jobs that left their sequence behind.
 type dataMove struct {
 	overtaken atomic.Bool // a new job precedes a copied job of its key
 
-	checking longlock.Mutex
+	checking waits.Mutex
 	// at is the time of the newest copied job. The runner keeps the time until the order is right,
 	// because the table shows no move once enqueues have taken the sequence past the copied jobs.
 	at time.Time

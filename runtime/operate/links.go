@@ -7,12 +7,12 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/history"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // links lead from an event or job of a show command to related work.

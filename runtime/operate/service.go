@@ -10,10 +10,9 @@ import (
 	"os"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
-	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )
 
@@ -122,7 +121,7 @@ func (c *call) checkServer(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	return refusal.CheckServer(ctx, c.Store)
+	return storage.CheckServer(ctx, c.Store)
 }
 
 // runSetup prepares the broker ahead of a deploy, possibly with an administrator's credentials.

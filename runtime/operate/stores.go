@@ -10,14 +10,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
-	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -187,7 +185,7 @@ func (c *call) migrateStore(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		_, fault := st.Store.Inspect(ctx, storage.InspectParams{})
-		if errors.Is(fault, refusal.ErrOtherService) { // and no migration has renamed it
+		if errors.Is(fault, storage.ErrOtherService) { // and no migration has renamed it
 			err = fault
 		}
 	}
@@ -233,7 +231,7 @@ func (t *multiStoreCommand) conclude(errs []error) (result error) {
 	errOfText := map[string]error{}
 	direct := multistore.Direct
 	if t.isMigrating { // a failure of migrate must not gain the advice to run migrate
-		direct = advice.Direct
+		direct = storage.DirectAdvice
 	}
 	var missing notFound
 	found, failures := false, 0

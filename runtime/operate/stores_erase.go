@@ -8,11 +8,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/erase"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -204,7 +204,7 @@ func (t *multiStoreCommand) missingStores(ctx context.Context) (names []string) 
 // recentProcesses returns a function that reads the processes' reports at most once a second,
 // however many stores wait for consumers.
 func (t *multiStoreCommand) recentProcesses(ctx context.Context) func() []survey.Process {
-	var mu longlock.Mutex
+	var mu waits.Mutex
 	var last []survey.Process
 	var began, ended time.Time
 	return func() []survey.Process {

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/offline"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -64,7 +63,7 @@ func (t *multiStoreCommand) rename(ctx context.Context, from string) error {
 	case store == nil:
 		return errors.New("this command needs the generated store, which the program has wrapped")
 	case st.Identity.Name == "":
-		return advice.Migrate{Err: errors.New("the database has no name yet")}
+		return storage.MigrateAdvice{Err: errors.New("the database has no name yet")}
 	}
 	err = c.checkAtRest(ctx)
 	if err == nil && c.args.write {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
-	"github.com/outboxgen/outboxgen/runtime/internal/environ"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
@@ -27,7 +26,7 @@ func (v *verification) program() {
 	if s.Codec != nil {
 		s.Variables = append(s.Variables, s.Codec.Variables()...)
 	}
-	v.warn("environment", environ.Unknown(s.Variables)...)
+	v.warn("environment", broker.UnknownVariables(s.Variables)...)
 	if v.isBound() {
 		v.report("handlers", handlerProblems(s)...)
 	}

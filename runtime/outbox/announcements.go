@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 )
 
 // cause is the reason for a wake-up. A higher one asks for more reads.

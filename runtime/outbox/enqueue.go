@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 
@@ -44,11 +44,6 @@ type Row struct {
 
 // Plain reports whether the event has neither a policy nor a delay.
 func (r *Row) Plain() bool { return r.Policy == "" && !r.Due.Delayed() }
-
-// AllPlain reports whether all rows are plain.
-func AllPlain(rows []Row) bool {
-	return !slices.ContainsFunc(rows, func(r Row) bool { return !r.Plain() })
-}
 
 // Due specifies when a delayed event is due. Generated code passes it to the database.
 type Due struct {

@@ -3,8 +3,8 @@ package outbox
 import (
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // SupportsGenerated10 ties generated code to the runtime of its own release. Generated code refers

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // HeaderStore is the header in which a relay sends the name of a named store; see package stores.

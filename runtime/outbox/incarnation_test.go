@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/outboxtest"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestMessagesKeepTheirContentsToThemselves holds that neither fmt nor slog shows what may be

@@ -3,10 +3,10 @@ package outbox
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // observe passes a measurement to the Observer, if there is one.

@@ -3,10 +3,10 @@ package outbox
 import (
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func init() { scrub.Constant(storage.Overtaken, relayed.HoldingText) }

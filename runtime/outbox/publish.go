@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	liveness "github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // worker is one of the goroutines that call the publisher.

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox/internal/ledger"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // session is a relay's work under one id. Its membership renews the lease and takes shards, its

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/meminbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

@@ -22,9 +22,9 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/xid"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
 )
 
 // MemStore is an in-memory outbox. As in a database, events are numbered when enqueued and become
@@ -465,6 +465,8 @@ func (s *MemStore) EnqueueDue(
 }
 
 // Maintain implements storage.Store. Nothing in a MemStore expires.
-func (*MemStore) Maintain(context.Context, storage.MaintainParams) (storage.MaintainResult, error) {
+func (*MemStore) Maintain(
+	context.Context, storage.MaintainParams,
+) (storage.MaintainResult, error) {
 	return storage.MaintainResult{}, nil
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/nodb"
+	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -14,7 +14,7 @@ import (
 type Recording struct {
 	t        testing.TB
 	ctx      context.Context
-	recorder *nodb.Recorder
+	recorder *enclosing.Recorder
 }
 
 // WithoutDatabase lets a test call handlers whose repository is mocked. Until the test ends, store
@@ -24,8 +24,8 @@ type Recording struct {
 // The transaction that they pass to a handler has no connection, so a statement on it panics.
 // Jobs are not checked for uniqueness, cannot be changed, and do not run.
 func WithoutDatabase[Tx any](t testing.TB, store Store[Tx]) *Recording {
-	tx, _ := nodb.PgxTx.(Tx) // on database/sql, a nil pointer
-	recorder := &nodb.Recorder{Tx: tx}
+	tx, _ := enclosing.RecordingPgxTx.(Tx) // on database/sql, a nil pointer
+	recorder := &enclosing.Recorder{Tx: tx}
 	t.Cleanup(recorder.Register(store.Doorbell()))
 	return &Recording{t, InTx(t, store, tx), recorder}
 }
@@ -38,7 +38,7 @@ func (r *Recording) Context() context.Context { return r.ctx }
 func (r *Recording) RequireEnqueued(want ...outbox.Event) []outbox.Message {
 	r.t.Helper()
 	var all []outbox.Message
-	for _, row := range slices.Concat(nodb.Written[[]outbox.Row](r.recorder)...) {
+	for _, row := range slices.Concat(enclosing.RecordedIn[[]outbox.Row](r.recorder)...) {
 		m, err := messageOf(row, time.Now())
 		if err != nil {
 			r.t.Fatalf("outboxtest: %v", err)
@@ -53,7 +53,7 @@ func (r *Recording) RequireEnqueued(want ...outbox.Event) []outbox.Message {
 
 // Jobs returns the arguments of the enqueued jobs, in order.
 func (r *Recording) Jobs() (args []any) {
-	for _, job := range nodb.Written[nodb.Job](r.recorder) {
+	for _, job := range enclosing.RecordedIn[enclosing.RecordedJob](r.recorder) {
 		args = append(args, job.Args)
 	}
 	return args
@@ -61,7 +61,7 @@ func (r *Recording) Jobs() (args []any) {
 
 // Results returns the results that jobs have passed to Complete, in order.
 func (r *Recording) Results() (results []any) {
-	for _, result := range nodb.Written[nodb.Result](r.recorder) {
+	for _, result := range enclosing.RecordedIn[enclosing.RecordedResult](r.recorder) {
 		results = append(results, result.Value)
 	}
 	return results

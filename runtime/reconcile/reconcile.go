@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Store is implemented by the generated store of a catalogue that uses reconcile.

@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -53,11 +52,11 @@ func renewing(
 	given http.RoundTripper, firstTLS *tls.Config, secure func() *tls.Config,
 ) http.RoundTripper {
 	if given == nil && http.DefaultTransport == standardTransport {
-		return rotating.NewHTTP(standardTransport, func() *tls.Config { return nil })
+		return broker.NewRotatingHTTP(standardTransport, func() *tls.Config { return nil })
 	}
 	if base, ok := given.(*http.Transport); ok && firstTLS != nil &&
 		base.TLSClientConfig == firstTLS {
-		return rotating.NewHTTP(base, secure)
+		return broker.NewRotatingHTTP(base, secure)
 	}
 	return given
 }

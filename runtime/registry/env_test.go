@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sr"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 func TestOnlyTheDefaultClientReplacesSilentConnections(t *testing.T) {
@@ -16,7 +16,7 @@ func TestOnlyTheDefaultClientReplacesSilentConnections(t *testing.T) {
 		return web.Transport.(*authoriser).next
 	}
 
-	if _, ok := roundTripper().(*rotating.HTTP); !ok {
+	if _, ok := roundTripper().(*broker.RotatingHTTP); !ok {
 		t.Errorf("got %T by default, want *rotating.HTTP", roundTripper())
 	}
 	own := new(http.Transport)

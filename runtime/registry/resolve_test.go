@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/shape"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (s subject) wantRead(body, want string) {

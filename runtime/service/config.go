@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
@@ -14,7 +15,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 	"github.com/outboxgen/outboxgen/runtime/transport"

@@ -12,9 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -26,13 +25,13 @@ func (s *Service) waitForMigrations(ctx context.Context) error {
 		return nil
 	}
 	defer s.config.Health.Starting("waiting for migrations")()
-	temporary := func(err error) bool { return !errors.Is(err, refusal.ErrImitation) }
+	temporary := func(err error) bool { return !errors.Is(err, storage.ErrImitation) }
 	return s.waitFor(ctx, "migrations", temporary, within(databaseTimeout, s.checkMigrations))
 }
 
 func (s *Service) checkMigrations(ctx context.Context) error {
 	if pending := s.config.CheckMigrations(ctx); pending != nil {
-		return cmp.Or(refusal.CheckServer(ctx, s.config.Store), pending)
+		return cmp.Or(storage.CheckServer(ctx, s.config.Store), pending)
 	}
 	return nil
 }
@@ -56,7 +55,7 @@ func GooseCheck(db *sql.DB, table string, files fs.FS) func(context.Context) err
 			return fmt.Errorf("cannot read %s: %w; behind a pooler, "+
 				"add default_query_exec_mode=exec to the database's URL", table, err)
 		case handlertx.IsDenied(err), isMissingTable(err):
-			return advice.Migrate{Err: fmt.Errorf("cannot read %s: %w", table, err),
+			return storage.MigrateAdvice{Err: fmt.Errorf("cannot read %s: %w", table, err),
 				Rest: ", and let this user read the table"}
 		case err != nil:
 			return fmt.Errorf("cannot read %s: %w", table, err)
@@ -69,7 +68,7 @@ func GooseCheck(db *sql.DB, table string, files fs.FS) func(context.Context) err
 			}
 			if version, err := strconv.ParseInt(match[1], 10, 64); err == nil && !applied[version] {
 				missing := fmt.Errorf("%w: %s", outbox.ErrMigrationMissing, e.Name())
-				return advice.Migrate{Err: missing}
+				return storage.MigrateAdvice{Err: missing}
 			}
 			found = true
 		}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
-	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -67,7 +67,7 @@ func (s *Service) readBacklog(ctx context.Context) (b backlog) {
 		cancel()
 		b.addError(err)
 		b.add("consumer "+name, lag > 0, false)
-		if polling, ok := subscriber.(optional.Polling); ok && polling.AwaitsAnswer() {
+		if polling, ok := subscriber.(broker.Polling); ok && polling.AwaitsAnswer() {
 			b.due = append(b.due, "consumer "+name+" awaits an answer from its broker")
 		}
 	}

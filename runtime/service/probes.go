@@ -8,9 +8,9 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Probes returns a handler for /healthz, /readyz and, if Config.Metrics serves it, /metrics. It has

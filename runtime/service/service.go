@@ -39,11 +39,11 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/environ"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
@@ -193,7 +193,7 @@ func (s *Service) runRoles(ctx context.Context) error {
 		return unlessStopped(ctx, err)
 	}
 	s.startMonitor(ctx)
-	s.waitForBroker = longlock.OnceValue(func() error { return s.ensureTopology(ctx) })
+	s.waitForBroker = waits.OnceValue(func() error { return s.ensureTopology(ctx) })
 	// A job runner forwards wake-ups itself.
 	if s.stores == nil && (s.runs("consume") || s.runs("serve")) && !s.runs("work") {
 		go outbox.ForwardWakeups(ctx, s.config.Store)
@@ -219,7 +219,7 @@ func (s *Service) warnOfVariables() {
 	if s.config.Codec != nil {
 		known = slices.Concat(known, s.config.Codec.Variables())
 	}
-	for _, warning := range environ.Unknown(known) {
+	for _, warning := range broker.UnknownVariables(known) {
 		s.log().Warn(warning)
 	}
 }

@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // UseStore calls f with one of Config.Stores, as stores.Config.Open returned it. The store stays

@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // flushTimeout limits how long an unreachable collector delays the exit.

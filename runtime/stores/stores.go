@@ -22,12 +22,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/internal/mysqlwatch"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/mysqlwatch"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

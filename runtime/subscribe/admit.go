@@ -6,14 +6,13 @@ import (
 	"log/slog"
 	"maps"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -46,7 +45,7 @@ func (s *Subscriber) awaitDecoder(running context.Context, d *Delivery) (err err
 		if d.Message, err = s.Decode(running, d.Message); err == nil || running.Err() != nil {
 			return err
 		}
-		pause := backoff.Delay(failures, minFetchPause, maxFetchPause)
+		pause := waits.Backoff(failures, minFetchPause, maxFetchPause)
 		s.config.Logger.WarnContext(running, "decoding failed", "error", err, "pause", pause)
 		if !waits.Sleep(running, pause) {
 			return err

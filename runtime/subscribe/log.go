@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -61,5 +61,5 @@ func (s *Subscriber) logIgnored(ctx context.Context, m *outbox.Message) {
 // logOf returns a logger that names an event and its propagated headers. That costs enough to be
 // avoided when all goes well.
 func (s *Subscriber) logOf(m *outbox.Message) *slog.Logger {
-	return declared.Logger(s.config.Logger, s.handler, m)
+	return delivery.LoggerOf(s.config.Logger, s.handler, m)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/internal/durability"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 
@@ -16,7 +15,7 @@ func TestMergeKeepsEveryFieldOfTheEnv(t *testing.T) {
 	full := env.With(t.Context(), env.Env{
 		Observer: struct{ metrics.Observer }{}, Reporter: struct{ env.Reporter }{},
 		Attempts: struct{ env.Attempts }{}, Readiness: struct{ env.Readiness }{},
-		Failing: struct{ env.Failing }{}, Shared: new(shared.Resources), Store: 1,
+		Failing: struct{ env.Failing }{}, Shared: new(env.Resources), Store: 1,
 		Pause: struct{ env.Pause }{}, IgnoresAdvice: true,
 		OnUnreachable: func(string, error) {}, LockTimeout: 1,
 		Isolation: make(chan struct{}), KeepSlowSets: true,

@@ -10,7 +10,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -28,8 +27,8 @@ func TestPushedHandlerHasTheValuesOfTheRequestAndOfRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		failing, limits, noStore := new(delivery.Failing), new(shared.Resources), errors.New("none")
-		run := env.With(t.Context(), env.Env{Failing: failing, Shared: new(shared.Resources)})
+		failing, limits, noStore := new(delivery.Failing), new(env.Resources), errors.New("none")
+		run := env.With(t.Context(), env.Env{Failing: failing, Shared: new(env.Resources)})
 		go func() { _ = p.Run(inbox.ContextWithRedelivery(run)) }()
 		synctest.Wait()
 

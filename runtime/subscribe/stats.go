@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/optional"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 // Stats counts deliveries by outcome. Each delivery is counted once, except that Duplicates is a
@@ -86,7 +86,7 @@ func (o *onceEach) first(name string) bool {
 // Lag returns the number of messages on the broker that the consumer, across all replicas, has not
 // acknowledged. It returns errors.ErrUnsupported unless the Source has the same method.
 func (s *Subscriber) Lag(ctx context.Context) (int64, error) {
-	if source, ok := s.source.(optional.Lagging); ok {
+	if source, ok := s.source.(broker.Lagging); ok {
 		return source.Lag(ctx)
 	}
 	return 0, errors.ErrUnsupported

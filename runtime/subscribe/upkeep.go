@@ -6,7 +6,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // Maintain runs the inbox's upkeep, retries and replays until ctx is done, and then waits for their
@@ -51,7 +51,7 @@ func (s *Subscriber) beginUpkeep(
 
 // sharedTask is a function that runs once for all parts, while any part needs it.
 type sharedTask struct {
-	mu    longlock.Mutex // held while the task stops
+	mu    waits.Mutex // held while the task stops
 	parts int
 	work  context.Context // ends when the handlers that the task has started must be cancelled
 	stop  func(drain context.Context)

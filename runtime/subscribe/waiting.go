@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -55,7 +54,8 @@ func (s *Subscriber) shouldStore(l *lanes, d *Delivery, cause error, wait time.D
 		return false
 	}
 	if d.Err != nil { // a retry from the database would not know what is wrong with the message
-		return errors.Is(cause, inbox.ErrBlocked) && !declared.OfFailure(s.handler, cause).Blocks
+		return errors.Is(cause, inbox.ErrBlocked) &&
+			!delivery.PolicyOfFailure(s.handler, cause).Blocks
 	}
 	if m, ok := d.Receipt.(*held); ok && d.Attempt > 1 && m.holder.room() <= 0 {
 		return true

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 // Env reads settings from environment variables. It records their names, so that a service can warn
@@ -22,7 +22,7 @@ type Env struct {
 
 	// Within Reloading, these hold the variables and files that have been read.
 	values map[string]string
-	files  rotating.Files
+	files  broker.RotatingFiles
 }
 
 // Reloading calls read, and returns a function that returns the result. Whenever that function
@@ -32,11 +32,11 @@ type Env struct {
 // The errors of the first call are recorded in e. Later errors are logged, and leave the previous
 // result in use, as does a missing or empty file.
 func Reloading[T any](e *Env, read func(*Env) T) func() T {
-	first := Env{values: map[string]string{}, files: rotating.Files{}}
+	first := Env{values: map[string]string{}, files: broker.RotatingFiles{}}
 	result := read(&first)
 	e.names = append(e.names, first.names...)
 	e.errs = append(e.errs, first.errs...)
-	return rotating.Follow(first.files, result, func() (T, error) {
+	return broker.FollowFiles(first.files, result, func() (T, error) {
 		again := Env{values: first.values, files: first.files}
 		result := read(&again)
 		return result, again.Err()
@@ -71,7 +71,7 @@ func (e *Env) readFile(path string) (string, error) {
 	if content, known := e.files[path]; known {
 		return content, nil
 	}
-	data, err := rotating.ReadFile(path)
+	data, err := broker.ReadSecretFile(path)
 	if err == nil && e.files != nil {
 		e.files[path] = string(data)
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/google/uuid"
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // SQLPath is Path for MySQL and SQLite. It serves one database, which has the table reserved.

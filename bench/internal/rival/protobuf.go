@@ -8,8 +8,8 @@ import (
 
 	"github.com/outboxgen/outboxgen/bench/internal/lab"
 	"github.com/outboxgen/outboxgen/internal/shape"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxnats "github.com/outboxgen/outboxgen/runtime/publish/nats"
 	outboxregistry "github.com/outboxgen/outboxgen/runtime/registry"
 )

@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/bench/internal/report"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // erasureAgainstRelease compares the time of an erasure with a release's, on the same tables.

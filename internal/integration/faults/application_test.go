@@ -11,9 +11,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	pg "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/plain/events"
 	file "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/login/pglogin"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	_ "modernc.org/sqlite" // the driver "sqlite"
 )
 

@@ -20,11 +20,11 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	"github.com/outboxgen/outboxgen/runtime/service"
 	"github.com/outboxgen/outboxgen/runtime/stores"

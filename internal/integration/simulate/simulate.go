@@ -12,7 +12,7 @@
 //   - A goroutine that waits for a mutex, a real socket or SQLite's busy handler stops the clock.
 //     Never let time pass while holding a mutex, and write only through Store.Transact or
 //     [Store.Exec], which wait for the write lock on the simulated clock. If a test hangs, look in
-//     the goroutine dump for "sync.Mutex.Lock": that mutex should be a longlock.Mutex.
+//     the goroutine dump for "sync.Mutex.Lock": that mutex should be a waits.Mutex.
 //   - A handler's transaction holds SQLite's only write lock. Other replicas poll for that lock
 //     every millisecond, which is slow to simulate, so put long work in a job: see [Store.Job].
 package simulate

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ban records that a command has parked or discarded an event. No transaction that begins after the

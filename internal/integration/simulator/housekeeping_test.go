@@ -9,8 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // housekeepingFeatures is like features, for an operator who purges rows or rewinds the broker.

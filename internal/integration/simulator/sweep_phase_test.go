@@ -7,8 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // phase is a part of a story in which some calls get new names. A call can thus fail when it first

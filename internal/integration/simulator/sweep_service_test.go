@@ -16,12 +16,12 @@ import (
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
 	personal "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/autoinc"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/autoinc"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (s *keySuite[Tx]) sendDuplicate(store idempotency.Store[Tx]) {

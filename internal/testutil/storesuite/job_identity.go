@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // postpone runs the due jobs of a kind with a handler that returns cause. A retry waits for long.

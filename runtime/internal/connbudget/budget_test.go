@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 )
 
 // server counts its connections.
@@ -91,7 +90,7 @@ func TestLargePoolLeavesRoomForOthersAndForItsLeases(t *testing.T) {
 		_, all := pools(t, 8, 2)
 		for take(t.Context(), t, all[0], time.Second) == nil {
 		}
-		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(shared.Resources)}))
+		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(env.Resources)}))
 		other := take(t.Context(), t, all[1], time.Second)
 		if err := errors.Join(other, take(lease, t, all[0], time.Second)); err != nil {
 			t.Error(err)
@@ -115,7 +114,7 @@ func TestSlowStoresLeaveRoomForLeasesAndWatchers(t *testing.T) {
 		watcher.SetFailing(true)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		lease := env.Urgent(env.With(ctx, env.Env{Shared: new(shared.Resources)}))
+		lease := env.Urgent(env.With(ctx, env.Env{Shared: new(env.Resources)}))
 		err := errors.Join(watcher.Admit(ctx), take(lease, t, db, time.Second))
 		if err != nil || taken != 4 {
 			t.Errorf("after %d slow connections, want 4: %v", taken, err)
@@ -141,7 +140,7 @@ func take(ctx context.Context, t *testing.T, db *sql.DB, timeout time.Duration) 
 func TestLongQueriesOfManyStoresLeaveRoomForLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, all := pools(t, 16, 12)
-		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(shared.Resources)}))
+		lease := env.Urgent(env.With(t.Context(), env.Env{Shared: new(env.Resources)}))
 		for range 4 {
 			for _, db := range all {
 				_ = take(t.Context(), t, db, 20*time.Millisecond) // or any idle connection

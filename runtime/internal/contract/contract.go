@@ -8,15 +8,15 @@ package contract
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestEachConsumersLongestAttemptsAreListedUntilTheyEnd(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/durability"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 
@@ -39,7 +38,7 @@ type Env struct {
 
 	// Package multistore sets these fields, and replaces Observer, for the work of one store.
 
-	Shared *shared.Resources
+	Shared *Resources
 	Store  any   // the *multistore.Store, which only that package reads
 	Pause  Pause // of the consumer whose work has yet to enter a store
 

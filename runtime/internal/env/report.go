@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/logs"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The types behind these interfaces are in other packages, so that a program that only enqueues

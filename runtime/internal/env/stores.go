@@ -3,7 +3,7 @@ package env
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // Pause keeps a consumer's work out of the stores that have paused the consumer.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/fault"
+	"github.com/outboxgen/outboxgen/internal/store/fault"
 )
 
 // The classes of failure. Package inbox exports the first two.

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // Expire rolls tx back when ctx ends, unless stop is called first. The transaction must not be
@@ -29,7 +29,7 @@ func interruptIfLate(ctx context.Context, tx Tx) (interrupted *atomic.Bool, stop
 			select {
 			case <-over:
 				return
-			case <-time.After(backoff.Bound(try, time.Second, time.Minute)):
+			case <-time.After(waits.BackoffBound(try, time.Second, time.Minute)):
 				interrupted.Store(true)
 				tx.Interrupt(ctx)
 			}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/fault"
+	"github.com/outboxgen/outboxgen/internal/store/fault"
 )
 
 // ErrPermanent is outbox.ErrPermanent. It is declared here because it overrides every other cause.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/fault"
+	"github.com/outboxgen/outboxgen/internal/store/fault"
 )
 
 // The table of errors in internal/integration/feature/handlers has those that a test can provoke on

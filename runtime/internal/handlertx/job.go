@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 )
 
 // Job adapts a driver's transaction to a job's handler.
@@ -17,7 +17,7 @@ type Job[T Tx] struct {
 // RunJob implements jobstore.DB.Handle.
 func (r Runner[T]) RunJob(ctx context.Context, h jobstore.Handler, j Job[T]) error {
 	o := Options{
-		Owner: Jobs, suffix: h.Queue, Isolation: h.Isolation, Idle: h.RunIdle, Repeatable: true,
+		Owner: Jobs, Queue: h.Queue, Isolation: h.Isolation, Idle: h.RunIdle, Repeatable: true,
 	}
 	if r.Slots != nil {
 		r.Slots.declareQueues(h.Queues)

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/replication"
+	"github.com/outboxgen/outboxgen/internal/store/replication"
 )
 
 // Sessions caches the settings that one PostgreSQL connection had before any handler used it, for

@@ -8,10 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
 	"github.com/outboxgen/outboxgen/runtime/internal/workshare"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 func slots(size, declared int, seen ...string) *Slots {
@@ -124,7 +123,7 @@ func TestFreedSlotGoesToTheOwnerWithFewest(t *testing.T) {
 
 func TestWaiterGetsATransactionThatAnotherStoreHasFreed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		common := &shared.Resources{Transactions: workshare.NewWorkers(4)}
+		common := &env.Resources{Transactions: workshare.NewWorkers(4)}
 		ctx := env.With(t.Context(), env.Env{Shared: common})
 		busy, slow := slots(8, 1), slots(8, 1)
 		for _, s := range []*Slots{busy, busy, busy, slow} {

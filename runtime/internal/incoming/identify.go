@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -3,7 +3,7 @@ package incoming
 import (
 	"bytes"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/census"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 const (

@@ -3,7 +3,7 @@ package meminbox
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 )
 
 // denied is PostgreSQL's refusal of a role without rights.

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // Store keeps attempts and dead messages, and no rollback undoes them. It remembers no claims, so

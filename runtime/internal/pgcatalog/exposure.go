@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // exposure is the access that a role of a public API, such as Supabase's, has to one of a store's

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/replication"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 )
 
 // Standby describes how far a standby server has come. It is zero on a primary.

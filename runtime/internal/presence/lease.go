@@ -7,13 +7,13 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Notices and announcements have the same lease. An idle store among several gets renewals only
 // every few minutes, so there a record that has missed its lease counts until a poll goes
-// unanswered, or until it is older than shared.SignTimeout.
+// unanswered, or until it is older than env.SignTimeout.
 const (
 	lease    = time.Minute      // for which a record counts without a poll
 	interval = 10 * time.Second // between renewals, and the timeout of each

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
 // Handled describes this release of a consumer.
@@ -117,7 +117,7 @@ func (n *Notices[Tx]) HoldsIgnored(ctx context.Context) (bool, error) {
 func (n *Notices[Tx]) Wanted(ctx context.Context, event string) (bool, time.Duration, error) {
 	key := n.key(handles, event)
 	age, err := n.age(ctx, key)
-	if err != nil || age < lease || age >= shared.SignTimeout {
+	if err != nil || age < lease || age >= env.SignTimeout {
 		return age < lease, age, err
 	}
 	pending, err := n.Poll(ctx, uuid.NewSHA1(key.Event, []byte(key.Consumer)), age)

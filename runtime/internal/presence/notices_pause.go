@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
 )
 
 // pauseRenewal is the age at which a pause is renewed.

@@ -11,8 +11,8 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 type key struct{}

@@ -3,7 +3,7 @@ package relayed
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // Copier is the store of a catalogue with consumers. Row is outbox.Row, which this package cannot

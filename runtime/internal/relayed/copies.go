@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // A copy is an outbox row that delivers an event to one in-process consumer. It is in the event's

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // EnqueuedHeader holds the time at which an event was enqueued, as 16 digits of Unix microseconds

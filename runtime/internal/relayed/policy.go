@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // HoldingText is part of the stored error of a row that a blocking consumer has not accepted. The
@@ -33,7 +33,7 @@ func (p Policy) Delay(attempts int, usual time.Duration) time.Duration {
 	if p.MaxDelay == 0 {
 		return usual
 	}
-	declared := backoff.Delay(attempts, p.MinDelay, p.MaxDelay)
+	declared := waits.Backoff(attempts, p.MinDelay, p.MaxDelay)
 	if p.IsMixed { // a short backoff must not use up the other consumer's attempts
 		return max(declared, usual)
 	}

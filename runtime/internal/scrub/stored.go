@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // mark ends a stored error that has been cleaned. It is a stored format. Types without personal

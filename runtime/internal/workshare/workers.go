@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/shared"
+	"github.com/outboxgen/outboxgen/runtime/internal/env"
 )
 
 // Workers divides a number of workers evenly between the accounts that are using any. An account
@@ -81,8 +81,8 @@ type Account struct {
 // Open returns an account without workers.
 func (w *Workers) Open() *Account { return &Account{all: w} }
 
-// OpenAccount implements shared.Workers.
-func (w *Workers) OpenAccount() shared.Account { return w.Open() }
+// OpenAccount implements env.Workers.
+func (w *Workers) OpenAccount() env.Account { return w.Open() }
 
 // Room returns how many workers the account could take.
 func (a *Account) Room() int {

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/payload"
 )
 

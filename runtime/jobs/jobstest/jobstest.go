@@ -9,9 +9,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/enclosing"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // Drain runs the queues' jobs until none is due, and returns the outcomes. Handlers' errors go to

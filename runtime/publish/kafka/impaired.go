@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
@@ -38,7 +37,7 @@ func (m *member) leaveIfImpaired(client *kgo.Client, group string) {
 func stayAway(ctx context.Context, client *kgo.Client, group string) {
 	ctx, cancel := context.WithTimeout(ctx, absence)
 	defer cancel()
-	for waits.Sleep(ctx, backoff.Jitter(membersInterval)) && countMembers(ctx, client, group) > 0 {
+	for waits.Sleep(ctx, waits.Jitter(membersInterval)) && countMembers(ctx, client, group) > 0 {
 	}
 }
 

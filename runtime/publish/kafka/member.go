@@ -14,10 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/health"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/internal/longlock"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
 )
@@ -38,10 +36,10 @@ type member struct {
 	joins             joinWatch
 	hasLostPartitions atomic.Bool
 
-	commitSoon  chan struct{}  // has an element if the next commit is not to wait for its time
-	committing  longlock.Mutex // orders commits
-	commitError string         // of the last one, which is logged once
-	maxMetadata int            // lowered when brokers refuse a commit's metadata
+	commitSoon  chan struct{} // has an element if the next commit is not to wait for its time
+	committing  waits.Mutex   // orders commits
+	commitError string        // of the last one, which is logged once
+	maxMetadata int           // lowered when brokers refuse a commit's metadata
 	reported    map[place]trouble
 }
 
@@ -202,7 +200,7 @@ func (m *member) waitForBrokers(client *kgo.Client) {
 		if err == nil || m.ctx.Err() != nil {
 			return
 		}
-		pause := backoff.Delay(failures, 100*time.Millisecond, 5*time.Second)
+		pause := waits.Backoff(failures, 100*time.Millisecond, 5*time.Second)
 		m.log.Warn("no broker can be reached", "error", err, "pause", pause)
 		waits.Sleep(m.ctx, pause)
 	}

@@ -9,8 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -105,7 +105,7 @@ func deliverWithin(timeout time.Duration) []kgo.Opt {
 var impatient = []kgo.Opt{
 	kgo.MetadataMinAge(100 * time.Millisecond),
 	kgo.RetryBackoffFn(func(failures int) time.Duration {
-		return backoff.Delay(failures, 100*time.Millisecond, time.Second)
+		return waits.Backoff(failures, 100*time.Millisecond, time.Second)
 	}),
 }
 

@@ -23,9 +23,6 @@ const maxPartitions = 32
 // SubscriberConfig configures message handling. The zero value of a field selects its default.
 type SubscriberConfig = subscribe.Config
 
-// SubscriberStats counts deliveries by outcome.
-type SubscriberStats = subscribe.Stats
-
 // OrderedConfig configures an [OrderedSubscriber].
 type OrderedConfig struct {
 	// Stream is the name of an existing stream.
@@ -155,7 +152,7 @@ func (s *OrderedSubscriber) Run(ctx context.Context) error {
 func (s *OrderedSubscriber) Joined() <-chan struct{} { return s.joined.Done() }
 
 // Stats returns this replica's delivery counts.
-func (s *OrderedSubscriber) Stats() SubscriberStats { return s.subscriber.Stats() }
+func (s *OrderedSubscriber) Stats() subscribe.Stats { return s.subscriber.Stats() }
 
 // HeldBytes returns the approximate size of the messages in memory.
 func (s *OrderedSubscriber) HeldBytes() int64 { return s.subscriber.HeldBytes() }

@@ -7,7 +7,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
 
@@ -27,7 +27,8 @@ func TransportFromEnv(config TransportConfig) *Transport {
 	if hasTLS {
 		t.server.Configure = func(c *amqp.Config) { c.TLSClientConfig = secure() }
 		t.server.HTTPClient = &http.Client{
-			Transport: rotating.NewHTTP(&http.Transport{Proxy: http.ProxyFromEnvironment}, secure),
+			Transport: broker.NewRotatingHTTP(
+				&http.Transport{Proxy: http.ProxyFromEnvironment}, secure),
 		}
 		t.opened.Add(t.server.HTTPClient.CloseIdleConnections)
 	}

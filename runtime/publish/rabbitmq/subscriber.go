@@ -11,7 +11,6 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
@@ -143,7 +142,7 @@ func (s *Subscriber) Run(ctx context.Context) error {
 			continue
 		}
 		failures++
-		delay := backoff.Delay(failures, 100*time.Millisecond, 5*time.Second)
+		delay := waits.Backoff(failures, 100*time.Millisecond, 5*time.Second)
 		s.config.Subscriber.Logger.WarnContext(ctx, "outboxrabbitmq: reconnecting",
 			"error", err, "pause", delay)
 		waits.Sleep(ctx, delay)

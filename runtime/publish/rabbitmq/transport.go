@@ -10,7 +10,6 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/codecs"
@@ -166,6 +165,6 @@ func (s bindingSubscriber) bind(ctx context.Context) {
 			s.config.Subscriber.Logger.WarnContext(ctx, "outboxrabbitmq: waiting to bind the "+
 				"queue to other services' exchanges", "topics", waiting, "error", err)
 		}
-		waits.Sleep(ctx, backoff.Delay(attempt, 100*time.Millisecond, 5*time.Second))
+		waits.Sleep(ctx, waits.Backoff(attempt, 100*time.Millisecond, 5*time.Second))
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
@@ -54,7 +53,7 @@ func (r *reader) run(ctx context.Context) error {
 		pause := 3 * standbyInterval // in which a standby can take over
 		if err != nil && ctx.Err() == nil {
 			failures++
-			pause += backoff.Delay(failures, 100*time.Millisecond, 4*time.Second)
+			pause += waits.Backoff(failures, 100*time.Millisecond, 4*time.Second)
 			r.log.WarnContext(ctx, "outboxredis: reading was interrupted", "error", err)
 		}
 		waits.Sleep(ctx, pause)

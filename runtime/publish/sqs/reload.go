@@ -10,7 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 )
 
 // loadReloading loads the SDK's default configuration. The SDK renews the credentials of a role,
@@ -21,7 +21,7 @@ func loadReloading(region string) (aws.Config, error) {
 	if err != nil {
 		return aws.Config{}, err
 	}
-	files := rotating.Files{
+	files := broker.RotatingFiles{
 		cmp.Or(variables.SharedCredentialsFile, awsconfig.DefaultSharedCredentialsFilename()): "",
 		cmp.Or(variables.SharedConfigFile, awsconfig.DefaultSharedConfigFilename()):           "",
 		variables.CustomCABundle: "",
@@ -40,7 +40,7 @@ func loadReloading(region string) (aws.Config, error) {
 		return config, err
 	}
 	hadKeys := hasSharedKeys(config)
-	current := reloadingConfig(rotating.Follow(files, config, func() (aws.Config, error) {
+	current := reloadingConfig(broker.FollowFiles(files, config, func() (aws.Config, error) {
 		loaded, err := load()
 		// Without keys the SDK would change to the machine's role. Its errors may quote a file.
 		if err != nil || hadKeys && !hasSharedKeys(loaded) {

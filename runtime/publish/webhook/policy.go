@@ -11,7 +11,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
+	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 )
 
@@ -77,7 +77,7 @@ type insistingConsumer struct {
 func findInsisting(handlers []inbox.Handler) (all []insistingConsumer) {
 	for _, h := range handlers {
 		c, ok := h.(interface{ Handles(string) bool })
-		if p := declared.OfHandler(h); ok && p.Retries {
+		if p := delivery.PolicyOfHandler(h); ok && p.Retries {
 			all = append(all, insistingConsumer{c.Handles, p})
 		}
 	}

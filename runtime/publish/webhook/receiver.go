@@ -17,10 +17,9 @@ import (
 
 	"github.com/outboxgen/outboxgen/runtime/cloudevents"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/optional"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/pausing"
@@ -100,7 +99,7 @@ func NewReceiver(config ReceiverConfig, handlers ...inbox.Handler) (*Receiver, e
 			return nil, fmt.Errorf("outboxwebhook: %w", err)
 		}
 		r.consumers = append(r.consumers, c)
-		if named, ok := h.(optional.Named); ok {
+		if named, ok := h.(broker.Named); ok {
 			r.names = append(r.names, named.Consumer())
 			r.byName[named.Consumer()] = c
 		}
@@ -139,7 +138,7 @@ func (r *Receiver) Stats() (all []subscribe.Stats) {
 func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.Header().Set("Allow", "POST, OPTIONS")
 	w.Header().Set(headerMaxBytes, strconv.FormatInt(r.maxBytes, 10))
-	delivery, status := r.read(w, request)
+	newDelivery, status := r.read(w, request)
 	if status == http.StatusNoContent && request.Method == http.MethodOptions {
 		r.tickets.answer(w.Header(), request)
 	}
@@ -147,7 +146,7 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 		w.WriteHeader(status)
 		return
 	}
-	ctx, err := r.checkRoster(request.Context(), delivery)
+	ctx, err := r.checkRoster(request.Context(), newDelivery)
 	if err != nil {
 		w.WriteHeader(refuse(w.Header(), 0, err))
 		return
@@ -156,10 +155,10 @@ func (r *Receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	var refusals []refusal
 	var event string
 	for i, c := range r.consumers {
-		d := delivery()
+		d := newDelivery()
 		event = d.Message.Type
 		if delay, err := c.Deliver(ctx, d); err != nil {
-			policy := declared.OfFailure(r.handlers[i], err)
+			policy := delivery.PolicyOfFailure(r.handlers[i], err)
 			refusals = append(refusals, refusal{err, delay, policy})
 		}
 	}

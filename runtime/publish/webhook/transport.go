@@ -11,7 +11,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker/report"
-	"github.com/outboxgen/outboxgen/runtime/internal/rotating"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/pausing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/subscribe"
@@ -84,7 +83,7 @@ func TransportFromEnv(config TransportConfig) *Transport {
 	}
 	config.Senders = sendersFromEnv(&env, config.Senders)
 	if secure() != nil {
-		config.Publisher.Transport = rotating.NewHTTP(newRoundTripper(), secure)
+		config.Publisher.Transport = broker.NewRotatingHTTP(newRoundTripper(), secure)
 	}
 	t := NewTransport(config)
 	t.env, t.reload = env, current

@@ -8,11 +8,11 @@ import (
 	"math"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // skip ends the next delay, and reports whether any work may have become due.

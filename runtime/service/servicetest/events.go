@@ -8,10 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/declared"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -126,12 +125,12 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 
 	r.broker.done[at] = err == nil
 	switch {
-	case errors.Is(err, inbox.ErrBlocked) && !declared.OfFailure(c.Inbox, err).Blocks:
+	case errors.Is(err, inbox.ErrBlocked) && !delivery.PolicyOfFailure(c.Inbox, err).Blocks:
 		r.result.Dead++
 		r.broker.holding[at] = true
 		r.logParked(ctx, c, &m)
 	case err != nil:
-		declared.Logger(r.log, c.Inbox, &m).Warn("an event was not applied", "error", err)
+		delivery.LoggerOf(r.log, c.Inbox, &m).Warn("an event was not applied", "error", err)
 	case outcome == inbox.OutcomeParked:
 		r.result.Dead++
 		r.logParked(ctx, c, &m)
@@ -146,7 +145,7 @@ func (r *run[Tx]) handle(ctx context.Context, c binding.Consumer, at receipt) er
 func (r *run[Tx]) logParked(ctx context.Context, c binding.Consumer, m *outbox.Message) {
 	p := inboxstore.ListDeadMessagesParams{Limit: 1}
 	p.Filter.Consumer, p.Filter.IDs = c.Name, []outbox.ID{m.ID}
-	log := declared.Logger(r.log, c.Inbox, m).With("consumer", c.Name)
+	log := delivery.LoggerOf(r.log, c.Inbox, m).With("consumer", c.Name)
 	if store, ok := r.store.(inbox.Store[Tx]); ok {
 		if found, _ := store.ListDeadMessages(ctx, p); len(found.Messages) > 0 {
 			log = log.With("error", found.Messages[0].Error)

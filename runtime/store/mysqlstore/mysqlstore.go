@@ -6,21 +6,24 @@ package mysqlstore
 import (
 	"database/sql"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/migrator"
 	"github.com/outboxgen/outboxgen/runtime/internal/store/mysql"
 )
 
-// The parts of a store. Every store has an Outbox.
+type sqlTx = *sql.Tx
+
+// The parts of a store whose transactions have type Tx. Every store has an Outbox.
 type (
-	Outbox = mysql.Outbox[*sql.Tx]
-	Inbox  = mysql.Inbox[*sql.Tx]
-	Jobs   = mysql.Jobs[*sql.Tx]
-	Keys   = mysql.Keys[*sql.Tx]
-	Eraser = mysql.Eraser[*sql.Tx]
+	Outbox[Tx sqlTx] = mysql.Outbox[Tx]
+	Inbox[Tx sqlTx]  = mysql.Inbox[Tx]
+	Jobs[Tx sqlTx]   = mysql.Jobs[Tx]
+	Keys[Tx sqlTx]   = mysql.Keys[Tx]
+	Eraser[Tx sqlTx] = mysql.Eraser[Tx]
 )
 
 // The description of a catalogue.
@@ -28,6 +31,7 @@ type (
 	Settings  = adapter.Settings
 	Names     = storedb.Names
 	Tables    = adapter.Tables
+	Version   = storage.FeatureVersion
 	Migration = migrator.Step
 	Erasable  = erasestore.Type
 	Subject   = erasestore.Subject
@@ -57,9 +61,9 @@ func NewCatalogue(s Settings, q Queries) *mysql.Catalogue { return mysql.NewCata
 func AddErasable(c *mysql.Catalogue, e Erasable) { mysql.AddErasable(c, e) }
 
 // New returns a store that uses pool. Consumers is the number of the catalogue's consumers.
-func New(c *mysql.Catalogue, pool *sql.DB, consumers int) *Outbox {
+func New(c *mysql.Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
 	return mysql.New(c, pool, consumers)
 }
 
 // Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
-func Detached(c *mysql.Catalogue) *Outbox { return mysql.Detached(c) }
+func Detached(c *mysql.Catalogue) *Outbox[*sql.Tx] { return mysql.Detached(c) }

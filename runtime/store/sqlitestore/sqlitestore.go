@@ -6,21 +6,24 @@ package sqlitestore
 import (
 	"database/sql"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/migrator"
 	"github.com/outboxgen/outboxgen/runtime/internal/store/sqlite"
 )
 
-// The parts of a store. Every store has an Outbox.
+type sqlTx = *sql.Tx
+
+// The parts of a store whose transactions have type Tx. Every store has an Outbox.
 type (
-	Outbox = sqlite.Outbox[*sql.Tx]
-	Inbox  = sqlite.Inbox[*sql.Tx]
-	Jobs   = sqlite.Jobs[*sql.Tx]
-	Keys   = sqlite.Keys[*sql.Tx]
-	Eraser = sqlite.Eraser[*sql.Tx]
+	Outbox[Tx sqlTx] = sqlite.Outbox[Tx]
+	Inbox[Tx sqlTx]  = sqlite.Inbox[Tx]
+	Jobs[Tx sqlTx]   = sqlite.Jobs[Tx]
+	Keys[Tx sqlTx]   = sqlite.Keys[Tx]
+	Eraser[Tx sqlTx] = sqlite.Eraser[Tx]
 )
 
 // The description of a catalogue.
@@ -28,6 +31,7 @@ type (
 	Settings  = adapter.Settings
 	Names     = storedb.Names
 	Tables    = adapter.Tables
+	Version   = storage.FeatureVersion
 	Migration = migrator.Step
 	Erasable  = erasestore.Type
 	Subject   = erasestore.Subject
@@ -56,7 +60,7 @@ func NewCatalogue(s Settings, q Queries) *sqlite.Catalogue { return sqlite.NewCa
 func AddErasable(c *sqlite.Catalogue, e Erasable) { sqlite.AddErasable(c, e) }
 
 // New returns a store that uses pool.
-func New(c *sqlite.Catalogue, pool *sql.DB) *Outbox { return sqlite.New(c, pool) }
+func New(c *sqlite.Catalogue, pool *sql.DB) *Outbox[*sql.Tx] { return sqlite.New(c, pool) }
 
 // Detached returns a store without a pool, for the enqueue methods of a handler's transaction.
-func Detached(c *sqlite.Catalogue) *Outbox { return sqlite.Detached(c) }
+func Detached(c *sqlite.Catalogue) *Outbox[*sql.Tx] { return sqlite.Detached(c) }

@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -63,7 +63,7 @@ func (w *watcher) Query(ctx context.Context, schema, statement string, args, des
 		return fmt.Errorf("%w: %w", connbudget.ErrSlow, err)
 	case state == "42P01", state == "42703": // no such table or column
 		missing := fmt.Errorf("%w: %w", outbox.ErrMigrationMissing, err)
-		return cmp.Or[error](w.checkServer(ctx), advice.Migrate{Err: missing})
+		return cmp.Or[error](w.checkServer(ctx), storage.MigrateAdvice{Err: missing})
 	default:
 		return cmp.Or(w.checkServer(ctx), err)
 	}

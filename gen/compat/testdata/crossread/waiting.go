@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

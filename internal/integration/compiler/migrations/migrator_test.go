@@ -15,17 +15,41 @@ import (
 
 	"github.com/outboxgen/outboxgen/gen/catalogue"
 	gensql "github.com/outboxgen/outboxgen/gen/sql"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/pgbouncerenv"
 	"github.com/outboxgen/outboxgen/internal/testenv/postgresenv"
-	"github.com/outboxgen/outboxgen/runtime/adapter/migrator"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/store/mysqlstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
+	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"
 )
 
+// migratingStore has the migrations of a store, and what the store knows of its catalogue.
+type migratingStore struct {
+	engine   string
+	settings pgstore.Settings
+	Steps    []pgstore.Migration
+}
+
+// Apply does what the generated Store.Migrate does.
+func (p migratingStore) Apply(ctx context.Context, pool *sql.DB) error {
+	switch p.engine {
+	case "postgresql":
+		c := pgstore.NewCatalogue(p.settings, pgstore.Queries{})
+		return pgstore.New(c, pool, 0).ApplyMigrations(ctx, pool, p.Steps)
+	case "mysql":
+		c := mysqlstore.NewCatalogue(p.settings, mysqlstore.Queries{})
+		return mysqlstore.New(c, pool, 0).ApplyMigrations(ctx, pool, p.Steps)
+	}
+	c := sqlitestore.NewCatalogue(p.settings, sqlitestore.Queries{})
+	return sqlitestore.New(c, pool).ApplyMigrations(ctx, pool, p.Steps)
+}
+
 // storePlan returns the plan of a release that knows each feature up to a version.
-func storePlan(t *testing.T, db catalogue.Database, newest int) migrator.Plan {
-	p := migrator.Plan{Engine: db.Engine, Schema: db.Schema, Prefix: db.Prefix}
-	p.Needs.Service = "shop/orders"
+func storePlan(t *testing.T, db catalogue.Database, newest int) migratingStore {
+	p := migratingStore{engine: db.Engine}
+	p.settings.Service = "shop/orders"
+	p.settings.Names = pgstore.Names{Schema: db.Schema, Outbox: db.Prefix}
 	db.Features = catalogue.Features()
 	all, err := gensql.Migrations(db)
 	check(t, err)
@@ -33,12 +57,12 @@ func storePlan(t *testing.T, db catalogue.Database, newest int) migrator.Plan {
 		if m.Version > newest || m.Feature == catalogue.FeatureDebezium {
 			continue
 		}
-		up, err := m.Up(db, p.Needs.Service, gensql.Statement{})
+		up, err := m.Up(db, p.settings.Service, gensql.Statement{})
 		check(t, err)
 		feature := string(m.Feature)
-		step := migrator.Step{Feature: feature, Version: m.Version, SQL: string(up)}
+		step := pgstore.Migration{Feature: feature, Version: m.Version, SQL: string(up)}
 		p.Steps = append(p.Steps, step)
-		p.Needs.Features = append(p.Needs.Features,
+		p.settings.Tables.Versions = append(p.settings.Tables.Versions,
 			storage.FeatureVersion{Feature: feature, Version: m.Version})
 	}
 	return p
@@ -75,7 +99,7 @@ func forEachDriver(t *testing.T, test func(*testing.T, catalogue.Database, *sql.
 
 func TestReplicasOfTwoReleasesMigrateAtOnce(t *testing.T) {
 	forEachDriver(t, func(t *testing.T, db catalogue.Database, pool *sql.DB) {
-		plans := []migrator.Plan{storePlan(t, db, 1), storePlan(t, db, 1000)}
+		plans := []migratingStore{storePlan(t, db, 1), storePlan(t, db, 1000)}
 		var replicas sync.WaitGroup
 		for i := range 6 {
 			replicas.Go(func() {
@@ -99,7 +123,7 @@ func TestMigrateCompletesAFailedUpgradeOfItsOwnTables(t *testing.T) {
 		pool.SetMaxOpenConns(1)
 		check(t, storePlan(t, db, 1).Apply(t.Context(), pool))
 		p := storePlan(t, db, 1000)
-		wantError := func(p migrator.Plan, want string) {
+		wantError := func(p migratingStore, want string) {
 			t.Helper()
 			if err := p.Apply(t.Context(), pool); !strings.Contains(fmt.Sprint(err), want) {
 				t.Fatalf("got error %v, want %q", err, want)
@@ -111,7 +135,7 @@ func TestMigrateCompletesAFailedUpgradeOfItsOwnTables(t *testing.T) {
 
 		broken := storePlan(t, db, 1000)
 		step := &broken.Steps[slices.IndexFunc(p.Steps,
-			func(s migrator.Step) bool { return s.Feature == "inbox" && s.Version == 2 })]
+			func(s pgstore.Migration) bool { return s.Feature == "inbox" && s.Version == 2 })]
 		step.SQL = strings.Replace(step.SQL, "SET version", "SET missing", 1)
 		wantError(broken, "inbox_2: ")
 

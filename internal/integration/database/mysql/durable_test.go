@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/google/uuid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestServerThatCanLoseCommitsNeedsTheSwitch(t *testing.T) {

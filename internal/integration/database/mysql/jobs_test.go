@@ -9,10 +9,10 @@ import (
 
 	"github.com/google/uuid"
 	payments "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // jobWorld has job tables. Its transactions fail instead of waiting long for a lock.
@@ -141,15 +141,14 @@ func TestOwnTransactionsRunWithoutSnapshotIsolation(t *testing.T) {
 	w := newWorld(t)
 	w.pool.SetMaxOpenConns(1)
 	w.exec("/*M!101108 SET innodb_snapshot_isolation = ON */")
-	isOn := func(db innodb.Querier) (on bool) {
-		const query = "SELECT 0 /*M!101108 + @@innodb_snapshot_isolation */"
-		w.must(db.QueryRowContext(w.Context(), query).Scan(&on))
-		return on
-	}
-	before := isOn(w.pool)
-	w.must(innodb.NewServer(w.pool, "").WriteOnce(w.Context(), 0, func(q innodb.Querier) error {
-		w.equal("the setting in the store's transaction", isOn(q), false)
-		return nil
-	}))
-	w.equal("the setting afterwards", isOn(w.pool), before)
+	const setting = "0 /*M!101108 + @@innodb_snapshot_isolation */"
+	before := w.count("DUAL WHERE " + setting)
+	w.exec("CREATE TRIGGER note_setting BEFORE INSERT ON outbox_action FOR EACH ROW " +
+		"SET NEW.events = " + setting)
+
+	action := storage.Action{ID: uuid.New(), Events: 7}
+	_, err := w.store.RecordAction(w.Context(), storage.RecordActionParams{Action: action})
+	w.must(err)
+	w.equal("writes without the setting", w.count("outbox_action WHERE events = 0"), 1)
+	w.equal("the setting afterwards", w.count("DUAL WHERE "+setting), before)
 }

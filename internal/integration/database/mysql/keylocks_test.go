@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestAnEnqueueWaitsOnlyForOpenEnqueuesOfItsKey(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 	gomysql "github.com/go-sql-driver/mysql"
 	prefixed "github.com/outboxgen/outboxgen/internal/fixtures/mysql/personal/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/internal/testutil/storesuite"
 	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/login/mysqllogin"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 )

@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/memdir"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // openAlone returns a world whose pool has one connection, with a journal mode and a sync level.

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 func TestHeldReplaysAreListedWithTheirCause(t *testing.T) {

@@ -13,12 +13,12 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	"github.com/outboxgen/outboxgen/internal/fixtures/mysql/plain/events"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/service"
 )

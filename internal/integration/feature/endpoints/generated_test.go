@@ -16,10 +16,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/idempotency/idempotencytest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (sqliteAPI) LineLabel(

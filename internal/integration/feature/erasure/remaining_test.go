@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/personal/events"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/erase"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/operate"
 	"github.com/outboxgen/outboxgen/runtime/outbox"

@@ -17,12 +17,12 @@ import (
 	pgsql "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/databasesql/events"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	sqlite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 )
 

@@ -4,6 +4,7 @@ package handlers_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
+	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 )
 
 // New2 needs pgx 5.14, so only make test-newest compiles this test.
@@ -19,7 +20,9 @@ func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
 	t.Parallel()
 	d := engines["pgx"].create(t)
 	var options pgxpool.Options
+	var connections atomic.Int64
 	options.Connection.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		connections.Add(1)
 		_, err := conn.Exec(ctx, "SET app.region = 'west'")
 		return err
 	}
@@ -33,13 +36,16 @@ func TestHandlersRunOnAPoolFromNew2(t *testing.T) {
 		for w.kind = range w.kinds {
 			joins(w)
 		}
-		extra, err := pgxtx.ExtraPool(t.Context(), pool, 1)
+		var region string
+		must(t, pool.QueryRow(t.Context(), "SHOW app.region").Scan(&region))
+		w.want(mode+": the hook's setting", region, "west")
+
+		before := connections.Load()
+		reserved, err := s.JobStore().Reserve(t.Context())
 		must(t, err)
-		t.Cleanup(extra.Close)
-		for _, p := range []*pgxpool.Pool{pool, extra} {
-			var region string
-			must(t, p.QueryRow(t.Context(), "SHOW app.region").Scan(&region))
-			w.want(mode+": the hook's setting", region, "west")
-		}
+		t.Cleanup(reserved.Close)
+		eventually.True(t, "the hook to run on the runner's own connection", func() bool {
+			return connections.Load() > before
+		})
 	}
 }

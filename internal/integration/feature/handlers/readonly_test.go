@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func ownReadOnly(w *world) {

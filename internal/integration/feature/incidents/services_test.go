@@ -9,13 +9,13 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/binding"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // kind says which event or job an item is.
@@ -74,13 +74,14 @@ type store struct {
 	handlers binding.Set
 	// pool is shared among the catalogue's consumers. It is nil for the catalogue "three", because
 	// the fixture's own pool has three owners, and also serves jobs.
-	pool *pgxtx.Pool
+	pool *pgstore.Outbox[pgx.Tx]
 }
 
 func newStore(s setup, pool *pgxpool.Pool) *store {
 	st := &store{Store: events.NewStore(pool)}
 	if s.catalogue != "three" {
-		st.pool = pgxtx.New(pool, len(consumers[s.catalogue]))
+		catalogue := pgstore.NewCatalogue(pgstore.Settings{HasConsumers: true}, pgstore.Queries{})
+		st.pool = pgstore.NewPgx(catalogue, pool, len(consumers[s.catalogue]))
 	}
 	return st
 }
@@ -94,7 +95,7 @@ func (s *store) InTx(
 	if s.pool == nil {
 		return s.Store.InTx(ctx, p)
 	}
-	return inboxstore.InTxResult{}, s.pool.InTx(ctx, p)
+	return pgstore.Inbox[pgx.Tx]{Outbox: s.pool}.InTx(ctx, p)
 }
 
 // Listen makes the service poll, because LISTEN would stop the simulated clock.

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 )
 

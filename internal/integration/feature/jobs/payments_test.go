@@ -12,12 +12,12 @@ import (
 	mysql "github.com/outboxgen/outboxgen/internal/fixtures/mysql/payments/events"
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
 	lite "github.com/outboxgen/outboxgen/internal/fixtures/sqlite/payments/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // billing and liteBilling capture each created charge. The first attempt fails after emitting.

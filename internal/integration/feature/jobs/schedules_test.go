@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/fixtures/postgresql/payments/events"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 func TestOperatorSeesAndRunsASchedule(t *testing.T) {

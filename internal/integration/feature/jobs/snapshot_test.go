@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/internal/store/fault"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
@@ -40,7 +40,7 @@ func TestChangeWithAFullPoolMissesNoNewerJob(t *testing.T) {
 				return change(tx)
 			})
 			if engine != "mysql" {
-				w.want(engine+" asks for a repetition", adapter.SQLState(err), "40001")
+				w.want(engine+" asks for a repetition", sqlState(err), "40001")
 				err = app.withSnapshot(engine, change)
 			}
 			w.must(err)
@@ -68,10 +68,10 @@ func TestChangeWithoutASecondConnectionFailsUnlessItHasFoundTheJob(t *testing.T)
 		brief := errors.New("too many connections")
 		w.must(cancel(jobs.ByID(w.enqueue(reminder).ID), brief))
 		w.enqueue(reminder)
-		w.want("code", adapter.SQLState(cancel(jobs.ByUnique(reminder), brief)), "40001")
+		w.want("code", sqlState(cancel(jobs.ByUnique(reminder), brief)), "40001")
 		lasting := cancel(jobs.ByUnique(reminder), storage.ErrUnsupported)
 		w.want("a lasting failure is refused", lasting != nil, true)
-		w.want("its code", adapter.SQLState(lasting), "")
+		w.want("its code", sqlState(lasting), "")
 	}
 }
 
@@ -91,3 +91,5 @@ type fullDB struct {
 func (fullDB) Spare() bool { return false }
 
 func (d fullDB) Overflow(context.Context, jobstore.Read) error { return d.err }
+
+func sqlState(err error) string { return fault.Find(err, fault.PostgreSQL).Code }

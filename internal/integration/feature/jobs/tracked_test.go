@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/jobs/jobstest"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 const grantAllButTracked = `GRANT SELECT, INSERT, UPDATE, DELETE

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 func TestCancelFindsTheJobThatReplacedItsTargetMeanwhile(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // TestAReadTouchesNothingButWhatItReturns checks the plans of a planner with correct statistics,

@@ -11,11 +11,11 @@ import (
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/fixtures"
 	postgres "github.com/outboxgen/outboxgen/internal/fixtures/postgresql/personal/events"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/mysqlenv"
 	"github.com/outboxgen/outboxgen/internal/testutil/servicetest"
 	"github.com/outboxgen/outboxgen/runtime/metrics"
 	"github.com/outboxgen/outboxgen/runtime/operate"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 	outboxpostgres "github.com/outboxgen/outboxgen/runtime/stores/postgres"
 )

@@ -11,10 +11,10 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/outboxgen/outboxgen/internal/integration/brokerenv/kafkaenv"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testenv/process"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	outboxkafka "github.com/outboxgen/outboxgen/runtime/publish/kafka"
 	outboxlocal "github.com/outboxgen/outboxgen/runtime/publish/local"
 	outboxwebhook "github.com/outboxgen/outboxgen/runtime/publish/webhook"

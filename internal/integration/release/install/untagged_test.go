@@ -34,14 +34,14 @@ func TestServersModulesInstallFromTheRepositoryAsItIs(t *testing.T) {
 func TestServersSiblingsFollowTheCodeAndTheLastTag(t *testing.T) {
 	t.Parallel()
 	repo := release(t)
-	repo.write(t, "runtime/backoff/later.go", "package backoff\n")
+	repo.write(t, "runtime/metrics/later.go", "package metrics\n")
 	repo.run(t, "git", "add", ".")
 	repo.run(t, "git", "commit", "--message", "Change the runtime")
 	repo.run(t, "sh", "scripts/siblings.sh")
 	m := fromGit(t, repo).newModule(t, t.TempDir())
 	m.run(t, "go", "get", root+"@"+version)
 	m.run(t, "go", "get", root+"/runtime/publish/nats@main")
-	files := m.run(t, "go", "list", "-f", "{{.GoFiles}}", root+"/runtime/backoff")
+	files := m.run(t, "go", "list", "-f", "{{.GoFiles}}", root+"/runtime/metrics")
 	if !strings.Contains(files, "later.go") {
 		t.Errorf("got %s, want the changed runtime", files)
 	}

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
@@ -77,7 +76,7 @@ func (a Attempt) isRetryable() bool {
 // wait reports whether ctx is still alive after the delay that follows attempt n.
 func (r Retry) wait(ctx context.Context, n int, a Attempt) bool {
 	maxDelay := cmp.Or(r.MaxDelay, 30*time.Second)
-	delay := backoff.Delay(n, cmp.Or(r.MinDelay, 200*time.Millisecond), maxDelay)
+	delay := waits.Backoff(n, cmp.Or(r.MinDelay, 200*time.Millisecond), maxDelay)
 	if a.is(idempotency.ErrInFlight) { // short delays would use up the attempts on a slow handler
 		delay = min(delay+time.Second, maxDelay)
 	}

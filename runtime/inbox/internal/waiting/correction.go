@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )

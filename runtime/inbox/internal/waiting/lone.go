@@ -5,11 +5,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -161,7 +161,7 @@ func (l *lone[Tx]) readReplay(ctx context.Context, number int64) (DeadMessage, b
 
 // beginReplay takes a requested replay, if text is the mark of a first start.
 func (l *lone[Tx]) beginReplay(ctx context.Context, number int64, text string) bool {
-	if l == nil || text != replaymark.Format(1) {
+	if l == nil || text != received.FormatReplay(1) {
 		return false
 	}
 	_, ok := l.beginning.call(ctx, number,

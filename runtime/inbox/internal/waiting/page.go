@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
-	"github.com/outboxgen/outboxgen/runtime/internal/goexit"
+	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -130,7 +130,7 @@ func (w *Store[Tx]) tryRun(ctx context.Context, t *keyRun, page []*entry) []*ent
 	for n, r := range results {
 		e := page[n]
 		e.Result = r
-		if e.Err == goexit.Err {
+		if e.Err == handlertx.ErrGoexit {
 			e.Err, e.delay = w.inbox.HandlerFailed(e.message, e.Err), UpkeepInterval
 		}
 	}

@@ -7,13 +7,13 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/external"
 	"github.com/outboxgen/outboxgen/runtime/internal/incoming"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -76,7 +76,7 @@ func (k *keyReplay[Tx]) replayPage(ctx context.Context) (more bool, _ error) {
 	if held, err := k.isHeldBack(ctx, &head, k.checked); err != nil || held {
 		return false, err
 	}
-	k.isCareful = k.isCareful || replaymark.Parse(head.Error).Starts > 0
+	k.isCareful = k.isCareful || received.ParseReplay(head.Error).Starts > 0
 	if k.isCareful && len(rows) > 1 {
 		rows, isLast = rows[:1], false
 	}
@@ -124,7 +124,7 @@ func (k *keyReplay[Tx]) pageBytes() int {
 
 // nextMark returns the mark for the next start of d's replay.
 func nextMark(d DeadMessage) string {
-	return replaymark.Format(replaymark.Parse(d.Error).Starts%replaymark.MaxStarts + 1)
+	return received.FormatReplay(received.ParseReplay(d.Error).Starts%received.MaxStarts + 1)
 }
 
 // begin marks a replay as begun, and reports false if another process has been faster.

@@ -4,11 +4,11 @@ import (
 	"context"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox/internal/dbcall"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // replays is the state that Upkeep keeps between calls.
@@ -25,7 +25,7 @@ type replays struct {
 // isReplay reports whether a replay of d was requested or has begun. Stores that were generated
 // without holds run waiting messages as replays that nobody requested.
 func isReplay(d DeadMessage) bool {
-	return d.Replays > 0 || d.Blocking && replaymark.Parse(d.Error).Begun
+	return d.Replays > 0 || d.Blocking && received.ParseReplay(d.Error).Begun
 }
 
 // ResumeReplays runs replays again whose process has died. It acts when it finds one for the second
@@ -40,7 +40,7 @@ func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
 	known, resumed := state.begun, false
 	state.begun, state.unscanned = map[int64]string{}, 0
 	p := inboxstore.ListDeadMessagesParams{
-		Filter: Filter{Filter: storage.Filter{Error: replaymark.Text}, Consumer: w.consumer},
+		Filter: Filter{Filter: storage.Filter{Error: received.ReplayText}, Consumer: w.consumer},
 		Limit:  sweepChunk,
 	}
 	for more := true; more; {
@@ -51,7 +51,7 @@ func (w *Store[Tx]) ResumeReplays(ctx context.Context) error {
 		for _, d := range r.Messages {
 			p.After = d.Number
 			_, isOwn := state.running.Load(d.Number)
-			if isOwn || d.Replaying || !isReplay(d) || !replaymark.Parse(d.Error).Resumes() {
+			if isOwn || d.Replaying || !isReplay(d) || !received.ParseReplay(d.Error).Resumes() {
 				continue
 			}
 			state.begun[d.Number] = d.Error
@@ -146,7 +146,8 @@ func (w *Store[Tx]) undoStart(ctx context.Context, d DeadMessage) error {
 			return err
 		}
 		now, err := w.currentRow(ctx, d)
-		if now == nil || replaymark.Parse(now.Error).Starts <= replaymark.Parse(d.Error).Starts {
+		if now == nil ||
+			received.ParseReplay(now.Error).Starts <= received.ParseReplay(d.Error).Starts {
 			return err
 		}
 		taken, err := w.markReplay(ctx, d, false, nextMark(d))

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/optional"
+	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 	"github.com/outboxgen/outboxgen/runtime/transport"
 )
@@ -82,7 +82,7 @@ func (s Subject) Error(err error) {
 		}
 	default:
 		severity := transport.Problem
-		if optional.IsWarning(err) {
+		if broker.IsWarning(err) {
 			severity = transport.Warning
 		}
 		message, fix, _ := strings.Cut(packagePrefix.ReplaceAllString(err.Error(), ""), "; ")

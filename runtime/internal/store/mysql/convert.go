@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -5,9 +5,9 @@ import (
 	"database/sql"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (s *Store) insert(ctx context.Context, tx *sql.Tx, rows []outbox.Row) error {

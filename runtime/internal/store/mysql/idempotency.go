@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/innodb"
 )
 
 func (s *Store) handlerMayQueue() bool { return s.server.Busy() }

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/innodb"
 )
 
 // claimLock names the lock of a claim. innodb.BeginBatch takes the same locks.

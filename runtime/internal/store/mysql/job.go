@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/innodb"
 )
 
 func (jobDB) SingleWriter() bool                              { return false }

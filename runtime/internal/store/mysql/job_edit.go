@@ -6,11 +6,11 @@ import (
 	"database/sql"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
-	"github.com/outboxgen/outboxgen/runtime/adapter/overflow"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/innodb"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/overflow"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -7,10 +7,10 @@ import (
 	"database/sql"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // ClaimSet implements inbox.Store. This engine claims the events of a set one by one.

@@ -6,9 +6,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 func (s *Store) join(ctx context.Context, db *queries, p storage.JoinParams) error {

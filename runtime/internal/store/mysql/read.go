@@ -6,10 +6,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/autoinc"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter/innodb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/autoinc"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/innodb"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

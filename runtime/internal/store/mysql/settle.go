@@ -3,7 +3,7 @@ package mysql
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 func deleteEvents(ctx context.Context, db *queries, at []storage.Position) (int, error) {

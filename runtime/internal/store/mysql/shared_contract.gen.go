@@ -3,7 +3,7 @@
 package mysql
 
 import (
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 )
 

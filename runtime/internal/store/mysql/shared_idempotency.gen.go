@@ -6,9 +6,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 // Keys is the part that the store of a catalogue with idempotency keys embeds.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // compact deletes the rows that enqueues leave behind.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
 )
 
 func (s *Store) checkKeyTables(ctx context.Context, db *queries) error {

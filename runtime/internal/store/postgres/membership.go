@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Join implements storage.Store.

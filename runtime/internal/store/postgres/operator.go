@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 // These operations take one statement each.

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgxtx"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/pgxtx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

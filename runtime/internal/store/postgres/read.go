@@ -7,10 +7,10 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/xid"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

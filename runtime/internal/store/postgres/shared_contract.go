@@ -1,7 +1,7 @@
 package postgres
 
 import (
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 )
 

@@ -3,11 +3,11 @@ package postgres
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // AddDeadMessage implements inbox.Store.

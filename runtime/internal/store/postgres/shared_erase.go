@@ -5,12 +5,12 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 // AddErasable describes an event or job to package erase. Generated code calls it during

@@ -9,13 +9,13 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/adapter/overflow"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgsql"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/overflow"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/pgsql"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/postgres/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter/pgsql"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/pgsql"
 )
 
 // The queries are compiled for pgx. The types in this file run them on database/sql.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 )
 
 // claimEvent never finds an event in flight, since the transaction holds the only write lock.

@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

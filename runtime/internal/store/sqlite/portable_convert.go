@@ -4,8 +4,8 @@ import (
 	"database/sql"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

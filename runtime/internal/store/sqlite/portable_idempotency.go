@@ -4,9 +4,9 @@ import (
 	"context"
 	"database/sql"
 
+	"github.com/outboxgen/outboxgen/internal/store/keystore"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/idempotency/keystore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 type keyParams = keystore.ClaimParams[*sql.Tx]

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 func (s *Store) join(ctx context.Context, db *queries, p storage.JoinParams) error {

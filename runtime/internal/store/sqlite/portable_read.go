@@ -5,8 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Read implements storage.Store. Shards at the same position are read together.

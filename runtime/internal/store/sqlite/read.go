@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"math"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/reconcile"
 )
 

@@ -3,8 +3,8 @@ package sqlite
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func deleteEvents(ctx context.Context, db *queries, at []storage.Position) (int, error) {

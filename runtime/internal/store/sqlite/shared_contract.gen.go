@@ -3,7 +3,7 @@
 package sqlite
 
 import (
-	"github.com/outboxgen/outboxgen/runtime/erase/erasestore"
+	"github.com/outboxgen/outboxgen/internal/store/erasestore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 )
 

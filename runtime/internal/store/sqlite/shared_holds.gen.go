@@ -8,9 +8,9 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 

@@ -5,9 +5,9 @@ package sqlite
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 func (q jobQueries) AddHold(ctx context.Context, h jobstore.Hold) error {

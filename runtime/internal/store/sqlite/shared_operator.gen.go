@@ -6,11 +6,11 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
 )
 
 // FindEvents implements storage.Operator.

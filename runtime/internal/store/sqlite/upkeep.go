@@ -3,8 +3,8 @@ package sqlite
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func (s *Store) compact(ctx context.Context) error { return s.file.Checkpoint(ctx) }

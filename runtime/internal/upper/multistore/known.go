@@ -10,10 +10,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/storelist"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -25,7 +24,7 @@ type knownStores struct {
 	mu    sync.Mutex
 	names map[string]standing
 	hash  string
-	since int64 // see storelist.List
+	since int64 // see NameList
 	// listsDiffer is set while a running process has another list, and so may be serving the stores
 	// that this process has only heard of.
 	listsDiffer bool
@@ -102,7 +101,7 @@ func (k *knownStores) exchange(
 	if err != nil {
 		return false, err
 	}
-	stored, err := storelist.Read(ctx, store)
+	stored, err := ReadNames(ctx, store)
 	if err != nil {
 		return false, err
 	}
@@ -121,11 +120,11 @@ func (k *knownStores) exchange(
 		stored.Age < presence.Keep/2 {
 		return false, nil
 	}
-	return true, storelist.Save(ctx, store, merged)
+	return true, SaveNames(ctx, store, merged)
 }
 
 // merge adds the names of a stored row, and returns the row's new contents. The caller holds mu.
-func (k *knownStores) merge(row storelist.List) storelist.List {
+func (k *knownStores) merge(row NameList) NameList {
 	// An old row may name stores that were retired later, so it counts only if it reaches further
 	// back than the names that this process has.
 	if row.Names != nil && row.Since < k.since {

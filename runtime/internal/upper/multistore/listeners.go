@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 // listeners are the relay and the job runner of a store, which get its wake-ups from the poller.

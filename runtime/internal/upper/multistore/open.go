@@ -10,13 +10,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/broker"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -221,7 +220,7 @@ func (h *Handle) Identify(ctx context.Context, claim bool) (storage.Identity, er
 	}
 	found, err = h.named.Identify(ctx, storage.IdentifyParams{Name: h.Name})
 	if handlertx.IsDenied(err) || refusesWrites(err) {
-		err = advice.Migrate{Err: err,
+		err = storage.MigrateAdvice{Err: err,
 			Rest: ", which records the store's name, or let this role insert into outbox_schema"}
 	}
 	if err != nil {
@@ -230,14 +229,15 @@ func (h *Handle) Identify(ctx context.Context, claim bool) (storage.Identity, er
 	return found, h.checkName(found.Name)
 }
 
-// Direct is like advice.Direct, but first adds the advice to an error that only names missing
-// migrations.
+// Direct is like storage.DirectAdvice, but first adds the advice to an error that only names
+// missing migrations.
 func Direct(err error, flag string) string {
-	hasAdvice := errors.As(err, new(advice.Migrate)) || errors.As(err, new(advice.Manual))
+	hasAdvice := errors.As(err, new(storage.MigrateAdvice)) ||
+		errors.As(err, new(storage.ManualAdvice))
 	if errors.Is(err, outbox.ErrMigrationMissing) && !hasAdvice {
-		err = advice.Migrate{Err: err}
+		err = storage.MigrateAdvice{Err: err}
 	}
-	return advice.Direct(err, flag)
+	return storage.DirectAdvice(err, flag)
 }
 
 func (h *Handle) checkName(found string) error {

@@ -5,16 +5,16 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/advice"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 func TestDirectNamesTheStoreInAdviceToMigrate(t *testing.T) {
 	missing := fmt.Errorf("%w: 2_orders.sql", outbox.ErrMigrationMissing)
 	schema := storage.Schema{Features: []storage.FeatureVersion{{Feature: "outbox", Version: 1}}}
 	missingRows := schema.Check([]storage.SchemaVersion{})
-	wrapped := fmt.Errorf("check: %w (again)", advice.Migrate{Err: missing, Rest: ", and wait"})
+	wrapped := fmt.Errorf("check: %w (again)",
+		storage.MigrateAdvice{Err: missing, Rest: ", and wait"})
 	for _, c := range []struct {
 		err  error
 		want string

@@ -3,8 +3,8 @@ package multistore
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // PauseFinder looks at stores as a poller does, for callers without a Set. The schemas of a

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/upper/storelist"
+	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -15,13 +15,13 @@ func (f *Stores) Missing(ctx context.Context, listed []stores.Location, retired 
 	ctx, cancel := context.WithTimeout(ctx, f.OpenTimeout)
 	defer cancel()
 	var mu sync.Mutex
-	var newest storelist.List
+	var newest multistore.NameList
 	homes := likelyHomesFirst(listed)[:min(len(listed), homeCandidates)]
 	f.Each(ctx, homes, func(_ int, st *Store, err error) {
 		if err != nil {
 			return // the command reports the store's failure
 		}
-		known, _ := storelist.Read(ctx, st.Store) // a role need not have the right to read it
+		known, _ := multistore.ReadNames(ctx, st.Store) // a role need not have the right to read it
 		mu.Lock()
 		defer mu.Unlock()
 		if known.Names != nil && (newest.Names == nil || known.Age < newest.Age) {

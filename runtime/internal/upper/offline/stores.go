@@ -11,11 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/connbudget"
-	"github.com/outboxgen/outboxgen/runtime/internal/refusal"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/multistore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 
@@ -149,7 +148,7 @@ func (st *Store) identify(ctx context.Context, migrating bool) (err error) {
 		return err
 	case isUnmigrated(fault), !errors.Is(fault, outbox.ErrUnusable):
 		return err
-	case migrating && st.Identity.Name != "" && !errors.Is(fault, refusal.ErrImitation):
+	case migrating && st.Identity.Name != "" && !errors.Is(fault, storage.ErrImitation):
 		return nil // a migration may rename the service, and a rollback finds newer tables
 	}
 	return fault

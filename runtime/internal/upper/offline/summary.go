@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/stores"
 )
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // The copies for independent consumers have their own ids and keys. An operator knows those of the

@@ -9,8 +9,8 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/scrub"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
@@ -115,7 +115,7 @@ func HasUnknownVersion(d *inbox.DeadMessage) bool {
 
 // IsReplaying reports whether d's replay has been requested or is under way.
 func IsReplaying(d *inbox.DeadMessage) bool {
-	return d.Replaying || d.Replays > 0 && replaymark.Parse(d.Error).Resumes()
+	return d.Replaying || d.Replays > 0 && received.ParseReplay(d.Error).Resumes()
 }
 
 // FailureOf describes a job's stored failure. The code and status of a declared error come from the

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/propagation"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Propagated lists the headers that a catalogue propagates, sorted. They are not for personal data,

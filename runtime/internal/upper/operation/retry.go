@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/received"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
-	"github.com/outboxgen/outboxgen/runtime/internal/received"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Retry says when a message's key is tried again. It is zero if no retry is planned.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // batchesOf returns the batches in which a change with a limit of two visits rows of these events.

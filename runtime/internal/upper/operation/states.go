@@ -3,9 +3,9 @@ package operation
 import (
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // These functions name the states for the commands' tables and for the console, so that both use

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Consumer is the state of a consumer across all processes.

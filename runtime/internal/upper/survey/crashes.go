@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
-	"github.com/outboxgen/outboxgen/runtime/internal/jobcrash"
+	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 )
 
 // A crash interrupts all the work of a process, and nothing records which of it was the cause. Work
@@ -56,13 +56,13 @@ func (q *Queue) readSuspects(ctx context.Context, db jobstore.DB) error {
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {
 		found, err := db.Editor().Ranked(ctx, jobstore.Range{
 			Queue: q.Queue, State: state, Limit: 100,
-			From: jobcrash.Priority, To: jobcrash.Priority,
+			From: jobrows.Priority, To: jobrows.Priority,
 		})
 		if err != nil {
 			return err
 		}
 		for _, r := range found {
-			if r.Error == jobcrash.Error && !r.Cancel && endedAttempts(r) > 1 {
+			if r.Error == jobrows.CrashError && !r.Cancel && endedAttempts(r) > 1 {
 				q.suspects = append(q.suspects, r)
 			}
 		}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/outboxgen/outboxgen/runtime/internal/jobcrash"
+	"github.com/outboxgen/outboxgen/internal/store/jobstore"
+	"github.com/outboxgen/outboxgen/runtime/internal/jobrows"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
-	"github.com/outboxgen/outboxgen/runtime/jobs/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
@@ -20,7 +20,7 @@ type faultedJob struct {
 
 // lowestPriority is the stored priority of low jobs. Normal and high ones lie between it and that
 // of the suspects of crashes.
-const lowestPriority = jobcrash.Priority + 3
+const lowestPriority = jobrows.Priority + 3
 
 // readFaultedJob examines only the first jobs of each priority, because a job is due again within
 // seconds after such a failure.
@@ -31,7 +31,7 @@ func (q *Queue) readFaultedJob(ctx context.Context, store operation.JobStore) er
 	}
 
 	for _, state := range []jobs.State{jobs.StateRunning, jobs.StateReady} {
-		for priority := jobcrash.Priority + 1; priority <= lowestPriority; priority++ {
+		for priority := jobrows.Priority + 1; priority <= lowestPriority; priority++ {
 			found, err := editor.Ranked(ctx, jobstore.Range{
 				Queue: q.Queue, State: state, From: priority, To: priority, Limit: 20,
 			})

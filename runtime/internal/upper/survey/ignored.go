@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // IgnoredCount is the number of messages of one kind that a consumer has ignored.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // While a lock stops all writes, no process can renew its lease or its report. The records then

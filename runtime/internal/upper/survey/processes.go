@@ -6,11 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/delivery"
 	"github.com/outboxgen/outboxgen/runtime/internal/env"
 	"github.com/outboxgen/outboxgen/runtime/internal/presence"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Process is a process's report on itself. Its JSON is a stored format, so members may only be

@@ -3,13 +3,13 @@ package survey
 import (
 	"context"
 
+	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
+	"github.com/outboxgen/outboxgen/internal/store/received"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
-	"github.com/outboxgen/outboxgen/runtime/inbox/inboxstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
-	"github.com/outboxgen/outboxgen/runtime/internal/replaymark"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // PendingReplay is the first requested replay of a key.
@@ -77,7 +77,7 @@ func earlierReplay(
 }
 
 // inProgress reports whether d is being replayed, or will be again if its process has ended.
-func inProgress(d *inbox.DeadMessage) bool { return replaymark.Parse(d.Error).Resumes() }
+func inProgress(d *inbox.DeadMessage) bool { return received.ParseReplay(d.Error).Resumes() }
 
 // messageError returns the error to show for d, or "" if its replay is in progress.
 func messageError(d *inbox.DeadMessage) string {

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/replication"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/wake"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
-	"github.com/outboxgen/outboxgen/runtime/internal/replication"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/operation"
 	"github.com/outboxgen/outboxgen/runtime/internal/waits"
-	"github.com/outboxgen/outboxgen/runtime/internal/wake"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // StandbyReason describes what CommitsWait has found.

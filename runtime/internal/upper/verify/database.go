@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/contract"
 	"github.com/outboxgen/outboxgen/runtime/internal/pgcatalog"
 	"github.com/outboxgen/outboxgen/runtime/internal/upper/survey"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // Sequences reports the sequences that are behind their rows. The verification must then end,

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // Attempt is one call of the publisher: events of one topic and of different keys.
@@ -223,7 +223,7 @@ func (l *Ledger) postponeUnanswered(a *Attempt, outcomes []Outcome, blame bool, 
 		if answersOthers {
 			s := e.lane.shard
 			s.unanswered[e.Seq]++
-			e.Delay = backoff.Delay(s.unanswered[e.Seq], l.MinRetryDelay, l.MaxRetryDelay)
+			e.Delay = waits.Backoff(s.unanswered[e.Seq], l.MinRetryDelay, l.MaxRetryDelay)
 		}
 		if pause == 0 && (!answersOthers || o.Result == Unreachable) {
 			t.hangs = o.Result == Silent || now.Sub(a.began) >= trialInterval

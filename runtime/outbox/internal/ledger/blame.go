@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // history compares the results of a topic's events, to tell an outage from a refused event. Unlike
@@ -57,13 +57,13 @@ func (l *Ledger) judge(a *Attempt, e *Event, o *Outcome) {
 	switch {
 	case !o.Doubtful: // publishers rely on ErrUnreachable costing no attempt
 		if passed && o.Result == Unreachable && !a.probe && !o.GaveUp {
-			o.postpone(backoff.Delay(f.passed+1, least, most))
+			o.postpone(waits.Backoff(f.passed+1, least, most))
 		}
 	case passed && o.Result == Impossible: // the result stands
 	case passed:
 		o.Result = Refused
 	case isAlone && (o.Result != Unreachable || f.passed > 0):
-		o.postpone(backoff.Delay(f.count, least, most))
+		o.postpone(waits.Backoff(f.count, least, most))
 	default:
 		o.Result = Unreachable
 	}

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/internal/store/xid"
 	"pgregory.net/rapid"
 )
 

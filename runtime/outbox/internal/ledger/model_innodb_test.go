@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/outboxgen/outboxgen/internal/store/autoinc"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/autoinc"
 	"pgregory.net/rapid"
 )
 

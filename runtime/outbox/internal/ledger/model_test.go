@@ -3,7 +3,7 @@ package ledger
 import (
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"pgregory.net/rapid"
 )
 

@@ -4,8 +4,8 @@ import (
 	"flag"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/xid"
 	"github.com/outboxgen/outboxgen/internal/testutil/tier"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage/xid"
 	"pgregory.net/rapid"
 )
 

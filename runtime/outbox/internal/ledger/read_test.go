@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
 func withPayloads(items []storage.Item, size int) []storage.Item {

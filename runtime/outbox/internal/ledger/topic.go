@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/outboxgen/outboxgen/runtime/backoff"
+	"github.com/outboxgen/outboxgen/runtime/internal/waits"
 )
 
 // topic is what a relay knows of one topic: what of it is ready, whether it answers, and so how
@@ -148,8 +148,8 @@ func (t *topic) failed(now time.Time, probe bool) time.Duration {
 		return max(breakerMin, t.until.Sub(now))
 	}
 	t.failures++
-	bound := backoff.Bound(t.failures-breakerThreshold+1, breakerMin, breakerMax)
-	delay := max(breakerMin, bound/2+backoff.Jitter(bound/2))
+	bound := waits.BackoffBound(t.failures-breakerThreshold+1, breakerMin, breakerMax)
+	delay := max(breakerMin, bound/2+waits.Jitter(bound/2))
 	t.until, t.asked = now.Add(delay), time.Time{}
 	if t.failures == breakerThreshold {
 		t.opened, t.proven, t.nextExtra = now, false, now.Add(extraInterval)

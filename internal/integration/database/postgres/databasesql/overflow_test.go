@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
-	"github.com/outboxgen/outboxgen/runtime/adapter"
+	"github.com/outboxgen/outboxgen/internal/store/fault"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -27,7 +27,7 @@ func TestServersPoolOfOneMissesNoJobThatIsNewerThanItsSnapshot(t *testing.T) {
 				"', 'q', 't', 1, '')")
 			return cancel(tx)
 		})
-		if adapter.SQLState(err) != "40001" {
+		if fault.Find(err, fault.PostgreSQL).Code != "40001" {
 			t.Errorf("got %v, want a serialisation failure", err)
 		}
 		w.must(app.store.Transact(ctx, cancel))

@@ -7,9 +7,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/internal/testutil/eventually"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 )
 
 // lateCommit is a store whose first read is preceded by a call, so that none of the relay's own
