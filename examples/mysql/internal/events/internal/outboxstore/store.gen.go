@@ -11,7 +11,6 @@ import (
 	"github.com/outboxgen/outboxgen/examples/mysql/internal/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/store/mysqlstore"
 )
 
@@ -30,7 +29,7 @@ var catalogue = mysqlstore.NewCatalogue(mysqlstore.Settings{
 	SweepExpiredKeys: idempotency.Sweep,
 	Tables: mysqlstore.Tables{
 		Migrations: "db/migrations",
-		Versions: []storage.FeatureVersion{
+		Versions: []mysqlstore.Version{
 			{Feature: "outbox", Version: 2},
 			{Feature: "inbox", Version: 2},
 			{Feature: "retention", Version: 1},
@@ -56,9 +55,9 @@ type Tx = *sql.Tx
 
 // Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
 type Store struct {
-	*mysqlstore.Outbox
-	mysqlstore.Inbox
-	mysqlstore.Keys
+	*mysqlstore.Outbox[Tx]
+	mysqlstore.Inbox[Tx]
+	mysqlstore.Keys[Tx]
 	idempotency.BaseStore
 }
 
@@ -71,28 +70,14 @@ func Init(s *Store, pool *sql.DB) {
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	rows, err := outbox.Encode(ctx, shardCount, all)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return nil, err
-	}
-	return outbox.IDs(rows), nil
+	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return outbox.ID{}, err
-	}
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.

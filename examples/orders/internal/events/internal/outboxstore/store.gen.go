@@ -12,8 +12,7 @@ import (
 	"github.com/outboxgen/outboxgen/examples/orders/internal/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/inbox"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // The import makes Go compile the check of the runtime's version before this package.
@@ -21,15 +20,15 @@ const _ = handshake.Supported
 
 const shardCount = 64
 
-var catalogue = pgxstore.NewCatalogue(pgxstore.Settings{
+var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 	Service:       "shop/orders",
 	Shards:        shardCount,
 	Retention:     72 * time.Hour,
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
-	Tables: pgxstore.Tables{
+	Tables: pgstore.Tables{
 		Migrations: "db/migrations",
-		Versions: []storage.FeatureVersion{
+		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 3},
 			{Feature: "retention", Version: 2},
@@ -63,14 +62,14 @@ type Tx = pgx.Tx
 
 // Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
 type Store struct {
-	*pgxstore.Outbox
-	pgxstore.Eraser
-	pgxstore.Inbox
+	*pgstore.Outbox[Tx]
+	pgstore.Eraser[Tx]
+	pgstore.Inbox[Tx]
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *pgxpool.Pool) {
-	s.Outbox = pgxstore.New(catalogue, pool, Consumers)
+	s.Outbox = pgstore.NewPgx(catalogue, pool, Consumers)
 	s.Eraser.Outbox = s.Outbox
 	s.Inbox.Outbox = s.Outbox
 	s.Eraser.DiscardHeld = inbox.DiscardHeld[Tx]
@@ -78,54 +77,35 @@ func Init(s *Store, pool *pgxpool.Pool) {
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	rows, err := outbox.Encode(ctx, shardCount, all)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return nil, err
-	}
-	return outbox.IDs(rows), nil
+	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return outbox.ID{}, err
-	}
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
 }
 
 // QueueVersions adds versions of one fact to batch and wakes the relay.
 func QueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, batch *pgx.Batch, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	pgxstore.QueueEvents(ctx, s.Outbox, batch, rows)
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, pgstore.Queue(s.Outbox), batch, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: pgxstore.Detached(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, &Store{Outbox: pgstore.DetachedPgx(catalogue)}, tx, versions, opts)
 }
 
 // These describe an event or job to package erase.
 type (
-	Erasable = pgxstore.Erasable
-	Subject  = pgxstore.Subject
+	Erasable = pgstore.Erasable
+	Subject  = pgstore.Subject
 )
 
 // AddErasable is called by each event and job during initialisation, so that branches merge.
-func AddErasable(e Erasable) { pgxstore.AddErasable(catalogue, e) }
+func AddErasable(e Erasable) { pgstore.AddErasable(catalogue, e) }

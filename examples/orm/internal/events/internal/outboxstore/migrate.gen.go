@@ -5,7 +5,7 @@ package outboxstore
 import (
 	"context"
 
-	"github.com/outboxgen/outboxgen/runtime/store/pgsqlstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
@@ -13,7 +13,7 @@ func (s *Store) Migrate(ctx context.Context) error {
 	return s.ApplyMigrations(ctx, s.pool, migrations)
 }
 
-var migrations = []pgsqlstore.Migration{
+var migrations = []pgstore.Migration{
 	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.

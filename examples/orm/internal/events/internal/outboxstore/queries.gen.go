@@ -6,59 +6,59 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/store/pgsqlstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // queries connects the runtime to the statements of outboxdb/queries.sql. They run in the
 // service's own transactions, so their rows commit together with the service's writes.
-var queries = pgsqlstore.Queries{
+var queries = pgstore.Queries{
 	InsertEvent: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.InsertEventParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventParams,
 	) error {
 		return outboxdb.New(db).InsertEvent(ctx, outboxdb.InsertEventParams(p))
 	},
 	InsertDelayed: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.InsertDelayedParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertDelayedParams,
 	) error {
 		return outboxdb.New(db).InsertDelayed(ctx, outboxdb.InsertDelayedParams(p))
 	},
 	InsertEventWithPolicy: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.InsertEventWithPolicyParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventWithPolicyParams,
 	) error {
 		return outboxdb.New(db).InsertEventWithPolicy(ctx, outboxdb.InsertEventWithPolicyParams(p))
 	},
 	InsertEvents: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.InsertEventsParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventsParams,
 	) error {
 		return outboxdb.New(db).InsertEvents(ctx, outboxdb.InsertEventsParams(p))
 	},
 	ClaimFresh: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.ClaimFreshParams,
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimFreshParams,
 	) (int64, error) {
 		return outboxdb.New(db).ClaimFresh(ctx, outboxdb.ClaimFreshParams(p))
 	},
 	ClaimEvent: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.ClaimEventParams,
-	) (*pgsqlstore.ClaimEventRow, error) {
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimEventParams,
+	) (*pgstore.ClaimEventRow, error) {
 		row, err := outboxdb.New(db).ClaimEvent(ctx, outboxdb.ClaimEventParams(p))
-		return (*pgsqlstore.ClaimEventRow)(row), err
+		return (*pgstore.ClaimEventRow)(row), err
 	},
 	RecordEvent: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.RecordEventParams,
+		ctx context.Context, db pgstore.DB, p pgstore.RecordEventParams,
 	) error {
 		return outboxdb.New(db).RecordEvent(ctx, outboxdb.RecordEventParams(p))
 	},
 	ClaimSet: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.ClaimSetParams,
-	) (all []*pgsqlstore.ClaimSetRow, _ error) {
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimSetParams,
+	) (all []*pgstore.ClaimSetRow, _ error) {
 		rows, err := outboxdb.New(db).ClaimSet(ctx, outboxdb.ClaimSetParams(p))
 		for _, row := range rows {
-			all = append(all, (*pgsqlstore.ClaimSetRow)(row))
+			all = append(all, (*pgstore.ClaimSetRow)(row))
 		}
 		return all, err
 	},
 	ClaimUnheld: func(
-		ctx context.Context, db pgsqlstore.DB, p pgsqlstore.ClaimUnheldParams,
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimUnheldParams,
 	) (int64, error) {
 		return outboxdb.New(db).ClaimUnheld(ctx, outboxdb.ClaimUnheldParams(p))
 	},

@@ -10,8 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/store/pgsqlstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // The import makes Go compile the check of the runtime's version before this package.
@@ -19,15 +18,15 @@ const _ = handshake.Supported
 
 const shardCount = 64
 
-var catalogue = pgsqlstore.NewCatalogue(pgsqlstore.Settings{
+var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 	Service:       "shop/orders",
 	Shards:        shardCount,
 	Retention:     time.Duration(0),
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
-	Tables: pgsqlstore.Tables{
+	Tables: pgstore.Tables{
 		Migrations: "",
-		Versions: []storage.FeatureVersion{
+		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 3},
 		},
@@ -58,50 +57,36 @@ type Tx = *sql.Tx
 
 // Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
 type Store struct {
-	*pgsqlstore.Outbox
-	pgsqlstore.Inbox
+	*pgstore.Outbox[Tx]
+	pgstore.Inbox[Tx]
 	pool *sql.DB
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
-	s.Outbox = pgsqlstore.New(catalogue, pool, Consumers)
+	s.Outbox = pgstore.New(catalogue, pool, Consumers)
 	s.Inbox.Outbox = s.Outbox
 	s.pool = pool
 }
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	rows, err := outbox.Encode(ctx, shardCount, all)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return nil, err
-	}
-	return outbox.IDs(rows), nil
+	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return outbox.ID{}, err
-	}
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
 }
 
 // SetListenURL makes listeners open their own connections.
-func SetListenURL(s *Store, url string) { pgsqlstore.SetListenURL(s.Outbox, url) }
+func SetListenURL(s *Store, url string) { pgstore.SetListenURL(s.Outbox, url) }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: pgsqlstore.Detached(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, &Store{Outbox: pgstore.Detached(catalogue)}, tx, versions, opts)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
 	"github.com/outboxgen/outboxgen/runtime/store/sqlitestore"
 )
 
@@ -32,7 +31,7 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 	SweepExpiredKeys: idempotency.Sweep,
 	Tables: sqlitestore.Tables{
 		Migrations: "db/migrations",
-		Versions: []storage.FeatureVersion{
+		Versions: []sqlitestore.Version{
 			{Feature: "outbox", Version: 3},
 			{Feature: "inbox", Version: 3},
 			{Feature: "jobs", Version: 3},
@@ -53,10 +52,10 @@ type Tx = *sql.Tx
 
 // Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
 type Store struct {
-	*sqlitestore.Outbox
-	sqlitestore.Inbox
-	sqlitestore.Jobs
-	sqlitestore.Keys
+	*sqlitestore.Outbox[Tx]
+	sqlitestore.Inbox[Tx]
+	sqlitestore.Jobs[Tx]
+	sqlitestore.Keys[Tx]
 	idempotency.BaseStore
 }
 
@@ -70,28 +69,14 @@ func Init(s *Store, pool *sql.DB) {
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	rows, err := outbox.Encode(ctx, shardCount, all)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return nil, err
-	}
-	return outbox.IDs(rows), nil
+	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return outbox.ID{}, err
-	}
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
@@ -103,6 +88,6 @@ func Emit[E outbox.Event](
 
 // EmitJob inserts a job in a handler's transaction, whose end wakes the runners.
 func EmitJob(ctx context.Context, tx Tx, args jobs.Args, opts ...jobs.Option) (jobs.Ref, error) {
-	store := sqlitestore.Jobs{Outbox: sqlitestore.Detached(catalogue)}
+	store := sqlitestore.Jobs[Tx]{Outbox: sqlitestore.Detached(catalogue)}
 	return jobs.Enqueue(ctx, store, tx, args, opts...)
 }

@@ -6,39 +6,39 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/examples/orders/saga/internal/events/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // queries connects the runtime to the statements of outboxdb/queries.sql. They run in the
 // service's own transactions, so their rows commit together with the service's writes.
-var queries = pgxstore.Queries{
+var queries = pgstore.Queries{
 	InsertEvent: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventParams,
 	) error {
 		return outboxdb.New(db).InsertEvent(ctx, outboxdb.InsertEventParams(p))
 	},
 	InsertDelayed: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertDelayedParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertDelayedParams,
 	) error {
 		return outboxdb.New(db).InsertDelayed(ctx, outboxdb.InsertDelayedParams(p))
 	},
 	InsertEventWithPolicy: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventWithPolicyParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventWithPolicyParams,
 	) error {
 		return outboxdb.New(db).InsertEventWithPolicy(ctx, outboxdb.InsertEventWithPolicyParams(p))
 	},
 	InsertEvents: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventsParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventsParams,
 	) error {
 		return outboxdb.New(db).InsertEvents(ctx, outboxdb.InsertEventsParams(p))
 	},
 	InsertJob: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertJobParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertJobParams,
 	) (int64, error) {
 		return outboxdb.New(db).InsertJob(ctx, outboxdb.InsertJobParams(p))
 	},
 	InsertJobs: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertJobsParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertJobsParams,
 	) error {
 		return outboxdb.New(db).InsertJobs(ctx, outboxdb.InsertJobsParams(p))
 	},

@@ -11,8 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/outboxgen/outboxgen/internal/integration/release/upgrade/events/internal/outboxstore/handshake"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
-	"github.com/outboxgen/outboxgen/runtime/outbox/storage"
-	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // The import makes Go compile the check of the runtime's version before this package.
@@ -20,15 +19,15 @@ const _ = handshake.Supported
 
 const shardCount = 8
 
-var catalogue = pgxstore.NewCatalogue(pgxstore.Settings{
+var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 	Service:       "outboxgen/upgrade",
 	Shards:        shardCount,
 	Retention:     24 * time.Hour,
 	DeadRetention: time.Duration(0),
 	HasConsumers:  true,
-	Tables: pgxstore.Tables{
+	Tables: pgstore.Tables{
 		Migrations: "migrations",
-		Versions: []storage.FeatureVersion{
+		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
 			{Feature: "inbox", Version: 3},
 			{Feature: "retention", Version: 2},
@@ -62,57 +61,38 @@ type Tx = pgx.Tx
 
 // Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
 type Store struct {
-	*pgxstore.Outbox
-	pgxstore.Inbox
+	*pgstore.Outbox[Tx]
+	pgstore.Inbox[Tx]
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *pgxpool.Pool) {
-	s.Outbox = pgxstore.New(catalogue, pool, Consumers)
+	s.Outbox = pgstore.NewPgx(catalogue, pool, Consumers)
 	s.Inbox.Outbox = s.Outbox
 }
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	rows, err := outbox.Encode(ctx, shardCount, all)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return nil, err
-	}
-	return outbox.IDs(rows), nil
+	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	if err := s.InsertEvents(ctx, tx, rows); err != nil {
-		return outbox.ID{}, err
-	}
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
 }
 
 // QueueVersions adds versions of one fact to batch and wakes the relay.
 func QueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, batch *pgx.Batch, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	rows, err := outbox.EncodeVersions(ctx, shardCount, versions, opts...)
-	if err != nil {
-		return outbox.ID{}, err
-	}
-	pgxstore.QueueEvents(ctx, s.Outbox, batch, rows)
-	return rows[0].ID, nil
+	return outbox.InsertVersions(ctx, pgstore.Queue(s.Outbox), batch, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: pgxstore.Detached(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, &Store{Outbox: pgstore.DetachedPgx(catalogue)}, tx, versions, opts)
 }

@@ -6,59 +6,59 @@ import (
 	"context"
 
 	"github.com/outboxgen/outboxgen/internal/integration/transport/registry/events/outboxdb"
-	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // queries connects the runtime to the statements of outboxdb/queries.sql. They run in the
 // service's own transactions, so their rows commit together with the service's writes.
-var queries = pgxstore.Queries{
+var queries = pgstore.Queries{
 	InsertEvent: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventParams,
 	) error {
 		return outboxdb.New(db).InsertEvent(ctx, outboxdb.InsertEventParams(p))
 	},
 	InsertDelayed: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertDelayedParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertDelayedParams,
 	) error {
 		return outboxdb.New(db).InsertDelayed(ctx, outboxdb.InsertDelayedParams(p))
 	},
 	InsertEventWithPolicy: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventWithPolicyParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventWithPolicyParams,
 	) error {
 		return outboxdb.New(db).InsertEventWithPolicy(ctx, outboxdb.InsertEventWithPolicyParams(p))
 	},
 	InsertEvents: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.InsertEventsParams,
+		ctx context.Context, db pgstore.DB, p pgstore.InsertEventsParams,
 	) error {
 		return outboxdb.New(db).InsertEvents(ctx, outboxdb.InsertEventsParams(p))
 	},
 	ClaimFresh: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.ClaimFreshParams,
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimFreshParams,
 	) (int64, error) {
 		return outboxdb.New(db).ClaimFresh(ctx, outboxdb.ClaimFreshParams(p))
 	},
 	ClaimEvent: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.ClaimEventParams,
-	) (*pgxstore.ClaimEventRow, error) {
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimEventParams,
+	) (*pgstore.ClaimEventRow, error) {
 		row, err := outboxdb.New(db).ClaimEvent(ctx, outboxdb.ClaimEventParams(p))
-		return (*pgxstore.ClaimEventRow)(row), err
+		return (*pgstore.ClaimEventRow)(row), err
 	},
 	RecordEvent: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.RecordEventParams,
+		ctx context.Context, db pgstore.DB, p pgstore.RecordEventParams,
 	) error {
 		return outboxdb.New(db).RecordEvent(ctx, outboxdb.RecordEventParams(p))
 	},
 	ClaimSet: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.ClaimSetParams,
-	) (all []*pgxstore.ClaimSetRow, _ error) {
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimSetParams,
+	) (all []*pgstore.ClaimSetRow, _ error) {
 		rows, err := outboxdb.New(db).ClaimSet(ctx, outboxdb.ClaimSetParams(p))
 		for _, row := range rows {
-			all = append(all, (*pgxstore.ClaimSetRow)(row))
+			all = append(all, (*pgstore.ClaimSetRow)(row))
 		}
 		return all, err
 	},
 	ClaimUnheld: func(
-		ctx context.Context, db pgxstore.DB, p pgxstore.ClaimUnheldParams,
+		ctx context.Context, db pgstore.DB, p pgstore.ClaimUnheldParams,
 	) (int64, error) {
 		return outboxdb.New(db).ClaimUnheld(ctx, outboxdb.ClaimUnheldParams(p))
 	},

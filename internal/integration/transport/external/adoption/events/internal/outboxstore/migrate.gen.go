@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"github.com/jackc/pgx/v5/stdlib"
-	"github.com/outboxgen/outboxgen/runtime/store/pgxstore"
+	"github.com/outboxgen/outboxgen/runtime/store/pgstore"
 )
 
 // Migrate creates or upgrades outboxgen's tables.
@@ -16,7 +16,7 @@ func (s *Store) Migrate(ctx context.Context) error {
 	return s.ApplyMigrations(ctx, db, migrations)
 }
 
-var migrations = []pgxstore.Migration{
+var migrations = []pgstore.Migration{
 	{Feature: "outbox", Version: 1, SQL: `
 -- Creates the outbox. Your service stores each event here, in the same transaction as its own data,
 -- and the relay publishes the event once that transaction has committed.
