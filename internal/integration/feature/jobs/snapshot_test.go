@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
-	"github.com/outboxgen/outboxgen/internal/store/fault"
 	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/store/storage"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
@@ -92,4 +91,10 @@ func (fullDB) Spare() bool { return false }
 
 func (d fullDB) Overflow(context.Context, jobstore.Read) error { return d.err }
 
-func sqlState(err error) string { return fault.Find(err, fault.PostgreSQL).Code }
+func sqlState(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}

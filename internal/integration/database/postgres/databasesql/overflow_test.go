@@ -4,10 +4,10 @@ package databasesql_test
 
 import (
 	"database/sql"
+	"errors"
 	"testing"
 
 	"github.com/outboxgen/outboxgen/internal/integration/feature/jobtest"
-	"github.com/outboxgen/outboxgen/internal/store/fault"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -27,7 +27,7 @@ func TestServersPoolOfOneMissesNoJobThatIsNewerThanItsSnapshot(t *testing.T) {
 				"', 'q', 't', 1, '')")
 			return cancel(tx)
 		})
-		if fault.Find(err, fault.PostgreSQL).Code != "40001" {
+		if sqlState(err) != "40001" {
 			t.Errorf("got %v, want a serialisation failure", err)
 		}
 		w.must(app.store.Transact(ctx, cancel))
@@ -35,4 +35,12 @@ func TestServersPoolOfOneMissesNoJobThatIsNewerThanItsSnapshot(t *testing.T) {
 			t.Errorf("the repetition matched %+v, want one waiting job", matched)
 		}
 	}, direct, bun)
+}
+
+func sqlState(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
 }
