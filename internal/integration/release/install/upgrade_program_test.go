@@ -31,7 +31,13 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	m.write(t, "outbox.yaml", strings.Replace(m.read(t, "outbox.yaml"),
 		"  inventory:\n", "  inventory:\n    on_failure: park\n", 1))
 	m.write(t, "outbox.yaml", m.read(t, "outbox.yaml")+"scope: none\n")
+
+	// The old code imports packages that are gone, so vendoring must ignore errors at first.
+	m.run(t, "go", "mod", "vendor", "-e")
 	m.run(t, "go", "generate", "./...")
+	m.run(t, "go", "mod", "vendor")
+	m.run(t, "go", "build", "-mod=vendor", "./internal/events")
+	check(t, os.RemoveAll(m.dir+"/vendor"))
 
 	m.checkCompiles(t, "./...")
 	out := m.run(t, "go", "test", "-count=1", "-vet=off", ".", "./example-sqlite")
