@@ -121,13 +121,8 @@ func (t *transaction) commit(ctx context.Context) error {
 	return cmp.Or(handlertx.CommitError(withContext(ctx, err)), handlertx.DoubtIfEnded(ctx))
 }
 
-// TransactAtDefaultLevel is like Transact, but at the connection's isolation level. It returns the
-// driver's error from the commit.
-func (d *DB) TransactAtDefaultLevel(ctx context.Context, f func(*sql.Tx) error) error {
-	return d.TransactAt(ctx, sql.LevelDefault, f)
-}
-
-// TransactAt is like TransactAtDefaultLevel, but at an isolation level.
+// TransactAt is like Transact, but at an isolation level. It returns the driver's error from the
+// commit.
 func (d *DB) TransactAt(
 	ctx context.Context, level sql.IsolationLevel, f func(*sql.Tx) error,
 ) error {
