@@ -29,7 +29,7 @@ func TestEmitMatchesTheGoldens(t *testing.T) {
 	for name, c := range cases(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			files := withoutAdapter(emit(t, name, c))
+			files := withoutAdapter(name, emit(t, name, c))
 			if *update {
 				write(t, name, files)
 			}
@@ -316,7 +316,7 @@ var oneWord = regexp.MustCompile(
 func TestNoNewHelperHasANameOfOneWord(t *testing.T) {
 	t.Parallel()
 	for name, c := range cases(t) {
-		for _, f := range withoutAdapter(emit(t, name, c)) {
+		for _, f := range withoutAdapter(name, emit(t, name, c)) {
 			for _, m := range oneWord.FindAllSubmatch(f.Content, -1) {
 				word := string(m[1]) + string(m[2])
 				if word != "init" && !catalogue.IsWordOfGo(word) {

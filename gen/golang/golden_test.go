@@ -11,10 +11,12 @@ import (
 	"github.com/outboxgen/outboxgen/gen/golang"
 )
 
-// withoutAdapter drops the adapter's files, for which the fixtures serve as golden files.
-func withoutAdapter(files []golang.File) []golang.File {
+// withoutAdapter drops the files that connect a catalogue to its store, for which the fixtures
+// serve as golden files. The hostile case keeps outbox.gen.go, because no fixture has such names.
+func withoutAdapter(name string, files []golang.File) []golang.File {
 	return slices.DeleteFunc(files, func(f golang.File) bool {
-		return strings.Contains(f.Path, "/internal/outboxstore/")
+		return strings.Contains(f.Path, "/internal/outboxstore/") ||
+			strings.HasSuffix(f.Path, "/outbox.gen.go") && name != "hostile"
 	})
 }
 

@@ -130,7 +130,7 @@ func writeAdapter(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	for _, f := range files {
-		if isAdapter(f) {
+		if isAdapter(f) || strings.HasSuffix(f.Path, "/outbox.gen.go") && name != "hostile" {
 			write(t, filepath.Join(dir, f.Path), f.Content)
 		}
 	}
