@@ -81,7 +81,17 @@ func (s *schemaSet) addTeam(team string) (events []*message) {
 	for _, t := range types { // A Protobuf message that nothing uses would become an event.
 		s.addField(events[s.IntN(2)], strings.ToLower(t.name), t)
 	}
+	if s.isDeep { // See moveToSharedChain.
+		s.addField(events[0], "listed", s.chainOf(sharedTeam))
+		s.addField(events[0], "spare", s.chainOf(team))
+	}
 	return events
+}
+
+// chainOf returns the outermost struct of a team's chain.
+func (s *schemaSet) chainOf(team string) *message {
+	isOutermost := func(m *message) bool { return m.team == team && m.name == "Item" }
+	return s.messages[slices.IndexFunc(s.messages, isOutermost)]
 }
 
 func (s *schemaSet) addStruct(team, name string, level int) *message {

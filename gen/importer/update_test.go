@@ -34,6 +34,10 @@ func TestUpdateChangesOnlyWhatItsMessagesReach(t *testing.T) {
 				if seed%3 == 0 {
 					p.forgetOrigins()
 				}
+				if p.isDeep {
+					p.markInnermostStructs()
+					p.moveToSharedChain()
+				}
 				p.editAsTeam()
 				for range 4 {
 					p.changeMessage()
@@ -134,11 +138,41 @@ func (p *project) editAsTeam() {
 	}
 	edit(&document, "")
 	rename(&document, renamed)
+	p.save(&document)
+}
 
+// markInnermostStructs marks a field in some of the structs that end a chain. The structs that hold
+// them have no marks of their own, so only a search to the full depth finds these.
+func (p *project) markInnermostStructs() {
+	var document yaml.Node
+	must(p.T, yaml.Unmarshal([]byte(p.text), &document))
+
+	types := valueOf(document.Content[0], "types")
+	for entry := range slices.Chunk(types.Content, 2) {
+		isInnermost := strings.HasSuffix(valueOf(entry[1], "doc").Value, ".Contact")
+		if isInnermost && p.IntN(2) == 0 {
+			fields := valueOf(entry[1], "fields")
+			fields.Content[1] = withMark(fields.Content[1])
+		}
+	}
+	p.save(&document)
+}
+
+// valueOf returns the value of a key in a mapping, or an empty node.
+func valueOf(mapping *yaml.Node, key string) *yaml.Node {
+	for entry := range slices.Chunk(mapping.Content, 2) {
+		if entry[0].Value == key {
+			return entry[1]
+		}
+	}
+	return new(yaml.Node)
+}
+
+func (p *project) save(document *yaml.Node) {
 	var text strings.Builder
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)
-	must(p.T, encoder.Encode(&document))
+	must(p.T, encoder.Encode(document))
 	p.text = text.String()
 }
 
@@ -197,6 +231,17 @@ func (p *project) changeMessage() {
 		return
 	}
 	p.accept(r, events, before, isReached)
+}
+
+// moveToSharedChain gives a field the shared team's chain instead of its own team's. That chain
+// also gains a field, so that the two differ. It lacks no field, so every mark has a place.
+func (p *project) moveToSharedChain() {
+	before, shared := p.payloads(), p.chainOf(sharedTeam)
+	p.addField(shared, "extra", nil)
+	fields := p.events[0].fields
+	fields[len(fields)-1].target = shared
+
+	p.accept(p.run(p.events), p.events, before, func(e *message) bool { return e.reaches(shared) })
 }
 
 func (p *project) addTeam(team string) {
