@@ -168,6 +168,18 @@ func (s *avroSchema) readBy(r *avroSchema) bool {
 				cmp.Or(s.Scale, "0") == cmp.Or(r.Scale, "0"))
 }
 
+// chooseBranch returns the branch of a reader's union that reads values written as s, or nil. As in
+// Apache's readers, a branch with the same full name comes before one that only matches.
+func (s *avroSchema) chooseBranch(union *avroSchema) *avroSchema {
+	isSame := func(b *avroSchema) bool { return s.fullName != "" && b.fullName == s.fullName }
+	for _, matches := range []func(*avroSchema) bool{isSame, s.readBy} {
+		if i := slices.IndexFunc(union.branches, matches); i >= 0 {
+			return union.branches[i]
+		}
+	}
+	return nil
+}
+
 // avroPairs holds the pairs of types that have been compared, since records can be recursive.
 type avroPairs map[[2]*avroSchema]bool
 
@@ -183,8 +195,8 @@ func (seen avroPairs) unreadable(path string, w, r *avroSchema) (all []string) {
 		}
 		return slices.Compact(all)
 	}
-	if i := slices.IndexFunc(r.branches, w.readBy); i >= 0 {
-		return seen.unreadable(path, w, r.branches[i])
+	if branch := w.chooseBranch(r); branch != nil {
+		return seen.unreadable(path, w, branch)
 	}
 	if !w.readBy(r) {
 		return []string{path}

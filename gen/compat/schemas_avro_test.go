@@ -23,6 +23,11 @@ func avroRecord(fieldType string) string {
 func TestAvroChangesBreakTheReadersThatCannotResolveThem(t *testing.T) {
 	t.Parallel()
 	const decimal = `{"type":"bytes","logicalType":"decimal",`
+	const (
+		addresses = `[{"type":"record","name":"v1.Address","fields":[{"name":"x","type":"int"}]},` +
+			`{"type":"record","name":"v2.Address","fields":[`
+		newField = `«→,{"name":"y","type":"int"}»]}]`
+	)
 	for fieldType, want := range map[string]string{
 		`«"int"→{"type":"int"}»`:      "",
 		`«"int"→{"type":"long"}»`:     "old",
@@ -43,6 +48,10 @@ func TestAvroChangesBreakTheReadersThatCannotResolveThem(t *testing.T) {
 		decimal + `"precision":9«→,"scale":0»}`:                         "",
 
 		`{"type":"array","items":{"type":"map","values":"«long→int»"}}`: "new",
+
+		// Two branches of a union have the same name in different namespaces.
+		addresses + `{"name":"x","type":"int"}` + newField:      "new",
+		addresses + `{"name":"z","type":"int"«→,"doc":"a"»}]}]`: "",
 
 		// These add a field. Null is not a default unless the field says so.
 		`"int"«→},{"name":"b","type":["null","int"]»`:                "new",
