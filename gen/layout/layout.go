@@ -71,11 +71,13 @@ func Catalogues(root string) (files []string, err error) {
 	return files, err
 }
 
-// IsFoundWithoutLock reports whether Catalogues finds a catalogue that has never been generated,
-// given its path relative to root.
-func IsFoundWithoutLock(name string) bool {
-	return filepath.IsLocal(name) && filepath.Base(name) == "outbox.yaml" &&
-		!slices.ContainsFunc(strings.Split(filepath.ToSlash(name), "/"), skipped.MatchString)
+// IsSearched reports whether Catalogues looks in a directory, given its path relative to root.
+func IsSearched(dir string) bool {
+	if dir == "." {
+		return true
+	}
+	return filepath.IsLocal(dir) &&
+		!slices.ContainsFunc(strings.Split(filepath.ToSlash(dir), "/"), skipped.MatchString)
 }
 
 // CatalogueIn returns the catalogue in dir itself, or "".

@@ -3,8 +3,8 @@ package scaffold
 import (
 	"bytes"
 	"fmt"
+	"path"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -35,38 +35,58 @@ func directive(argument string) string {
 	return "//go:generate go tool outboxgen generate -C .. " + argument + "\n"
 }
 
-// directiveFiles returns the files that make go generate compile a catalogue, given the absolute
-// paths of the catalogue and its package. The first file's directory is in the closest directory
-// that contains both. The module's root gets a file too, because a catalogue of shared types can be
-// anywhere in the module and has no directive of its own.
-func directiveFiles(catalogue, pkg string) (files []output.Write) {
-	home, parents := filepath.Dir(catalogue), layout.Parents(pkg)
-	root := parents[len(parents)-1]
-	own := root
-	holdsCatalogue := func(dir string) bool { return layout.Contains(dir, home) }
-	if at := slices.IndexFunc(parents, holdsCatalogue); at >= 0 {
-		own = parents[at]
-	}
-	add := func(parent, lines string) {
-		file, hasPattern := nextDirectiveFile(parent)
-		if !hasPattern {
-			lines += directive("./...")
-		}
-		if lines != "" {
-			name, _ := filepath.Rel(home, file) // both are absolute
-			files = append(files,
-				output.Write{Path: filepath.ToSlash(name), Data: []byte(directiveHeader + lines)})
+// generation says how go generate comes to compile a new catalogue. One directive serves the whole
+// module, because a second one would compile the catalogue twice, and because a catalogue of shared
+// types can be anywhere in the module.
+type generation struct {
+	home string // the absolute path of the catalogue's directory
+	root string // that of the module or, if the module is larger, of the repository
+	name string // the catalogue's path, relative to root
+}
+
+// newGeneration takes the absolute paths of a catalogue and its package.
+func newGeneration(catalogue, pkg string) generation {
+	g := generation{home: filepath.Dir(catalogue)}
+	for _, dir := range layout.Parents(pkg) {
+		if layout.Contains(layout.Top(g.home), dir) {
+			g.root = dir
 		}
 	}
-	if name, _ := filepath.Rel(own, catalogue); layout.IsFoundWithoutLock(name) {
-		add(own, "")
-	} else {
-		add(own, directive(filepath.ToSlash(name)))
+	name, _ := filepath.Rel(g.root, catalogue) // both are absolute
+	g.name = filepath.ToSlash(name)
+	return g
+}
+
+// files returns the file with the directive, or nothing if an existing directive will do.
+func (g generation) files() []output.Write {
+	file, hasPattern := nextDirectiveFile(g.root)
+	argument := "./..."
+	if !layout.IsSearched(path.Dir(g.name)) {
+		argument = g.name
+	} else if hasPattern {
+		return nil
 	}
-	if root != own && layout.Contains(layout.Top(home), root) {
-		add(root, "")
+
+	name, _ := filepath.Rel(g.home, file) // both are absolute
+	text := directiveHeader + directive(argument)
+	return []output.Write{{Path: filepath.ToSlash(name), Data: []byte(text)}}
+}
+
+// firstCommand returns the command for the first run. The pattern finds a catalogue with another
+// name than the default only once its lock names it.
+func (g generation) firstCommand() string {
+	if path.Base(g.name) == layout.DefaultFile {
+		return "go generate ./..."
 	}
-	return files
+	return "go tool outboxgen generate " + g.name
+}
+
+// place returns the words that say where to run the commands, unless that is beside the catalogue.
+func (g generation) place() string {
+	if g.root == g.home {
+		return ""
+	}
+	return " in the module's root"
 }
 
 // nextDirectiveFile returns an unused path for a directive's file below parent, and reports whether
