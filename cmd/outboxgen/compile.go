@@ -62,7 +62,7 @@ func newCompile(env Env, cmd *cobra.Command) *compile {
 	return c
 }
 
-// newReader declares --format, for a command whose result is a list of diagnostics.
+// newReader declares --format, which chooses how a command prints its diagnostics.
 func newReader(env Env, cmd *cobra.Command) *compile {
 	c := newTextReader(env)
 	cmd.Flags().Var(c.format, "format",
@@ -70,7 +70,8 @@ func newReader(env Env, cmd *cobra.Command) *compile {
 	return c
 }
 
-// newTextReader is for a command that prints something else, and a catalogue's errors as text.
+// newTextReader is for a command that prints a catalogue's errors only as text, such as one whose
+// own --format chooses the form of its result.
 func newTextReader(env Env) *compile {
 	return &compile{env: env, format: newChoice("text", "json", "github", "sarif", "gitlab")}
 }

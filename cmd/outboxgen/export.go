@@ -16,7 +16,8 @@ const exportHelp = `
 Prints the events of the catalogue FILE (default outbox.yaml) as AsyncAPI 3, JSON Schema 2020-12 or
 Markdown, or one event as Avro or Protobuf. To have generate write these documents and check verify
 them, add the key export to the catalogue. With --services, markdown prints a graph of all listed
-services and shows where personal data flows.
+services and shows where personal data flows. --format applies only to errors, which are then
+printed instead of the document.
 `
 
 func newExportCommand(env Env) *cobra.Command {
@@ -32,6 +33,7 @@ func newExportCommand(env Env) *cobra.Command {
 	event := cmd.Flags().String("event", "",
 		"the `event` for avro or proto, such as order.placed@1")
 	services := servicesFlag(cmd)
+	c := newReader(env, cmd)
 
 	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
 		switch formats := exportFormats(); {
@@ -43,7 +45,6 @@ func newExportCommand(env Env) *cobra.Command {
 			return exitFailed, fmt.Errorf("--event applies to avro and proto, not to %s", args[0])
 		}
 
-		c := newTextReader(env)
 		if code, err := c.loadServices(ctx, *services); code != exitOK {
 			return code, err
 		}

@@ -10,7 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/outboxgen/outboxgen/gen/catalogue"
 	"github.com/outboxgen/outboxgen/gen/compat"
+	"github.com/outboxgen/outboxgen/gen/diag"
 	"github.com/outboxgen/outboxgen/gen/escape"
 	"github.com/outboxgen/outboxgen/gen/layout"
 	"github.com/outboxgen/outboxgen/gen/lock"
@@ -40,12 +42,12 @@ func newRetireCommand(env Env) *cobra.Command {
 	storedFile := cmd.Flags().String("stored", "",
 		"a `file` with the output of the service's verify --json, or - for standard input")
 	services := servicesFlag(cmd)
+	c := newReader(env, cmd)
 
 	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
 		if len(args) == 0 {
 			return exitFailed, errors.New("retire: specify an event, such as order.placed@1")
 		}
-		c := newTextReader(env)
 		if code, err := c.loadServices(ctx, *services); code != exitOK {
 			return code, err
 		}
@@ -57,7 +59,13 @@ func newRetireCommand(env Env) *cobra.Command {
 
 func (p parsed) retire(event, storedFile string) (int, error) {
 	model := lock.Normalise(p.catalogue)
-	r := retirement{event: event, obstacles: p.otherConsumers(model, event)}
+	if _, ok := model.Events[event]; !ok {
+		return exitFailed, fmt.Errorf("%s has no event %q%s", p.file, event,
+			didYouMean(event, keysOf(model.Events)))
+	}
+
+	r := retirement{event: event}
+	r.obstacles = append(compat.Obstacles(model, event), p.otherConsumers(model, event)...)
 	if p.services != nil {
 		r.servicesKnown = true
 		r.unknownSubscriptions = p.services.UnknownSubscriptions(model)
@@ -70,11 +78,15 @@ func (p parsed) retire(event, storedFile string) (int, error) {
 		r.storedKnown = true
 		r.obstacles = append(r.obstacles, compat.InFlight(model, stored, event)...)
 	}
-	return r.print(p.env, p.file, model)
+
+	if p.format.value != "text" {
+		return p.reportResult(r.diagnose(p.catalogue, model), p.text.Files)
+	}
+	return r.print(p.env, p.file, model), nil
 }
 
-// retirement holds the obstacles to removing an event that come from outside its own catalogue:
-// other services' consumers, and stored events.
+// retirement holds the obstacles to removing an event. They come from its own catalogue, from other
+// services' consumers, and from stored events.
 type retirement struct {
 	event       string
 	obstacles   []compat.Obstacle
@@ -118,13 +130,30 @@ func (s *session) otherConsumers(m lock.Model, event string) []compat.Obstacle {
 	return found
 }
 
-func (r retirement) print(env Env, file string, m lock.Model) (int, error) {
-	event := r.event
-	if _, ok := m.Events[event]; !ok {
-		return exitFailed, fmt.Errorf("%s has no event %q%s", file, event,
-			didYouMean(event, keysOf(m.Events)))
+// diagnose returns what print says, as diagnostics at the event's declaration.
+func (r retirement) diagnose(c *catalogue.Catalogue, m lock.Model) (list diag.List) {
+	var pos diag.Pos
+	for _, e := range c.Events {
+		if e.TypeName() == r.event {
+			pos = e.Pos
+		}
 	}
-	obstacles := append(compat.Obstacles(m, event), r.obstacles...)
+
+	for _, o := range r.obstacles {
+		d := diag.New(diag.RetireObstacle, pos, "%s cannot be removed yet: %s", r.event, o.Text)
+		list.Add(d.WithHelp("%s", o.Help))
+	}
+	for _, text := range r.unknownSubscriptions {
+		d := diag.New(diag.RetireUnknown, pos, "a subscription matches no known topic: %s", text)
+		list.Add(d.WithHelp("ask its team whether the event arrives there"))
+	}
+	list.Add(diag.New(diag.RetireUnknown, pos, "%s", compat.Unknown(m, r.event, r.storedKnown)))
+	return list
+}
+
+// print prints the obstacles as text, and returns the command's exit code.
+func (r retirement) print(env Env, file string, m lock.Model) int {
+	event, obstacles := r.event, r.obstacles
 	if r.servicesKnown {
 		file += " or the listed catalogues"
 	}
@@ -150,7 +179,7 @@ func (r retirement) print(env Env, file string, m lock.Model) (int, error) {
 	}
 	fmt.Fprintln(env.Stdout, compat.Unknown(m, event, r.storedKnown))
 	if len(obstacles) > 0 {
-		return exitProblems, nil
+		return exitProblems
 	}
-	return exitOK, nil
+	return exitOK
 }

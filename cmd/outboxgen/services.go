@@ -141,6 +141,9 @@ func (s *session) withoutHandledElsewhere(list diag.List) diag.List {
 
 // printOverview prints the page about all services.
 func (c *compile) printOverview() (int, error) {
+	if len(c.unread()) > 0 && c.format.value != "text" { // The errors need standard output.
+		return c.reportUnread()
+	}
 	if _, err := c.env.Stdout.Write(c.services.Markdown()); err != nil {
 		return exitFailed, err
 	}

@@ -26,9 +26,10 @@ func newSQLCConfigCommand(env Env) *cobra.Command {
 		Long:  sqlcConfigHelp,
 		Args:  atMost(1),
 	}
+	c := newReader(env, cmd)
 
 	return withAction(cmd, func(ctx context.Context, args []string) (int, error) {
-		return newTextReader(env).withCatalogue(ctx, args, func(p parsed) (int, error) {
+		return c.withCatalogue(ctx, args, func(p parsed) (int, error) {
 			if p.catalogue.TypesOnly() {
 				return exitFailed, fmt.Errorf("%s has only types, and no database", p.file)
 			}

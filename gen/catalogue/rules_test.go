@@ -44,7 +44,8 @@ func TestEveryRuleOfTheCatalogueHasACase(t *testing.T) {
 		known[rule.ID] = rule
 		if !rule.Category.Compares() && rule.Category != diag.CategoryException &&
 			rule.Category != diag.CategoryOutput && rule.Category != diag.CategorySchema &&
-			rule.Category != diag.CategoryServices && !triggered[rule.ID] {
+			rule.Category != diag.CategoryServices && rule.Category != diag.CategoryRetire &&
+			!triggered[rule.ID] {
 			t.Errorf("no case triggers %s", rule.ID)
 		}
 	}

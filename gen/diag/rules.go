@@ -27,6 +27,8 @@ const (
 	CategorySchema Category = "schema"
 	// the catalogues that --services lists
 	CategoryServices Category = "services"
+	// the removal of an event, which outboxgen retire examines
+	CategoryRetire Category = "retire"
 
 	// Changes from one release of a catalogue to the next, by what they break.
 
@@ -249,6 +251,9 @@ const (
 	ServiceEventDeprecated = "SERVICE_EVENT_DEPRECATED"
 	ServiceScopeDropped    = "SERVICE_SCOPE_DROPPED"
 	ServicesAgree          = "SERVICES_AGREE"
+
+	RetireObstacle = "RETIRE_OBSTACLE"
+	RetireUnknown  = "RETIRE_UNKNOWN"
 )
 
 var rules = []Rule{
@@ -540,6 +545,9 @@ var rules = []Rule{
 		"a consumer's service must propagate the header that its producer has as its scope"},
 	{ServicesAgree, CategoryServices, Error,
 		"services must agree about the format of a topic and of the events that they share"},
+
+	{RetireObstacle, CategoryRetire, Error, "an event must be out of use before it is removed"},
+	{RetireUnknown, CategoryRetire, Info, "a use of an event that retire cannot rule out"},
 }
 
 // Rules returns the table of rules: every rule that can be reported, by category.
