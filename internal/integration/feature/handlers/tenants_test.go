@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -39,6 +40,7 @@ func TestTenants(t *testing.T) {
 		{"SetHasOneTenant", setsOfTenants, "set", ""},
 		{"StoreMiddlewareWrapsEveryHandler", storeMiddleware, everyKind, ""},
 		{"HandlerEnqueuesUnderItsOwnSearchPath", ownSearchPath, everyKind, "postgresql"},
+		{"EachHandlerOfABatchEnqueuesUnderItsOwnPath", ownPathInBatches, "consumer", "postgresql"},
 		{"DeferredConstraintFailsTheHandler", deferredConstraint, "", "postgresql sqlite"},
 	})
 }
@@ -367,8 +369,7 @@ func deferredConstraint(w *world) {
 	w.want("outcome", w.task()(sends("INSERT INTO line VALUES (404)")), failed)
 }
 
-// ownSearchPath has a handler enqueue while its search path lacks the store's schema. Only pgx
-// shows the store a handler's statements, so database/sql gets an error that names the remedy.
+// ownSearchPath has a handler enqueue while its search path lacks the store's schema.
 func ownSearchPath(w *world) {
 	w.exec("CREATE SCHEMA north", "CREATE TABLE north.effect (n integer)")
 	defer w.exec("DROP SCHEMA north CASCADE")
@@ -386,15 +387,6 @@ func ownSearchPath(w *world) {
 		}
 	}
 
-	if w.driver != "" {
-		w.want("outcome", w.task()(enqueues("SET LOCAL search_path = north")), failed)
-		if !strings.Contains(fmt.Sprint(failure), "database.schema") {
-			w.Errorf("got %v, want an error that names database.schema", failure)
-		}
-		const both = "SET LOCAL search_path = north, public"
-		w.want(both, w.task()(enqueues(both)), done)
-		return
-	}
 	changes := []string{
 		"SET LOCAL search_path = north", "SET search_path TO north",
 		"SELECT set_config('search_path', 'north', true)",
@@ -406,4 +398,27 @@ func ownSearchPath(w *world) {
 		w.want("runs", w.runReminders(r, "tenant", "none"), "/")
 	}
 	w.effects(0)
+}
+
+// ownPathInBatches checks that the reset between a batch's handlers keeps the store's search path.
+func ownPathInBatches(w *world) {
+	consumer := w.batching(func(t tx) error {
+		err := cmp.Or(t.exec("SET LOCAL search_path = north"), w.emit(t))
+		if err != nil { // The outcome would not show it, since a failed batch is repeated in parts.
+			w.Error(err)
+		}
+		return err
+	})
+
+	const messages = 12
+	var all sync.WaitGroup
+	for range messages {
+		all.Go(func() {
+			m := &outbox.Message{ID: uuid.New(), Type: "thing.happened", Version: 1}
+			w.want("outcome", w.outcomeOf(consumer.Handle(w.Context(), m)), done)
+		})
+	}
+	all.Wait()
+
+	w.want("events", w.count("outbox"), messages)
 }

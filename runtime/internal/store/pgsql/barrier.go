@@ -59,7 +59,7 @@ func (d barrierDriver) run(ctx context.Context, s Statement) (r pgxwait.Result, 
 func (d barrierDriver) Reset() { d.db.Reset() }
 
 func (d barrierDriver) ExecIn(ctx context.Context, tx any, statement string) (int64, error) {
-	if _, isHandlers := d.db.running.Load(tx); isHandlers {
+	if t, err := handlerOf(tx.(*sql.Tx)); err == nil && t.conn.db == d.db {
 		return 0, nil
 	}
 	result, err := Run(ctx, tx.(*sql.Tx), Statement{SQL: statement})

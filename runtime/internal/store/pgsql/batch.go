@@ -18,7 +18,7 @@ func (d *DB) BeginBatch(
 	if settings == nil && d.hooks() {
 		return nil, pgsession.ErrHooks
 	}
-	t, err := d.handlerOf(tx)
+	t, err := handlerOf(tx)
 	if err != nil {
 		return nil, err
 	}
@@ -29,14 +29,19 @@ func (d *DB) BeginBatch(
 	}
 	// The savepoint fails outside a transaction. Statements without arguments share a round trip.
 	steps := []Statement{{SQL: "SAVEPOINT outboxgen_open; RELEASE outboxgen_open"}}
-	state.Reset(func(text string, args ...any) {
+	queue := func(text string, args ...any) {
 		text = strings.Join(t.sql.BetweenHandlers(text, true), "; ")
 		if last := &steps[len(steps)-1]; len(last.Args)+len(args) == 0 {
 			last.SQL += "; " + text
 		} else {
 			steps = append(steps, Statement{SQL: text, Args: args})
 		}
-	})
+	}
+	state.Reset(queue)
+	for _, statement := range t.savePath() { // The reset has erased the saved path.
+		queue(statement)
+	}
+
 	return func(ctx context.Context) error {
 		for _, s := range steps {
 			if err := control(ctx, tx, s.SQL, s.Args...); err != nil {

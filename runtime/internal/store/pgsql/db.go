@@ -20,12 +20,15 @@ import (
 
 // DB shares a pool between handlers, the store's own statements and long-lived connections.
 type DB struct {
+	// HasSchema says that the store's statements name their tables' schema, and so do not depend on
+	// the search path. It must be set before the first handler runs.
+	HasSchema bool
+
 	pool    *sql.DB
 	slots   *handlertx.Slots // for running handlers and pinned connections
 	watcher *silence.Watcher
 	doubts  atomic.Bool // Reset has been called, so a connection may lead to a standby
 	hooks   func() bool
-	running sync.Map // of *sql.Tx to *handlerTx
 	pinned  atomic.Int64
 	commits atomic.Pointer[commitLevel] // see makeDurable
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
@@ -53,10 +54,11 @@ func (d *DB) RunJob(ctx context.Context, h jobstore.Handler, j Job) error {
 type handlerTx struct {
 	*transaction
 	*marker
-	sql     handlertx.Postgres
-	lazy    bool // the guard waits for BeginRequest
-	guarded bool // the savepoint should exist
-	left    bool // Leave has succeeded
+	sql      handlertx.Postgres
+	usesPath bool // the store finds its tables by the search path
+	lazy     bool // the guard waits for BeginRequest
+	guarded  bool // the savepoint should exist
+	left     bool // Leave has succeeded
 }
 
 func (d *DB) beginHandler(
@@ -64,7 +66,7 @@ func (d *DB) beginHandler(
 ) error {
 	options := txOptions{level: levels[o.Isolation], marker: newMarker(d.pool), budget: o.Idle}
 	return d.begin(ctx, options, func(inner *transaction) (err error) {
-		t := &handlerTx{transaction: inner, marker: options.marker}
+		t := &handlerTx{transaction: inner, marker: options.marker, usesPath: !d.HasSchema}
 		defer func() {
 			if t.used.Load() { // the signal must not reach the session's next transaction
 				_ = t.tx.Rollback()
@@ -82,8 +84,8 @@ func (d *DB) beginHandler(
 		if err != nil {
 			return err
 		}
-		d.running.Store(t.tx, t)
-		defer d.running.Delete(t.tx)
+		running.Store(t.tx, t)
+		defer running.Delete(t.tx)
 		return f(t)
 	})
 }
@@ -100,8 +102,12 @@ var levels = map[string]sql.IsolationLevel{
 	handlertx.Serializable:   sql.LevelSerializable,
 }
 
-func (d *DB) handlerOf(tx *sql.Tx) (*handlerTx, error) {
-	if t, ok := d.running.Load(tx); ok {
+// running maps each running handler's *sql.Tx to its *handlerTx. It does not belong to a DB,
+// because the enqueue methods of a handler's transaction have only the transaction.
+var running sync.Map
+
+func handlerOf(tx *sql.Tx) (*handlerTx, error) {
+	if t, ok := running.Load(tx); ok {
 		return t.(*handlerTx), nil
 	}
 	return nil, errors.New("the transaction is not a running handler's")
@@ -123,7 +129,8 @@ func (t *handlerTx) Guard(ctx context.Context) error {
 
 func (t *handlerTx) guard(ctx context.Context, first ...string) error {
 	first = append(first, t.Lock()) // ahead of the savepoint, so that Undo keeps it
-	err := t.exec(ctx, slices.Concat(first, t.sql.Arm(), t.sql.Guard(), t.sql.Mark())...)
+	err := t.exec(ctx,
+		slices.Concat(first, t.savePath(), t.sql.Arm(), t.sql.Guard(), t.sql.Mark())...)
 	t.guarded = err == nil
 	return err
 }

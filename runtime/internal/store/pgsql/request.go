@@ -40,7 +40,7 @@ type Key struct {
 
 // BeginRequest prepares a claim for its handler, after the key has been locked and read.
 func (d *DB) BeginRequest(ctx context.Context, c *keystore.Claim[*sql.Tx], k Key) error {
-	t, err := d.handlerOf(c.Tx)
+	t, err := handlerOf(c.Tx)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
 )
 
-func init() { handlertx.PgxStorePath = enterStorePath }
+func init() { handlertx.PgxPathExec = pathExec }
 
 // watchPath saves the search path before a handler's statement that may change it. It does so each
 // time, because a rollback to a savepoint can erase the saved value.
@@ -20,18 +20,15 @@ func (t *tx) watchPath(sql string) {
 	}
 }
 
-// enterStorePath implements handlertx.PgxStorePath.
-func enterStorePath(ctx context.Context, tx any) (leave func() error) {
+// pathExec implements handlertx.PgxPathExec.
+func pathExec(tx any) handlertx.Exec {
 	h := handleOf(tx)
 	if h == nil || !h.t.hasOwnPath.Load() {
 		return nil
 	}
-	if _, err := h.Exec(ctx, handlertx.EnterStorePath); err != nil {
-		return func() error { return err }
-	}
-	return func() error {
-		_, err := h.Exec(ctx, handlertx.LeaveStorePath)
-		return err
+	return func(ctx context.Context, statement string) (int64, error) {
+		tag, err := h.Exec(ctx, statement)
+		return tag.RowsAffected(), err
 	}
 }
 

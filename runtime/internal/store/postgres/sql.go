@@ -38,6 +38,7 @@ func NewSQL(c *Catalogue, pool *sql.DB, consumers int) *Outbox[*sql.Tx] {
 		}
 		return nil
 	})
+	p.HasSchema = c.settings.Names.Schema != ""
 	p.SetBarrier(&s.doorbell)
 	if c.settings.HasHandlers() {
 		p.Share(c.settings.CountOwners(consumers))
