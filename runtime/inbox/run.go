@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -127,8 +128,9 @@ func (i *Inbox[Tx]) takePlace(ctx context.Context, m *outbox.Message) (*place, b
 
 // mayShareSet reports whether two messages have the same handler and the same tenant.
 func (i *Inbox[Tx]) mayShareSet(a, b *outbox.Message) bool {
-	tenant := i.config.Scope.Header
-	return a.Type == b.Type && a.Version == b.Version && a.Headers[tenant] == b.Headers[tenant]
+	differs := func(header string) bool { return a.Headers[header] != b.Headers[header] }
+	return a.Type == b.Type && a.Version == b.Version &&
+		!slices.ContainsFunc(i.headersOfSet(), differs)
 }
 
 // follows reports whether earlier messages of the run are pending.

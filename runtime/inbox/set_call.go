@@ -68,7 +68,7 @@ type seatKey struct{}
 // withSeat returns the context for a route. Without s, the event forms a set of its own.
 func (i *Inbox[Tx]) withSeat(ctx context.Context, s *seat) context.Context {
 	if s == nil {
-		return context.WithValue(ctx, seatKey{}, i.withTenantOnly(ctx))
+		return context.WithValue(ctx, seatKey{}, i.withHeadersOfSet(ctx))
 	}
 	return context.WithValue(ctx, seatKey{}, s)
 }

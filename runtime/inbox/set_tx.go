@@ -38,7 +38,7 @@ func (t *setTx[Tx]) claimAndCall() (err error) {
 	for n, d := range t.members {
 		all[n] = d.ctx
 	}
-	ctx, cancel := untilAnyEnds(t.withTenantOnly(all[0]), all)
+	ctx, cancel := untilAnyEnds(t.withHeadersOfSet(all[0]), all)
 	defer cancel()
 	if deadline, ok := ctx.Deadline(); ok {
 		var stop context.CancelFunc

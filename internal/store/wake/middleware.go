@@ -16,11 +16,14 @@ var errSkipped = errors.New("the store's middleware returned nil without calling
 // handlers run.
 func (b *Bell) Use(m Middleware) { b.middleware = append(b.middleware, m) }
 
+// HasMiddleware reports whether Use has been called. A nil Bell has no middleware.
+func (b *Bell) HasMiddleware() bool { return b != nil && len(b.middleware) > 0 }
+
 // CallHandler calls handler inside the store's middleware. The middleware can fail the call, but
 // can neither skip the handler nor hide its error, because the transaction would then commit work
-// that was not done. A nil Bell has no middleware.
+// that was not done.
 func (b *Bell) CallHandler(ctx context.Context, tx any, handler func(context.Context) error) error {
-	if b == nil || len(b.middleware) == 0 {
+	if !b.HasMiddleware() {
 		return handler(ctx)
 	}
 

@@ -38,6 +38,7 @@ func TestTenants(t *testing.T) {
 		{"ByUniqueSelectsOnlyItsTenant", byUniqueOfTenant, "job", ""},
 		{"ReplacementKeepsTheHeaders", replacementKeepsHeaders, "job", ""},
 		{"SetHasOneTenant", setsOfTenants, "set", ""},
+		{"MiddlewareGetsTheTenantOfASetWithoutAScope", setsWithoutScope, "set", ""},
 		{"StoreMiddlewareWrapsEveryHandler", storeMiddleware, everyKind, ""},
 		{"HandlerEnqueuesUnderItsOwnSearchPath", ownSearchPath, everyKind, "postgresql"},
 		{"EachHandlerOfABatchEnqueuesUnderItsOwnPath", ownPathInBatches, "consumer", "postgresql"},
@@ -322,6 +323,38 @@ func setsOfTenants(w *world) {
 		must(w.T, r.Err)
 	}
 	w.want("sets", fmt.Sprint(calls), "[north2 south3 north1]")
+}
+
+// setsWithoutScope has a catalogue that does not say which header is the tenant. Middleware for
+// row-level security must get the tenant all the same, or the handler would change no rows.
+func setsWithoutScope(w *world) {
+	var calls []string
+	binding.Use(w.jobs.Doorbell(),
+		func(ctx context.Context, _ any, next func(context.Context) error) error {
+			calls = append(calls, tenantOf(ctx))
+			return next(ctx)
+		})
+	config := inbox.Config{Set: 10, Propagate: []string{"request-id", "tenant"}}
+	consumer := w.consuming("unscoped-sets", config, func(t tx, m *outbox.Message) error {
+		return inbox.JoinSet(t, m, m, func(
+			_ context.Context, all []inbox.Delivered[*outbox.Message],
+		) error {
+			calls = append(calls, fmt.Sprint(len(all)))
+			return nil
+		})
+	})
+
+	var messages []*outbox.Message
+	for _, tenant := range []string{"north", "north", "south", "south", "south"} {
+		messages = append(messages, &outbox.Message{
+			ID: uuid.New(), Type: "charge.created", Version: 1, Key: "1",
+			Headers: map[string]string{"tenant": tenant},
+		})
+	}
+	for _, r := range outboxtest.DeliverSet(w.Context(), consumer, messages...) {
+		must(w.T, r.Err)
+	}
+	w.want("sets", fmt.Sprint(calls), "[north 2 south 3]")
 }
 
 func storeMiddleware(w *world) {
