@@ -245,9 +245,9 @@ func (w *world) checkRetry(e *event) {
 	if w.Batch > 0 || w.Set > 0 || e.repeats || e.versions == both {
 		return
 	}
-	if e.refused || w.MaxAttempts > 0 && e.failures >= w.MaxAttempts {
+	if e.refused || w.MaxAttempts > 0 && e.chargeable() >= w.MaxAttempts {
 		w.fail("attempts", "%v is tried again after %d failures (permanent: %t)",
-			e, e.failures, e.refused)
+			e, e.chargeable(), e.refused)
 	}
 }
 
@@ -269,7 +269,7 @@ func (w *world) checkCancelled(e *event) {
 func (w *world) checkAttempts(e *event) {
 	// A relay counts attempts in advance when it takes over, and when it has lost its database.
 	if w.simulated && !w.crashed && w.databaseCalm.IsZero() && e.missed == 0 && !e.corrected &&
-		!e.lane.unsure && e.failures+e.refusals == 0 &&
+		!e.lane.unsure && e.chargeable()+e.refusals == 0 &&
 		(e.charged > 1 || e.inOutbox && e.state == storage.StateDead && !e.freed) {
 		w.fail("attempts", "the relay has counted %d attempts for %v, which is %v",
 			e.charged, e, e.state)
@@ -283,10 +283,10 @@ func (w *world) checkAttempts(e *event) {
 	}
 	for _, row := range e.rows {
 		switch parked := !row.Blocking && !w.parked && e.missed == 0; {
-		case int(row.Attempts) > e.failures:
+		case int(row.Attempts) > e.chargeable():
 			w.fail("attempts", "%v has %d attempts for %d failures: %v",
-				e, row.Attempts, e.failures, row)
-		case parked && (e.failures == 0 || w.keepsKey(e)):
+				e, row.Attempts, e.chargeable(), row)
+		case parked && (e.chargeable() == 0 || w.keepsKey(e)):
 			w.fail("attempts", "%v was parked without a cause: %v", e, row)
 		}
 	}
@@ -299,7 +299,7 @@ func (w *world) checkGivenUp(e *event) {
 	}
 	// An attempt that was counted in advance stays counted if its refund is lost.
 	mayLoseAttempts := w.crashed || !w.databaseCalm.IsZero() || !w.simulated
-	failures := e.failures - e.cancellations
+	failures := e.chargeable() - e.cancellations
 	if w.MaxAttempts > 0 && (failures >= w.MaxAttempts || mayLoseAttempts) {
 		return
 	}

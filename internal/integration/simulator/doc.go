@@ -23,7 +23,9 @@
 //     their context. A relay does not take such keys for an outage, even if they fill the pool.
 //   - attempts: a message is charged only for its own failures, and is parked or blocked only
 //     when it has no attempts left. By default it then holds its key, and is not tried again.
-//   - deadline: no handler gets more than the configured timeout, and no delay ends early.
+//     A snooze uses no attempt.
+//   - deadline: no handler gets more than the configured timeout, and no delay or snooze ends
+//     early.
 //   - command: no handler starts or commits for a message that was parked or discarded, none starts
 //     during a pause, and park and discard count no message that was applied. A command that is
 //     interrupted or killed has parked all of a key's selected messages, or none. A purge keeps
@@ -33,8 +35,11 @@
 //   - history: at the end of a plan, the history of a key has the key's work, in the key's order,
 //     and gives a reason for any other work that it shows.
 //   - tenant: a handler's context, and the events that it emits, have the propagated header of
-//     its own message and of no other. The context of a set's handler has none. Tenants whose
-//     events derive their ids from equal fields each get their effect.
+//     its own message and of no other. The context of a set's handler has none, unless the store
+//     has middleware. Tenants whose events derive their ids from equal fields each get their
+//     effect.
+//   - middleware: the middleware of Store.Use encloses each handler's transaction once, and has the
+//     handler's tenant. The other checks hold even if it hides the handler's error.
 //   - forgotten: after a purge of the inbox and a rewind of the broker, the consumer parks the
 //     events whose records were deleted, and no newer ones.
 //   - resolved: after the repairs, every event is applied, discarded or ignored.
@@ -49,8 +54,8 @@
 // # Plans with jobs
 //
 // These plans, in the files job_*_test.go, have jobs, a schedule and endpoints. Their checks
-// visible, quiet and history are as above, and the others follow docs/guides/jobs.md and
-// docs/guides/endpoints.md:
+// visible, quiet, history and middleware are as above, and the others follow docs/guides/jobs.md
+// and docs/guides/endpoints.md:
 //
 //   - once: the writes of a job, checkpoint or request commit once, and never after a failure.
 //   - kept: a job keeps its id, headers and cursor, and is deleted when its retention ends.

@@ -47,14 +47,17 @@ func (w *world) handle(
 
 // beginCall checks the start of a call, and chooses its fault. The caller holds w.mu.
 func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
-	if w.Set > 0 {
+	if w.Set > 0 && !w.StoreMiddleware {
 		w.checkTenant(ctx, "a set", "")
 	}
+
 	for _, d := range c.delivered {
 		e := w.events[d.Event.N]
 		w.checkTenant(d.Context, e, tenantOf(d.Event.N))
+		w.checkMiddleware(c.tx.unwrap(), e, tenantOf(d.Event.N))
 		c.numbers = append(c.numbers, w.invoke(ctx, r, c.tx.dbTx, e, d.Message))
 		e.running++
+		w.checkSnoozeHasEnded(e)
 		own := cmp.Or(w.broken[e.key], e.fault)
 		if own == "" || e.isStray {
 			continue
@@ -65,6 +68,10 @@ func (w *world) beginCall(ctx context.Context, r *replica, c *handlerCall) {
 		e.mayBeParked = e.mayBeParked || own == "commit" && !w.simulated
 		if own == "poison" {
 			e.crashes++
+		}
+		if own == "snooze" {
+			e.snoozes++
+			e.snoozedUntil = time.Now().Add(snoozeDelay)
 		}
 		c.faulty = append(c.faulty, e)
 		if c.fault == "" {
@@ -119,6 +126,8 @@ func (w *world) work(ctx context.Context, r *replica, c *handlerCall) error {
 		return errBroken
 	case "permanent":
 		return outbox.Permanent(errBroken)
+	case "snooze":
+		return inbox.Snooze(w.scaled(snoozeDelay))
 	case "panic":
 		panic(errBroken)
 	case "poison":

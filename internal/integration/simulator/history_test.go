@@ -68,11 +68,13 @@ type event struct {
 	failures      int      // the calls of its handler that met a fault
 	refused       bool     // one of those faults was a permanent error
 	cancellations int      // those of the failures in which the handler was cancelled
+	snoozes       int      // those of the failures in which it asked for its message again
 	crashes       int      // the calls that crashed a replica
 	missed        versions // the versions that some release did not handle
 	repeats       bool     // the transport may deliver it again after it was parked
 	running       int
 	ranAt         time.Time
+	snoozedUntil  time.Time
 	// wasSlow is set if the last call of its handler met a fault, and was cancelled or timed out.
 	wasSlow bool
 

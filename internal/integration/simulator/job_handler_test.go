@@ -160,6 +160,7 @@ func (w *jobWorld) runOutsideTx(c *call, attempt *jobs.Attempt) error {
 func (w *jobWorld) checkpoint(c *call, attempt *jobs.Attempt) error {
 	cursor := attempt.Info.Cursor + "."
 	return attempt.Checkpoint(c.ctx, cursor, func(tx any) error {
+		w.locked(func() { w.checkMiddleware(tx, c.job, c.job.tenant) })
 		return w.write(c.ctx, c.app, tx, func() {
 			c.job.cursor++
 			if c.job.cursor != len(cursor) {
@@ -173,7 +174,10 @@ func (w *jobWorld) checkpoint(c *call, attempt *jobs.Attempt) error {
 // something to roll back.
 func (w *jobWorld) complete(ctx context.Context, c *call, tx any) error {
 	j, at := c.job, time.Now()
-	w.locked(func() { c.failed = true })
+	w.locked(func() {
+		c.failed = true
+		w.checkMiddleware(tx, j, j.tenant)
+	})
 	err := w.write(ctx, c.app, tx, func() { w.checkCompletion(c, at) })
 	if err == nil && j.with == "chain" {
 		err = w.enqueue(ctx, c.app, tx, step{Kind: j.Kind, Key: j.By}, j)
@@ -241,6 +245,7 @@ func (w *jobWorld) onDead(ctx context.Context, a *app, tx any, t task, death job
 	j, at := w.jobs[t.N], time.Now()
 	w.log.Debug("hook", "job", j, "death", death)
 	w.checkTenant(ctx, j, j.tenant)
+	w.checkMiddleware(tx, j, j.tenant)
 	j.hookCalls++
 	fails, answers := j.with == "hook" && j.hookCalls%2 == 1, w.Answers && j.Kind == "finish"
 	if fails || j.unsure {

@@ -16,6 +16,7 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/simulate"
 	"github.com/outboxgen/outboxgen/runtime/idempotency"
 	"github.com/outboxgen/outboxgen/runtime/jobs"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // request is one HTTP request. The step's kind names the endpoint. The variation "caller" sends the
@@ -113,6 +114,7 @@ func (w *jobWorld) serve(ctx context.Context, a *app, tx any, h http.Header) (ta
 	h.Set("Set-Cookie", "visit=1")
 	w.locked(func() {
 		r.ran = time.Now()
+		w.checkMiddleware(tx, r, outbox.HeaderFromContext(ctx, tenantHeader))
 		if fault := r.handlerFault(); fault == "slow" || fault == "hang" {
 			w.congested = time.Now().Add(txTimeout + slack)
 		}

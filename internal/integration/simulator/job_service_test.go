@@ -197,6 +197,7 @@ func (w *jobWorld) config(r *replica) service.Config {
 	a := w.operator
 	if r != nil {
 		a = w.openApp(r)
+		w.useMiddleware(a.store.Doorbell())
 		w.locked(func() { w.apps[r.place] = a })
 	}
 	return service.Config{Logger: w.log, Store: a.store, Handlers: a.handlers, Jobs: jobs.Config{

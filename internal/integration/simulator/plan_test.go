@@ -34,6 +34,8 @@ type settings struct {
 	CancelSlowAfter    time.Duration
 	Deaf               bool          // hanging handlers ignore their context
 	Wrapped            bool          // middleware ends a handler's context early
+	StoreMiddleware    bool          // the stores have middleware for all their handlers
+	HidesErrors        bool          // that middleware returns nil although the handler has failed
 	Emits              bool          // handlers write through Atomically, and emit events and jobs
 	MaxRetryDelay      time.Duration // if set, the operator never has to hasten a retry
 	MaxWaiting         int
@@ -82,7 +84,8 @@ type plan struct {
 func (p plan) String() string {
 	lines := []string{fmt.Sprintf("%+v", p.settings)}
 	if p.jobs != nil {
-		lines[0] = fmt.Sprintf("Replicas:%d %+v", p.Replicas, *p.jobs)
+		lines[0] = fmt.Sprintf("Replicas:%d StoreMiddleware:%t HidesErrors:%t %+v",
+			p.Replicas, p.StoreMiddleware, p.HidesErrors, *p.jobs)
 	}
 	for _, s := range p.steps {
 		fields := strings.Fields(strings.Trim(fmt.Sprintf("%+v", s), "{}"))

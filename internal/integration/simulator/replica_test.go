@@ -136,6 +136,7 @@ func (w *world) config(r *replica) service.Config {
 		s := w.databases[0].store
 		if r != nil {
 			s = w.openStore(w.databases[0], r)
+			w.useMiddleware(s.Doorbell())
 		}
 		c.Store, c.Handlers = s, w.bind(s, r)
 		return c
@@ -152,6 +153,7 @@ func (w *world) config(r *replica) service.Config {
 			if err != nil {
 				return stores.Opened{}, err
 			}
+			w.useMiddleware(s.Doorbell())
 			return stores.Opened{Store: s, Handlers: w.bind(s, r)}, nil
 		},
 	}

@@ -53,13 +53,19 @@ func (f family) planOf(t *testing.T, seed uint64) plan {
 		name, lacks := strings.CutPrefix(word, "-")
 		if features[name]+jobFeatures[name]+erasureFeatures[name]+hostedFeatures[name]+
 			crowdFeatures[name]+emitFeatures[name]+interruptionFeatures[name]+
-			housekeepingFeatures[name] == 0 {
+			housekeepingFeatures[name]+snoozeFeatures[name]+middlewareFeatures[name] == 0 {
 			t.Fatalf("unknown feature %q; plans with %s have %v and %v", name, f.name,
 				slices.Sorted(maps.Keys(f.features)), slices.Sorted(maps.Keys(hostedFeatures)))
 		}
 		has[name] = !lacks
 	}
 	p := f.choose(newChooser(seed, f.features, has))
+	if f.name == eventPlans.name {
+		p = newChooser(seed<<8, snoozeFeatures, has).addSnoozes(p)
+	}
+	if f.name != erasurePlans.name {
+		p = newChooser(seed<<24, middlewareFeatures, has).addMiddleware(p)
+	}
 	if f.name == eventPlans.name || f.name == jobPlans.name {
 		p = newChooser(^seed, hostedFeatures, has).addHosted(p)
 	}

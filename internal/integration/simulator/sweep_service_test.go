@@ -111,7 +111,8 @@ func sweptSQLite(w *trial) (*sql.DB, func(context.Context) *process) {
 	}
 	connect := createSQLite(fixture)(w.T).connect
 	outside := poolOf(w.T, connect)
-	_, err := outside.Exec("CREATE TABLE applied (seq INTEGER PRIMARY KEY, label TEXT)")
+	_, err := outside.Exec("CREATE TABLE applied (seq INTEGER PRIMARY KEY, label TEXT);" +
+		"CREATE TABLE wrapped (side TEXT)")
 	must(w.T, err)
 	return outside, func(alive context.Context) *process {
 		pool := poolOf(w.T, func() (driver.Conn, error) {
@@ -206,6 +207,9 @@ func processOf[Tx, E any](
 		c.handlers.AddQueue(name, name, true, q)
 	}
 	p.endpoints = sweptEndpoints(p, s)
+	if w.hasMiddleware {
+		p.useMiddleware()
+	}
 	return p
 }
 

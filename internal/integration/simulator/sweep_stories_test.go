@@ -32,6 +32,7 @@ type story struct {
 	cron     string
 
 	withoutHooks  bool // the jobs have no death handlers
+	hasMiddleware bool // the store has middleware; see useMiddleware
 	startsStopped bool // no process runs until the story calls restart
 
 	relayAttempts, jobAttempts int  // unlimited by default
@@ -78,6 +79,12 @@ var stories = append([]story{
 		name: "blocked-key-local", run: outlastedRelay, local: new(outboxlocal.PublisherConfig),
 		inbox: inbox.Config{OnFailure: inbox.PolicyBlock}, relayAttempts: 1,
 	},
+	{name: "snooze", run: snoozedKey, inbox: parking(inbox.Config{MaxAttempts: 3})},
+	{
+		name: "snooze-local", run: snoozedKey, local: new(outboxlocal.PublisherConfig),
+		inbox: parking(inbox.Config{}), relayAttempts: 3,
+	},
+	{name: "snoozed-replay", run: snoozedReplay, inbox: parking(inbox.Config{})},
 	{name: "crashed-replay", run: crashedReplay, inbox: parking(inbox.Config{})},
 	{name: "retention", run: forgottenEvents, inbox: inbox.Config{Retention: time.Minute}},
 
@@ -109,6 +116,10 @@ var stories = append([]story{
 	{name: "requests", run: requests},
 	{name: "finish", run: finishedRequest},
 	{name: "expired-keys", run: expiredKeys},
+
+	{name: "store-middleware", run: wrappedHandlers, hasMiddleware: true},
+	{name: "store-middleware-in-sets", run: wrappedSets, hasMiddleware: true,
+		inbox: inbox.Config{Set: 10}},
 }, fullDiskStories...)
 
 // parking is for the stories in which a key continues after the consumer has given up.

@@ -63,6 +63,7 @@ type world struct {
 	lanes         map[string]*lane
 	invocations   []*invocation
 	open          map[dbTx]*transaction
+	tenantsOfTxs  map[any]string     // of the transactions that are inside the store's middleware
 	isolated      map[outbox.ID]bool // see sqliteStore.BeginAttempt
 	broken        map[string]string  // the faults of whole keys
 	repairs       map[string]chan struct{}
@@ -118,7 +119,7 @@ func run(t *testing.T, e engine, p plan) *failure {
 		enqueueing: make(chan struct{}, 1), replicas: make([]*replica, p.Replicas),
 		lanes: map[string]*lane{}, open: map[dbTx]*transaction{},
 		isolated: map[outbox.ID]bool{}, broken: map[string]string{},
-		repairs: map[string]chan struct{}{},
+		repairs: map[string]chan struct{}{}, tenantsOfTxs: map[any]string{},
 	}
 	w.log, w.Latency = w.newLogger(), w.scaled(w.Latency)
 	w.ctx, w.end = context.WithCancel(t.Context())
