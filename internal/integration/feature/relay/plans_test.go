@@ -119,6 +119,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 	list, err := w.store.ListDeadLetters(t.Context(), storage.ListDeadLettersParams{Limit: 2000})
 	w.must(err)
 	last := list.DeadLetters[len(list.DeadLetters)-1]
+	find := w.statements().FindEventsWithoutRetention
 	far := time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 	for _, believe := range []string{`SELECT 1`, `ANALYZE outbox_dead`} {
 		w.exec(believe)
@@ -131,7 +132,7 @@ func TestDeadLettersAreFoundAmongMany(t *testing.T) {
 			"an id":           {Ids: []string{last.ID.String()}},
 		} {
 			// The parameters in the order of outboxdb.FindEvents.
-			pages := w.pages(outboxdb.PlanWrite, w.statements().FindEvents, 1000, "dead", f.Ids,
+			pages := w.pages(outboxdb.PlanWrite, find, 1000, "dead", f.Ids,
 				f.AfterAt, f.AfterSeq, time.Time{}, far, "", f.Type, 0, "", f.Key, "", 10)
 			if pages > 50 {
 				t.Errorf("%s: 10 of 20000 dead letters touch %d pages, want 50 at most",

@@ -376,6 +376,8 @@ func literal(arg any) string {
 			texts[i] = id.String()
 		}
 		return literal(texts)
+	case pgtype.Timestamptz:
+		return literal(v.Time)
 	case time.Time:
 		return "'" + v.Format(time.RFC3339Nano) + "'"
 	case []byte:
