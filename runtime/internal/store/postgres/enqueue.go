@@ -62,8 +62,9 @@ func insertColumns(rows []outbox.Row) (q outboxdb.InsertEventsParams) {
 
 func insertOne(ctx context.Context, db *queries, r *outbox.Row, placed bool) error {
 	p := insertParams(*r)
-	if r.Plain() && !r.IsIDChosen {
-		p.Validated, p.Placed = isValid(r), placed
+	p.Validated = isValid(r)
+	p.Placed = placed || !adapter.IsOrdered(r)
+	if !r.Due.Delayed() && !r.IsIDChosen {
 		return db.InsertEvent(ctx, p)
 	}
 
@@ -72,16 +73,16 @@ func insertOne(ctx context.Context, db *queries, r *outbox.Row, placed bool) err
 		return db.InsertDelayed(ctx, outboxdb.InsertDelayedParams{
 			Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
 			Payload: p.Payload, ContentType: p.ContentType, Headers: adapter.TimedHeaders(r),
-			CausationID: p.CausationID, Policy: toNullText(r.Policy),
+			CausationID: p.CausationID, Policy: p.Policy,
 			DueAt: at, DelayUs: r.Due.After.Microseconds(),
 		})
 	}
 	return db.InsertEventWithPolicy(ctx, outboxdb.InsertEventWithPolicyParams{
 		Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
 		Payload: p.Payload, ContentType: p.ContentType, Headers: adapter.TimedHeaders(r),
-		CausationID: p.CausationID, Policy: toNullText(r.Policy),
+		CausationID: p.CausationID, Policy: p.Policy,
 		DueAt: at, DelayUs: r.Due.After.Microseconds(),
-		Validated: isValid(r), Placed: placed || !adapter.IsOrdered(r),
+		Validated: p.Validated, Placed: p.Placed,
 	})
 }
 
