@@ -24,7 +24,7 @@ var silentOnServers = []silentCall{
 	{`^(SET_SESSION|START_TRANSACTION|BEGIN_NOT|SHOW_SESSION|SELECT_read_only)@.*\.beginHandler`,
 		"if a kept connection cannot begin, one from the pool does"},
 	{`^BEGIN\w*@.*pgxtx\.tx\.sendBatch.*inbox\.`, "a chained transaction starts again"},
-	{`innodb\.(Server\.prepareClaims|claimStatement\.exec) `, "the claim runs unprepared"},
+	{`innodb\.(Server\.prepareFrequent|frequentStatement\.exec) `, "it runs unprepared"},
 	{`innodb\.Server\.Aside `, "the read is made in the handler's transaction"},
 	{`jobs\.caller\.aside `, "the search uses the caller's transaction, or a further connection"},
 

@@ -43,8 +43,11 @@ func (s sent) commits() bool {
 		strings.Contains(s.text, "; COMMIT") || strings.Contains(s.text, "COMMIT AND CHAIN")
 }
 
-// restoresSession reports whether it is the statement that follows each transaction on MySQL.
-func (s sent) restoresSession() bool { return strings.Contains(s.text, "RELEASE_ALL_LOCKS()") }
+// restoresSession reports whether it is the statement that follows each transaction on MySQL, and
+// is sent by itself.
+func (s sent) restoresSession() bool {
+	return strings.Contains(s.text, "RELEASE_ALL_LOCKS()") && !s.commits()
+}
 
 // nameOf returns the name of a call, or "" if the sweep leaves it alone. The name has the
 // statement, the engine's code that sends it, and the line of the runtime that calls that code. The

@@ -1,8 +1,10 @@
 package mysql_test
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
+	"errors"
 	"testing"
 
 	"github.com/google/uuid"
@@ -52,6 +54,34 @@ func TestHealthyConsumerReadsNoCountersAndPreparesItsClaimOnce(t *testing.T) {
 	w.equal("reads of the status, with this one", w.sessionStatus("Com_show_status"), 1)
 	w.equal("preparations", w.sessionStatus("Com_stmt_prepare"), 1)
 	w.equal("prepared claims", w.sessionStatus("Com_stmt_execute"), 5)
+}
+
+func TestPreparedInsertStoresTheSameRowsAsAnUnpreparedOne(t *testing.T) {
+	t.Parallel()
+	w, ctx := newWorld(t).with("interpolateParams=true"), t.Context()
+	w.pool.SetMaxOpenConns(1)
+	rows := []outbox.Row{
+		{Payload: []byte{}},
+		{Payload: []byte("\xff\x00'?"), Key: "größe ?", Policy: "strict"},
+		{Payload: []byte("{}"), Headers: []byte(`{"a":"é"}`), CausationID: uuid.New()},
+		{Payload: bytes.Repeat([]byte("x"), 100_000)}, // too large for the prepared statement
+	}
+	w.must(w.store.Transact(ctx, func(tx *sql.Tx) error { // the next transaction prepares
+		_, err := w.store.Enqueue(ctx, tx, thing("a", 1))
+		return err
+	}))
+
+	for _, r := range rows {
+		r.ID, r.Type, r.Version, r.Topic, r.ContentType = uuid.New(), "raw", 1, "things", "raw"
+		insert := func(tx *sql.Tx) error { return w.store.InsertEvents(ctx, tx, []outbox.Row{r}) }
+		w.must(w.store.Transact(ctx, insert))
+		own := w.begin()
+		w.must(errors.Join(insert(own), own.Commit()))
+	}
+
+	w.equal("prepared inserts", w.sessionStatus("Com_stmt_execute"), 3)
+	w.equal("pairs of equal rows", w.count("(SELECT 1 FROM outbox GROUP BY id, `key`, "+
+		"SHA2(payload, 256), SHA2(headers, 256), causation_id, policy HAVING count(*) = 2) t"), 4)
 }
 
 func TestOnlyTheFirstUnexplainedRollbackIsRepeatedForFree(t *testing.T) {

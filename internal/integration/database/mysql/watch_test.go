@@ -53,7 +53,7 @@ func TestWatchedPoolSendsNoGuardForPlainStatements(t *testing.T) {
 	// SHOW STATUS is not plain, so the first transaction after it has the two SETs.
 	once := w.statementsOf(transact)
 	w.equal("a further Transact", w.statementsOf(func() { transact(); transact() })-once, 3)
-	want := map[mysqlenv.Flavour]int{mysqlenv.MySQL: 7, mysqlenv.MariaDB: 6}[mysqlenv.Default()]
+	want := map[mysqlenv.Flavour]int{mysqlenv.MySQL: 7, mysqlenv.MariaDB: 4}[mysqlenv.Default()]
 	w.equal("a batch, apart from its handlers", w.statementsOf(batch)-10, want)
 }
 
@@ -80,6 +80,28 @@ func TestWatchedTransactRestoresASessionThatOthersHaveChanged(t *testing.T) {
 		}))
 		w.equal("after a transaction with "+statement, session(), want)
 	}
+}
+
+func TestWatchedConsumerRestoresWhatAFunctionHasChanged(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).with(watch, isolation()+"='READ-COMMITTED'") // needs no second connection
+	w.pool.SetMaxOpenConns(1)
+	w.exec(`CREATE FUNCTION meddle() RETURNS INT DETERMINISTIC BEGIN
+		SET SESSION time_zone = '+03:00', foreign_key_checks = 0, sql_mode = 'ANSI';
+		RETURN GET_LOCK(DATABASE(), 0);
+	END`)
+	session := func() string {
+		return w.list("CONCAT_WS(' ', @@time_zone, @@foreign_key_checks, @@sql_mode, "+
+			"@@wait_timeout, @@autocommit, IS_USED_LOCK(DATABASE()))", "DUAL")
+	}
+	want := session()
+
+	outcome := w.deliver(newIDs(1)[0], func(tx *sql.Tx) error {
+		_, err := tx.Exec("SELECT meddle()")
+		return err
+	})
+	w.equal("outcome", outcome, inbox.OutcomeApplied)
+	w.equal("session", session(), want)
 }
 
 func TestWatchedBatchSkipsEventsThatAreHandledLockedOrHeld(t *testing.T) {

@@ -33,12 +33,8 @@ type Conn struct {
 
 // ExecContext implements Querier.
 func (c Conn) ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error) {
-	if own, statement := claimIn(c.Querier, query); own != nil {
-		return own.claim(ctx, statement, query, args)
-	}
-	query, args = bind(query, args)
 	start := time.Now()
-	result, err := c.Querier.ExecContext(ctx, query, args...)
+	result, err := execOn(ctx, c.Querier, query, args)
 	// The monotonic clock stops while a machine is suspended, and the wall clock can be set back.
 	took := max(time.Since(start), time.Since(start.Round(0)))
 	if err != nil || took < autoinc.SlowInsert ||

@@ -32,6 +32,8 @@ func (s *Server) TransactAt(
 	if level != sql.LevelDefault {
 		o.isolation = strings.ToUpper(strings.ReplaceAll(level.String(), " ", "-"))
 	}
+
+	s.prepareFrequent(ctx)
 	err := s.WithConn(ctx, func(conn *sql.Conn) error {
 		return s.begin(ctx, &handlerConn{Conn: conn}, o, func(t handlerTx) error {
 			if err := t.Guard(ctx); err != nil {

@@ -30,9 +30,7 @@ func (s *Server) begin(
 ) error {
 	return s.inSession(ctx, conn.Conn, o, func() error {
 		own := &ownTx{server: s, isolation: cmp.Or(o.isolation, s.settings.Load().isolation())}
-		deferGuard := func(c *mysqlwatch.Conn) {
-			c.Deferred, c.IsMariaDB = true, s.settings.Load().isMariaDB()
-		}
+		deferGuard := func(c *mysqlwatch.Conn) { c.Deferred = true }
 		if o.mayDefer && mysqlwatch.Do(conn.Conn, deferGuard) {
 			own.watched = conn.Conn
 			defer mysqlwatch.Do(conn.Conn, func(c *mysqlwatch.Conn) { c.Deferred = false })
@@ -66,7 +64,7 @@ const (
 func (s *Server) beginHandler(
 	ctx context.Context, o handlertx.Options, f func(handlerTx) error,
 ) error {
-	s.prepareClaims(ctx)
+	s.prepareFrequent(ctx)
 	if conn := s.kept.take(); conn != nil {
 		begun := false
 		err := s.handleOn(ctx, conn, o, func(t handlerTx) error { begun = true; return f(t) })

@@ -31,10 +31,10 @@ type Server struct {
 	isMariaDB atomic.Pointer[bool] // nil until known
 	inspected atomic.Int64         // primary.changes when the settings were read
 
-	watcher *silence.Watcher
-	primary primary
-	kept    keptConns
-	claims  [len(claimNames)]claimStatement
+	watcher  *silence.Watcher
+	primary  primary
+	kept     keptConns
+	frequent [len(frequentQueries)]frequentStatement
 
 	// consumersNeedCounters is set once a consumer's transaction has ended for no known reason.
 	consumersNeedCounters atomic.Bool

@@ -56,21 +56,23 @@ func (s *Server) inSession(ctx context.Context, conn *sql.Conn, o session, f fun
 			sqlconn.Discard(conn)
 		}
 	}()
+
 	if o.isInternal && usual.checksSnapshots() {
 		o.before += ", innodb_snapshot_isolation = OFF"
 		o.after += ", innodb_snapshot_isolation = ON"
 	}
-	autocommit, isUsual := 0, false
-	if o.mayDefer {
-		mysqlwatch.Do(conn, func(c *mysqlwatch.Conn) { autocommit, isUsual = 1, c.Restored })
+	closing := usual.statement(1, "", "", "") + ", @outboxgen = RELEASE_ALL_LOCKS()" + o.after
+	if err := o.open(ctx, conn, usual, closing); err != nil {
+		return err
 	}
-	if !isUsual || o != (session{mayDefer: true}) {
-		set := usual.statement(autocommit, o.isolation, o.idle, o.lockWait) + o.before
-		if err := exec(ctx, conn, set); err != nil {
-			return err
-		}
-	}
+
 	err := f()
+	isOpened := true
+	mysqlwatch.Do(conn, func(c *mysqlwatch.Conn) { isOpened = c.Opening == "" })
+	if !isOpened { // the values that closing restores may not have been saved
+		return err
+	}
+
 	// Restoring autocommit commits, so it must follow a successful COMMIT or ROLLBACK.
 	if err != nil && exec(ctx, conn, "ROLLBACK") != nil {
 		if ctx.Err() != nil || errors.Is(err, context.Canceled) ||
@@ -81,11 +83,38 @@ func (s *Server) inSession(ctx context.Context, conn *sql.Conn, o session, f fun
 	}
 	mysqlwatch.Do(conn, func(c *mysqlwatch.Conn) { restored = c.Restored && !c.Guarded })
 	if !restored {
-		restore := usual.statement(1, "", "", "") + ", @outboxgen = RELEASE_ALL_LOCKS()"
-		restored = exec(ctx, conn, restore+o.after) == nil
+		restored = exec(ctx, conn, closing) == nil
 		mysqlwatch.Do(conn, func(c *mysqlwatch.Conn) { c.Restored = restored })
 	}
 	return err
+}
+
+// open applies the session's settings to conn, or has a watched connection send them when the
+// transaction begins. That connection then also sends closing when it commits.
+func (o session) open(ctx context.Context, conn *sql.Conn, usual settings, closing string) error {
+	statement := func(autocommit int) string {
+		return usual.statement(autocommit, o.isolation, o.idle, o.lockWait) + o.before
+	}
+
+	var opening string
+	prepare := func(c *mysqlwatch.Conn) {
+		c.IsMariaDB = usual.isMariaDB()
+		if !c.Restored || o != (session{mayDefer: true}) {
+			opening = statement(1)
+		}
+		if c.SharesRoundTrips() {
+			c.Opening, c.Closing = opening, closing
+			opening = ""
+		}
+	}
+	if !o.mayDefer || !mysqlwatch.Do(conn, prepare) {
+		opening = statement(0)
+	}
+
+	if opening == "" {
+		return nil
+	}
+	return exec(ctx, conn, opening)
 }
 
 func exec(ctx context.Context, db Querier, statement string) error {

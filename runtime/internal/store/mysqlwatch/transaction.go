@@ -23,8 +23,13 @@ const (
 func (c *Conn) BeginTx(ctx context.Context, o driver.TxOptions) (driver.Tx, error) {
 	c.failure, c.refusal, c.Delayed = nil, nil, ""
 	c.Guarded = !c.Deferred || c.IsMariaDB
-	if c.Deferred && c.IsMariaDB && c.isBare {
-		err := c.send(ctx, autocommitOff, "START TRANSACTION", handlertx.Save, saveWitness)
+	if c.Deferred && c.SharesRoundTrips() {
+		c.Restored = c.Restored && c.Opening == ""
+		err := c.send(ctx,
+			c.Opening, autocommitOff, "START TRANSACTION", handlertx.Save, saveWitness)
+		if err == nil {
+			c.Opening = ""
+		}
 		return tx{nil, c}, err
 	}
 
@@ -82,11 +87,18 @@ func (t tx) finishDeferred(ctx context.Context) error {
 	}
 
 	statements := []string{handlertx.Release, c.Delayed}
-	if t.inner == nil {
+	switch {
+	case t.inner != nil:
+	case c.Restored:
 		statements = append(statements, "COMMIT", autocommitOn)
+	default:
+		// A compound statement cannot change sql_mode, but nor can the plain ones that have run.
+		statements = append(statements, "COMMIT", c.Closing)
 	}
+
 	err := c.send(ctx, statements...)
 	c.Guarded = err != nil || t.inner != nil
+	c.Restored = c.Restored || !c.Guarded
 	if isLost(err) {
 		return errors.Join(c.failure, err)
 	}

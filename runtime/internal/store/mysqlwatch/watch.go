@@ -11,7 +11,8 @@
 // MariaDB needs the guard from the start. Its DELETE IGNORE can roll back and report success, and
 // any statement can run one through a trigger or function. It also refuses a savepoint once the
 // transaction has used an Aria table. But MariaDB has compound statements, so the guard travels
-// with START TRANSACTION, and its check travels with COMMIT.
+// with START TRANSACTION, and its check travels with COMMIT. So do the statements that set up and
+// restore the session.
 //
 // On both servers, the deferral ends before the first statement that is not plain. From then on,
 // the session is in the same state as an ordinary connection's.
@@ -31,7 +32,7 @@ import (
 // Conn is a watched connection. The lock that database/sql has for each connection protects it.
 type Conn struct {
 	*sqlconn.Conn
-	// IsMariaDB is set by the store, together with Deferred.
+	// IsMariaDB is set by the store, before Deferred.
 	IsMariaDB bool
 	// Deferred is set while a store's transaction leaves its guard to the connection.
 	Deferred bool
@@ -42,11 +43,18 @@ type Conn struct {
 	Restored bool
 	// Delayed, unless it is empty, is a statement that is sent when the deferral ends.
 	Delayed string
+	// Opening sets the session up in the round trip of START TRANSACTION, and is then cleared.
+	// Closing restores the session in the round trip of COMMIT, if the deferral lasts until then.
+	// The store sets both if SharesRoundTrips reports true.
+	Opening, Closing string
 
 	isBare  bool
 	failure error // of a statement, until it is known whether the transaction survived
 	refusal error // of the statements that end the deferral
 }
+
+// SharesRoundTrips reports whether a store's transaction begins and ends with compound statements.
+func (c *Conn) SharesRoundTrips() bool { return c.IsMariaDB && c.isBare }
 
 // Do calls f if conn is watched, and reports whether it is. It looks inside otelsql's wrappers.
 func Do(conn *sql.Conn, f func(*Conn)) (isWatched bool) {
