@@ -150,8 +150,8 @@ const (
 )
 
 // Run erases a person's data from store, which is a generated Store. It uses a short transaction
-// for each row, and rests between pages to leave the database to the service. Do not call it while
-// holding a transaction; use InTx there.
+// for each row, and rests after slow pages to leave the database to the service. Do not call it
+// while holding a transaction; use InTx there.
 //
 // Rows that remain are not an error; see Report.Complete. After an error, the report has the
 // counts so far.
