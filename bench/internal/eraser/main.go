@@ -17,6 +17,7 @@ import (
 func main() {
 	url := flag.String("database", "", "the URL of a database with the fixture's tables")
 	subject := flag.String("subject", "", "the person's id")
+	dryRun := flag.Bool("dry-run", false, "only find the rows")
 	flag.Parse()
 	ctx := context.Background()
 	pool, err := pgxpool.New(ctx, *url)
@@ -24,7 +25,8 @@ func main() {
 		log.Fatal(err)
 	}
 	began := time.Now()
-	report, err := erase.Run(ctx, events.NewStore(pool), erase.Options{Subject: *subject})
+	report, err := erase.Run(ctx, events.NewStore(pool),
+		erase.Options{Subject: *subject, DryRun: *dryRun})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -100,11 +100,12 @@ func runPath(ctx context.Context, db *lab.Database, path rival.Path) error {
 
 // drainBacklog fills the outbox, and prints the rate at which a relay empties it.
 func drainBacklog(ctx context.Context, db *lab.Database) error {
-	var relay rival.Relay
+	relay := rival.Service{OwnTx: *ownTx}
 	if err := relay.Prepare(ctx, db); err != nil {
 		return err
 	}
-	if err := relay.Fill(ctx, db, rival.Uniform(*drain).Orders()); err != nil {
+	fill := func(batch []rival.Order) error { return relay.Fill(ctx, db, batch) }
+	if err := rival.InBatches(rival.Uniform(*drain).Orders(), fill); err != nil {
 		return err
 	}
 	if err := db.Analyse(ctx); err != nil {

@@ -45,6 +45,15 @@ func MySQLPipeline(db *sql.DB, batch int) SQLPath {
 	return sqlPipeline{store, enqueue, batch}
 }
 
+// MySQLUnordered is MySQLPipeline for single messages whose event has "ordering: none".
+func MySQLUnordered(db *sql.DB) SQLPath {
+	store := mysql.NewStore(db)
+	enqueue := func(ctx context.Context, tx *sql.Tx, o Order) (outbox.ID, error) {
+		return outbox.ID{}, enqueueUnordered(ctx, store.InsertEvents, tx, o)
+	}
+	return sqlPipeline{store, enqueue, 1}
+}
+
 // SQLitePipeline is MySQLPipeline for SQLite.
 func SQLitePipeline(db *sql.DB, batch int) SQLPath {
 	store := sqlite.NewStore(db)

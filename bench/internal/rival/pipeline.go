@@ -46,7 +46,7 @@ func (p *Pipeline) Name() string {
 	case p.Batch > 1:
 		return fmt.Sprintf("in batches of %d", p.Batch)
 	}
-	return "handled singly"
+	return "handled singly" + orderingNote(p.Unordered)
 }
 
 // Prepare implements Path.

@@ -26,16 +26,29 @@ func Transact(ctx context.Context, db *lab.Database, c Enqueuer, f func(pgx.Tx) 
 // it prepared last.
 type Service struct {
 	Relay
-	OwnTx bool // use pgx's transactions instead of Store.Transact
-	store *events.Store
+	OwnTx      bool // use pgx's transactions instead of Store.Transact
+	Atomically bool // use Store.Atomically instead
+	Unordered  bool // give the events "ordering: none"
+	store      *events.Store
 }
 
 // Name implements Follower.
 func (s *Service) Name() string {
-	if s.OwnTx {
-		return "outboxgen in the caller's transaction"
+	name := "outboxgen with Transact"
+	switch {
+	case s.OwnTx:
+		name = "outboxgen in the caller's transaction"
+	case s.Atomically:
+		name = "outboxgen with Atomically"
 	}
-	return "outboxgen with Transact"
+	return name + orderingNote(s.Unordered)
+}
+
+func orderingNote(isUnordered bool) string {
+	if isUnordered {
+		return ", ordering: none"
+	}
+	return ""
 }
 
 // Prepare implements Follower.
@@ -45,14 +58,20 @@ func (s *Service) Prepare(ctx context.Context, db *lab.Database) error {
 }
 
 func (s *Service) transact(ctx context.Context, db *lab.Database, f func(pgx.Tx) error) error {
-	if s.OwnTx {
+	switch {
+	case s.OwnTx:
 		return pgx.BeginFunc(ctx, db, f)
+	case s.Atomically:
+		return s.store.Atomically(ctx, func(_ context.Context, tx pgx.Tx) error { return f(tx) })
 	}
 	return s.store.Transact(ctx, f)
 }
 
 // Enqueue implements Follower.
 func (s *Service) Enqueue(ctx context.Context, tx pgx.Tx, o Order) error {
+	if s.Unordered {
+		return enqueueUnordered(ctx, s.store.InsertEvents, tx, o)
+	}
 	_, err := s.store.EnqueueOrderPlacedV1(ctx, tx, o)
 	return err
 }
@@ -60,6 +79,9 @@ func (s *Service) Enqueue(ctx context.Context, tx pgx.Tx, o Order) error {
 // Fill implements Contestant.
 func (s *Service) Fill(ctx context.Context, db *lab.Database, orders []Order) error {
 	return s.transact(ctx, db, func(tx pgx.Tx) error {
+		if s.Unordered {
+			return enqueueUnordered(ctx, s.store.InsertEvents, tx, orders...)
+		}
 		_, err := s.store.Enqueue(ctx, tx, asEvents(orders)...)
 		return err
 	})

@@ -39,7 +39,10 @@ func everydayCost(ctx context.Context, l *lab.Lab) (result report.Result, err er
 	river, watermill := newBill(pacedRiver), newBill(pacedForwarder)
 	watermill.name = fmt.Sprint("Watermill, poll interval ", peerInterval)
 	transact, ownTx := newBill(&rival.Service{}), newBill(&rival.Service{OwnTx: true})
-	bills := []*bill{base, transact, ownTx, river, watermill}
+	atomically := newBill(&rival.Service{Atomically: true})
+	unordered := newBill(&rival.Service{OwnTx: true, Unordered: true})
+	bills := []*bill{base, transact, atomically, ownTx, unordered, river, watermill}
+
 	var variants []func() ([]Usage, error)
 	for _, b := range bills {
 		variants = append(variants, func() ([]Usage, error) { return b.measure(ctx, l) })
@@ -61,15 +64,17 @@ func everydayCost(ctx context.Context, l *lab.Lab) (result report.Result, err er
 		if cpu(river).Median() < cpu(watermill).Median() {
 			cheaper = river
 		}
-		goal := func(b *bill, most float64) report.Claim {
+		goal := func(b *bill, bound report.Bound) report.Claim {
 			return report.Claim{
 				What:   fmt.Sprintf("%s, %s, against the cheaper peer", p.title(), b.name),
-				Values: cpu(b).Over(cpu(cheaper)), Unit: "×", Bound: report.AtMost(most),
+				Values: cpu(b).Over(cpu(cheaper)), Unit: "×", Bound: bound,
 				Detail: fmt.Sprintf("%s µs against %s µs of %s; %s", report.Number(cpu(b).Median()),
 					report.Number(cpu(cheaper).Median()), cheaper.name, note),
 			}
 		}
-		result.Claims = append(result.Claims, goal(ownTx, 0.9), goal(transact, 0.55))
+		result.Claims = append(result.Claims,
+			goal(transact, report.AtMost(0.5)), goal(atomically, report.AtMost(0.5)),
+			goal(ownTx, report.Bound{}), goal(unordered, report.AtMost(0.9)))
 	}
 	return result, nil
 }

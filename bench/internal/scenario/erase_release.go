@@ -11,37 +11,61 @@ import (
 	"github.com/outboxgen/outboxgen/internal/store/storage"
 )
 
+// erasureLoad is an erasure among published events, with the bound of its time against a release.
+type erasureLoad struct {
+	what     string
+	events   int
+	isDryRun bool
+	goal     float64
+}
+
 // erasureAgainstRelease compares the time of an erasure with a release's, on the same tables.
 func erasureAgainstRelease(ctx context.Context, l *lab.Lab) (r report.Result, err error) {
-	db, err := l.Database(ctx, 2)
-	if err != nil {
-		return r, err
-	}
-	defer db.Drop()
-	site, n := &erasureSite{db: db, store: events.NewStore(db.Pool)}, lab.Pick(l, 100_000, 20_000)
 	err = withDrainers(l, "eraser", func(d drainers) error {
 		today, released, err := d.buildBoth(ctx)
 		if err != nil {
 			return err
 		}
-		if err := site.fill(ctx, n); err != nil {
-			return err
+		for _, load := range []erasureLoad{
+			{"erase one person", lab.Pick(l, 100_000, 20_000), false, 1},
+			{"a dry run for one person", lab.Pick(l, 1_000_000, 100_000), true, 0.1},
+		} {
+			claim, err := load.compare(ctx, l, today, released)
+			if err != nil {
+				return err
+			}
+			r.Claims = append(r.Claims, claim)
 		}
-		times, err := interleave(1,
-			func() (float64, error) { return site.eraseWith(ctx, released) },
-			func() (float64, error) { return site.eraseWith(ctx, today) })
-		if err != nil {
-			return err
-		}
-		r.Claims = []report.Claim{{
-			What: fmt.Sprintf("erase one person among %s published events: time, against %s",
-				report.Number(float64(n)), lastRelease),
-			Values: times[1].Over(times[0]), Unit: "×", Bound: report.AtMost(1.5),
-			Detail: fmt.Sprintf("%.1f s against %.1f s", times[1].Median(), times[0].Median()),
-		}}
 		return nil
 	})
 	return r, err
+}
+
+func (e erasureLoad) compare(
+	ctx context.Context, l *lab.Lab, today, released string,
+) (report.Claim, error) {
+	db, err := l.Database(ctx, 2)
+	if err != nil {
+		return report.Claim{}, err
+	}
+	defer db.Drop()
+
+	site := &erasureSite{db: db, store: events.NewStore(db.Pool), isDryRun: e.isDryRun}
+	if err := site.fill(ctx, e.events); err != nil {
+		return report.Claim{}, err
+	}
+	times, err := interleave(1,
+		func() (float64, error) { return site.eraseWith(ctx, released) },
+		func() (float64, error) { return site.eraseWith(ctx, today) })
+	if err != nil {
+		return report.Claim{}, err
+	}
+	return report.Claim{
+		What: fmt.Sprintf("%s among %s published events: time, against %s",
+			e.what, report.Number(float64(e.events)), lastRelease),
+		Values: times[1].Over(times[0]), Unit: "×", Bound: report.AtMost(e.goal),
+		Detail: fmt.Sprintf("%.1f s against %.1f s", times[1].Median(), times[0].Median()),
+	}, nil
 }
 
 // eraseWith returns the seconds that a build of the command eraser takes for the next person.
@@ -50,7 +74,8 @@ func (s *erasureSite) eraseWith(ctx context.Context, program string) (seconds fl
 	if err != nil {
 		return 0, err
 	}
-	out, err := outputOf(ctx, ".", program, "-database", s.db.URL, "-subject", subject)
+	out, err := outputOf(ctx, ".", program, "-database", s.db.URL, "-subject", subject,
+		fmt.Sprint("-dry-run=", s.isDryRun))
 	if err != nil {
 		return 0, err
 	}
@@ -68,6 +93,8 @@ type erasureSite struct {
 	db     *lab.Database
 	store  *events.Store
 	erased int
+
+	isDryRun bool
 }
 
 // fill inserts n published events. Each person's are spread over the table.

@@ -94,8 +94,9 @@ func mysqlEngine(server lab.MySQL) sqlEngine {
 	watermill := sqlContestant{name: "with Watermill", open: func(db *sql.DB) rival.SQLPath {
 		return rival.MySQLRouter{DB: db, Poll: peerInterval}
 	}}
+	unordered := sqlContestant{name: "handled singly, ordering: none", open: rival.MySQLUnordered}
 	ours := contestants(rival.MySQLPipeline, flowConns, report.AtLeast(0.5), report.Bound{})
-	return sqlEngine{fmt.Sprint(mysqlenv.Default()), with, append(ours, watermill)}
+	return sqlEngine{fmt.Sprint(mysqlenv.Default()), with, append(ours, watermill, unordered)}
 }
 
 // pathOnOtherEngines compares the whole path on MySQL and SQLite with bare transactions on the same
@@ -108,7 +109,7 @@ func pathOnOtherEngines(ctx context.Context, l *lab.Lab) (r report.Result, err e
 	defer func() { err = errors.Join(err, server.Stop()) }()
 	f := newFlow(l, 1)
 	for _, e := range []sqlEngine{mysqlEngine(server), sqliteEngine} {
-		claims, err := e.compare(ctx, f, lab.Pick(l, 3, 1))
+		claims, err := e.compare(ctx, f, lab.Pick(l, 5, 1))
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", e.name, err)
 		}
@@ -118,7 +119,7 @@ func pathOnOtherEngines(ctx context.Context, l *lab.Lab) (r report.Result, err e
 }
 
 // compare returns each contestant's rate against bare transactions. If the engine has Watermill,
-// the last claim compares batches with it.
+// the last claims compare outboxgen's paths with it.
 func (e sqlEngine) compare(
 	ctx context.Context, f flow, times int,
 ) (claims []report.Claim, _ error) {
@@ -140,12 +141,15 @@ func (e sqlEngine) compare(
 			Detail: fmt.Sprintf("%v against %v; %s", measured, base, note),
 		}
 	}
-	const bare, batches, watermill = 0, 2, 3
+	const bare, singly, batches, watermill, unordered = 0, 1, 2, 3, 4
 	for i, c := range e.contestants[1:] {
 		claims = append(claims, claim(i+1, bare, "bare transactions", c.goal))
 	}
 	if len(e.contestants) > watermill {
-		claims = append(claims, claim(batches, watermill, "Watermill", report.AtLeast(0.95)))
+		claims = append(claims,
+			claim(singly, watermill, "Watermill", report.AtLeast(0.9)),
+			claim(unordered, watermill, "Watermill", report.Bound{}),
+			claim(batches, watermill, "Watermill", report.AtLeast(0.95)))
 	}
 	return claims, nil
 }

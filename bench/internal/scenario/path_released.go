@@ -54,6 +54,9 @@ func compareWithRelease(
 			{"whole path against %s: batch of 100", path("-batch=100"), goal},
 			{"whole path against %s: the program's transaction", path("-own-tx"), min(goal, 0.9)},
 			{"drain against %s", drain, goal},
+			// The trigger that orders a key leaves a dead row for each of these events.
+			{"drain against %s: filled by the program's transactions",
+				append(drain, "-own-tx"), min(goal, 0.75)},
 		} {
 			round := func(program string) func() (float64, error) {
 				return d.round(ctx, append([]string{program}, c.flags...)...)

@@ -66,6 +66,8 @@ var All = []Scenario{
 	{"jobs-list", listAmongDoneJobs},
 	{"services", listedServices},
 	{"shared-schema", generateAfterSharedEdit},
+	{"survey", surveyStores},
+	{"survey-generator", surveyGenerator},
 }
 
 // perSecond formats a rate for people: "61,200 events/s".

@@ -147,3 +147,11 @@ func TestEveryPathOnSQLiteAppliesEachEventOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryStepOfTheSurveySucceedsOnSQLite(t *testing.T) {
+	t.Parallel()
+	times, err := surveyOnSQLite.survey(t.Context(), 80)
+	if err != nil || len(times.steps) != len(surveySteps) {
+		t.Errorf("got %d times and error %v, want %d", len(times.steps), err, len(surveySteps))
+	}
+}

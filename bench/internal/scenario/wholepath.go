@@ -14,19 +14,20 @@ import (
 // pathThroughNATS compares the rate from business commit to handler commit with Watermill's.
 func pathThroughNATS(ctx context.Context, l *lab.Lab) (report.Result, error) {
 	race := pathRace{
-		broker: "JetStream", rounds: lab.Pick(l, 7, 1),
+		broker: "JetStream", rounds: lab.Pick(l, 5, 1),
 		watermill: []rival.Path{
 			rival.Router{Forwarder: forwarder}, rival.Router{Forwarder: pacedForwarder},
 		},
 		others: []rival.Path{
 			&rival.Pipeline{Batch: 1}, &rival.Pipeline{Batch: 100},
 			&rival.Pipeline{Sets: true}, new(rival.Direct),
+			&rival.Pipeline{Batch: 1, Service: rival.Service{Unordered: true}},
 		},
 	}
 	return race.run(ctx,
-		pathLoad{l, 1, report.AtLeast(0.9), report.AtLeast(1.15)},
+		pathLoad{l, 1, report.AtLeast(1), report.AtLeast(1.15)},
 		pathLoad{l.At(networkDelay), 1, report.AtLeast(1.3), report.AtLeast(1.15)},
-		pathLoad{l, 100, report.AtLeast(0.9), report.AtLeast(2.2)})
+		pathLoad{l, 100, report.AtLeast(1), report.AtLeast(2.2)})
 }
 
 // networkDelay is the round trip to a database on another machine.

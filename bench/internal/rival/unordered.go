@@ -1,0 +1,25 @@
+package rival
+
+import (
+	"context"
+
+	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
+)
+
+// enqueueUnordered enqueues orders as the code of a catalogue with "ordering: none" would. Insert
+// is a store's InsertEvents.
+func enqueueUnordered[Tx any](
+	ctx context.Context, insert func(context.Context, Tx, []outbox.Row) error, tx Tx,
+	orders ...Order,
+) error {
+	const shards = 16 // of the benchmarks' catalogues
+	rows, err := outbox.Encode(ctx, shards, orders)
+	if err != nil {
+		return err
+	}
+	for i := range rows {
+		rows[i].Policy = storage.Policy{Unordered: true}.String()
+	}
+	return insert(ctx, tx, rows)
+}
