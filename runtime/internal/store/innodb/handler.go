@@ -3,12 +3,14 @@ package innodb
 import (
 	"context"
 	"database/sql"
+	"fmt"
 	"strings"
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/runtime/internal/handlertx"
+	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
 // Share sets the number of owners that share the pool: one per consumer, one for jobs and one for
@@ -68,6 +70,17 @@ func (s *Server) runner() handlertx.Runner[handlerTx] {
 func (s *Server) InTx(ctx context.Context, p inboxstore.InTxParams[*sql.Tx]) error {
 	return s.runner().Run(ctx, p.Options,
 		handlertx.Work[handlerTx]{Handle: func(t handlerTx) error { return p.Run(t.tx) }})
+}
+
+// HasHold looks for a hold with Aside, and reports whether that succeeded. Its statement runs for
+// each message, so it has no parameters, which would cost a second round trip.
+func (s *Server) HasHold(ctx context.Context, consumer string, id outbox.ID) (held, known bool) {
+	query := fmt.Sprintf("SELECT count(*) FROM `%s` WHERE consumer = X'%x' AND id = X'%x'",
+		s.prefixed("inbox_hold"), consumer, id[:])
+	known = s.Aside(ctx, func(ctx context.Context, conn Querier) error {
+		return conn.QueryRowContext(ctx, query).Scan(&held)
+	})
+	return held, known
 }
 
 // RunJob implements jobstore.DB.Handle.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
@@ -71,16 +70,10 @@ func (s *Store) claimUnheld(
 func (s *Store) isHeld(
 	ctx context.Context, db *queries, p inboxstore.ClaimParams,
 ) (held, known bool) {
-	known = innodb.MayHaveSnapshot(db.conn.Querier) && s.server.Aside(ctx,
-		func(ctx context.Context, conn innodb.Querier) error {
-			_, err := s.queriesOn(conn).ReadHold(ctx,
-				outboxdb.ReadHoldParams{Consumer: p.Consumer, ID: toID(p.Hold)})
-			if held = err == nil; errors.Is(err, sql.ErrNoRows) {
-				return nil
-			}
-			return err
-		})
-	return held, known
+	if !innodb.MayHaveSnapshot(db.conn.Querier) {
+		return false, false
+	}
+	return s.server.HasHold(ctx, p.Consumer, p.Hold)
 }
 
 func (s *Store) beginBatch(
