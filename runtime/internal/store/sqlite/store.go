@@ -29,7 +29,7 @@ func New(c *Catalogue, pool *sql.DB) *Outbox[*sql.Tx] {
 		return s.queriesOn(tx).TakeLock(ctx)
 	})
 	s.db = outboxdb.New(s.file.PreparedReads(), c.sql)
-	s.search = outboxdb.New(pool, c.sql)
+	s.search = s.db
 	return s
 }
 
