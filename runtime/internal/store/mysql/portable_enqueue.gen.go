@@ -12,14 +12,13 @@ import (
 
 func insertOne(ctx context.Context, db *queries, r outbox.Row) error {
 	p := insertParams(r)
-	if r.Plain() && !r.IsIDChosen {
+	if !r.Due.Delayed() && !r.IsIDChosen {
 		return db.InsertEvent(ctx, p)
 	}
 	q := outboxdb.InsertEventWithPolicyParams{
 		Shard: p.Shard, ID: p.ID, Type: p.Type, Version: p.Version, Topic: p.Topic, Key: p.Key,
 		Payload: p.Payload, ContentType: p.ContentType, Headers: p.Headers,
-		CausationID: p.CausationID, DelayUs: r.Due.After.Microseconds(),
-		Policy: toNullText(r.Policy),
+		CausationID: p.CausationID, Policy: p.Policy, DelayUs: r.Due.After.Microseconds(),
 	}
 	if !r.Due.At.IsZero() {
 		q.DueAt = r.Due.At.UnixMicro()

@@ -28,6 +28,7 @@ func insertParams(r outbox.Row) outboxdb.InsertEventParams {
 		Shard: toInt(r.Shard), ID: toID(r.ID), Type: r.Type, Version: toInt(r.Version),
 		Topic: r.Topic, Key: r.Key, Payload: r.Payload, ContentType: r.ContentType,
 		Headers: toJSON(r.Headers), CausationID: toNullID(r.CausationID),
+		Policy: toNullText(r.Policy),
 	}
 }
 

@@ -200,9 +200,9 @@ func (q *Queries) InsertDelayed(ctx context.Context, arg InsertDelayedParams) er
 }
 
 const insertEvent = `-- name: InsertEvent :exec
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated, placed)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated, placed)
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8,
-        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11, $12)
+        convert_from(($9::bytea), 'UTF8')::jsonb, $10, $11, $12, $13)
 `
 
 type InsertEventParams struct {
@@ -216,6 +216,7 @@ type InsertEventParams struct {
 	ContentType string
 	Headers     []byte
 	CausationID pgtype.UUID
+	Policy      pgtype.Text
 	Validated   bool
 	Placed      bool
 }
@@ -234,6 +235,7 @@ func (q *Queries) InsertEvent(ctx context.Context, arg InsertEventParams) error 
 		arg.ContentType,
 		arg.Headers,
 		arg.CausationID,
+		arg.Policy,
 		arg.Validated,
 		arg.Placed,
 	)
@@ -265,7 +267,7 @@ type InsertEventWithPolicyParams struct {
 	Placed      bool
 }
 
-// Enqueues an event with a policy or a chosen id. A delayed event takes its position like any other, and blocks its key.
+// Enqueues an event with a chosen id, or with a delay that blocks its key. It takes its position like any other.
 func (q *Queries) InsertEventWithPolicy(ctx context.Context, arg InsertEventWithPolicyParams) error {
 	_, err := q.db.Exec(ctx, insertEventWithPolicy,
 		arg.Shard,

@@ -5,9 +5,9 @@
 -- name: InsertEvent :exec
 -- Enqueues an event in the caller's transaction. The server checks the row unless validated is true,
 -- and gives an event with a key a new seq at the commit unless placed is true.
-INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, validated, placed)
+INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, validated, placed)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
-        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @validated, @placed);
+        convert_from((@headers::bytea), 'UTF8')::jsonb, @causation_id, @policy, @validated, @placed);
 
 -- name: InsertDelayed :exec
 -- Enqueues an event that is due at the given time or, without one, after a delay. A header keeps the time of enqueueing, which is always earlier.
@@ -18,7 +18,7 @@ VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         GREATEST(COALESCE((sqlc.narg(due_at)::timestamptz), clock_timestamp() + (@delay_us::bigint) * interval '1 microsecond'), statement_timestamp() + interval '1 microsecond'));
 
 -- name: InsertEventWithPolicy :exec
--- Enqueues an event with a policy or a chosen id. A delayed event takes its position like any other, and blocks its key.
+-- Enqueues an event with a chosen id, or with a delay that blocks its key. It takes its position like any other.
 INSERT INTO "outbox" (shard, id, type, version, topic, key, payload, content_type, headers, causation_id, policy, available_at, validated, placed)
 VALUES (@shard, @id, @type, @version, @topic, @key, @payload, @content_type,
         replace(convert_from((@headers::bytea), 'UTF8'), '"outbox-enqueued-us":""', '"outbox-enqueued-us":"' || (EXTRACT(EPOCH FROM statement_timestamp()) * 1000000)::bigint::text || '"')::jsonb, @causation_id, @policy,
