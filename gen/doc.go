@@ -32,7 +32,7 @@
 //     The next run can therefore complete a run that was killed.
 //
 // The command check does the same up to the comparison in step 8, and reports the differences.
-// docs/internals/architecture.md lists the files to change for each kind of feature.
+// CONTRIBUTING.md lists the files to change for each kind of feature.
 //
 // # The three models
 //

@@ -8,6 +8,9 @@
 //
 // A generated file counts as current if a formatter has changed only its layout. A header of
 // comments above the marker, such as a licence, is kept when the file is replaced.
+//
+// A signal before the first move changes nothing, and after it the moves complete. For speed, files
+// are not synced. On a file system without locks, runs do not wait for each other.
 package output
 
 import (

@@ -2,7 +2,7 @@
 // comparison, the emitters, the exporter and the importer read.
 //
 // Go code for a type comes from the table in gen/golang, and its codec is in runtime/payload.
-// docs/internals/architecture.md lists the steps for adding a type.
+// CONTRIBUTING.md lists the steps for adding a type.
 package scalar
 
 import (
