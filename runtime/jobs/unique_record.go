@@ -18,8 +18,7 @@ import (
 
 // At most one job holds each unique value. A job that cannot take its value without waiting is
 // stored as a standby: it is ready, so it keeps its place in its key, but no release claims its
-// priority. A runner later merges it into the holder or admits it. See
-// docs/internals/architecture.md.
+// priority. A runner later merges it into the holder or admits it. See doc.go.
 
 // The values of the unique_while column.
 const (

@@ -93,6 +93,14 @@ package operate
 //   - Another system's message is read again from its original, with the current catalogue.
 //   - A message with an unknown version stays marked until a release can handle it.
 //
+// # Parking and discarding waiting messages
+//
+// The commands inbox park and inbox discard need several transactions with --rate, or for over
+// 5,000 messages. They then stop the retries and replays of the next 2,000 selected keys. The first
+// command changes a key's waiting messages in one transaction, because a replay of some could
+// overtake the others. If the server refuses a transaction of that size, it goes from the last
+// message to the first in batches, as inbox discard always does.
+//
 // # Republishing for one consumer
 //
 // The command events replay sets the attribute onlyfor. A runtime that does not know that attribute

@@ -41,8 +41,7 @@
 // [runnable examples]: https://pkg.go.dev/github.com/outboxgen/outboxgen/examples/shop
 package outbox
 
-// Design notes for maintainers. docs/internals/architecture.md has the overview and defines the
-// terms.
+// Design notes for maintainers. docs/internals/architecture.md defines the terms.
 //
 // # The path of an event
 //
@@ -61,6 +60,70 @@ package outbox
 //  5. If that commit fails, settler.settleInParts repeats the settle, but not the publish. If the
 //     session ends first, or a crash undoes the commit, the shard's next owner publishes again.
 //     An event that the database refuses by itself is set aside, and retryRefused settles it later.
+//
+// # Sessions and ownership
+//
+// A Relay runs a series of sessions, each with a new id and empty memory. A session consists of
+// membership (the lease and the shards), a reader, a settler and workers. They share the ledger,
+// which tracks read positions, in-flight events and held keys. The ledger does no I/O, so it can be
+// tested against a model of the database.
+//
+// A relay renews its lease every third of the lease time, and early when another relay joins or
+// leaves. At each renewal it takes or releases shards to reach its fair share. A publish never
+// outlasts the lease. A settle names the relay and the fence, so a former owner changes nothing. It
+// identifies events by id as well as seq, because a restored database can reuse sequence numbers.
+//
+// # Late commits
+//
+// Rows become visible in the order of their commits, not of their seqs, so a plain cursor would
+// skip events. A periodic sweep for skipped rows would publish them after their successors.
+// Instead, each read starts at the watermark, below which no new row can appear, and excludes the
+// events that it already knows. The read uses one snapshot, so if it sees an event, it sees that
+// event's predecessors.
+//
+// On PostgreSQL, a row's xid must be filled before its seq. The sequence must have CACHE 1, because
+// a cached value could be issued below the watermark. The watermark passes a transaction that stays
+// open for 500 ms, so a long transaction delays only its own events. When that transaction ends,
+// the relay discards any read that started beyond its events. This costs at most ten transaction
+// ids a second while events flow.
+//
+// # Held keys
+//
+// Only the first event of a lane is published at a time. If the broker refuses it, its key is held:
+// later events are dropped from memory and skipped by reads. When the key resumes, its rows are
+// read by key. When many keys resume, the relay rewinds, and reads its shards from the start in one
+// pass. That avoids an index on keys, which would slow every enqueue.
+//
+// A dead letter that holds its key stays in the outbox with an infinite available_at, so every
+// relay holds the key by the ordinary rule for retries. An event's settings are stored in its
+// policy column, such as "strict attempts=5 delay=1s..15m0s". Relays ignore unknown words, so new
+// ones need no migration.
+//
+// # Consumers without a broker
+//
+// A consumer that has no capacity refuses the event, and tells the relay when it has room. The
+// relay's worker waits for that turn, checks its lease, and publishes the event again with a new
+// timeout. A waiting worker is replaced, so that other topics continue. After waiting for one
+// PublishTimeout, the event returns to the outbox without using an attempt. Half of the handlers'
+// time goes to the oldest events that wait for capacity, and half to the newest.
+//
+// A refusal carries the policy of the consumers that refused. The relay follows its backoff, and
+// does not give up while a consumer blocks or counts its own attempts. If a consumer refuses one of
+// several versions that share an id, the relay delivers the later versions in the same attempt.
+//
+// # Database failures
+//
+// A crash, failover or restore can put rows behind the relay's read position. To detect this,
+// outbox_relay is unlogged, so PostgreSQL empties it on crash recovery and promotion. The server's
+// start time and timeline do not always change then, and poolers hide broken connections. Up to ten
+// times a second, the relay checks its own row, the files of the table and the sequence, and the
+// sequence's value. If any has gone back, it starts a new session. An expired relay keeps its row
+// until its shards are taken, which lets a successor tell a crash of the relay from one of the
+// database.
+//
+// The database can also lose transactions between a check and a read, which may then find an event
+// without its predecessors. Before the relay publishes, it therefore checks again if the store has
+// changed to another server, or if the last check was sent over 200 ms ago.
 //
 // # One statement per cycle
 //

@@ -49,6 +49,14 @@
 // lost its database, it lets another replica take over. On Kafka it leaves the group for up to a
 // minute. On RabbitMQ, SQS and Pub/Sub, a message is handed over in this way at most twice.
 //
+// # Silent connections
+//
+// A proxy may keep acknowledging the packets of a connection whose server has vanished, so the
+// transports do not rely on TCP's timers. NATS and RabbitMQ reconnect after missed pings or
+// heartbeats. A Kafka member rejoins with a new client if it has lost its session. On Redis, SQS,
+// webhooks and the schema registry, one timeout replaces the older connections. Pub/Sub probes the
+// connection of a call that waits, and replaces the client if the probe is unanswered.
+//
 // # Headers
 //
 // An enqueue refuses the names ce-* in any letter case. Kafka also reserves ce_*, NATS reserves

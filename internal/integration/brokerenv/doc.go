@@ -8,4 +8,9 @@
 // the fault suite sets a short RebalanceTimeout. Package motoenv fails a test that breaks an AWS
 // limit that moto ignores, serialises requests, and corrects the order in which moto redelivers
 // expired messages.
+//
+// Google's pstest delivers one message of a key at a time, never repeats later messages, and
+// enforces no limits. Package pubsubenv therefore adds the documented limits, and our own model of
+// ordered delivery. Google's emulator has no IAM, retention or expiry, reorders negatively
+// acknowledged messages, and gives messages to a pull that was cancelled.
 package brokerenv

@@ -3,6 +3,21 @@
 // Package faults runs installations whose producers, relays and consumers are processes, does to
 // them and to their database, broker and network what the world does, and then compares what became
 // of each event with a ledger that the processes wrote.
+//
+// These faults are injected at random, and even a short run meets each of them:
+//
+//   - Processes are killed, or paused for longer than a lease.
+//   - Connections are cut, delayed or silently dropped. Kafka's clients bypass the proxies.
+//   - Servers end sessions, crash, restart, become read-only or silent, rotate a password, and
+//     promote a lagging or synchronous standby. PostgreSQL's disk fills, and SQLite loses power.
+//   - The broker is down or full, or permanently refuses some events.
+//
+// Only permanently refused events may then be dead, and only commits that a lagging standby missed
+// may be absent. A seed repeats the plan but not the scheduling of processes, so reproducing a
+// failure can take several runs. Faults that the machine cannot provide are logged and left out.
+//
+// To add a fault, return it from the faults method of the broker, database or world, and schedule
+// its repair with after.
 package faults_test
 
 import (

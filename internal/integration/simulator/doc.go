@@ -120,4 +120,22 @@
 // check only what holds at any speed, such as once, order, resolved, the handler's timeout, and
 // that nothing discarded is applied. The order of goroutines and the retry delays are random, so a
 // seed that failed may pass when it is repeated. docs/internals/testing.md lists the commands.
+//
+// # Repeating a run
+//
+// A failed plan prints its seed and a shortened plan. An unknown name in FEATURES prints the list
+// of features. To try other seeds on the servers, or to run one call of the sweep, run these in
+// internal/integration:
+//
+//	go test -tags servers ./simulator -run TestServers -seed 25 -seeds 24
+//	go test -tags servers,synctests ./simulator -run 'TestSweep$/^attempts$/^AddDeadMessage'
+//	go test -tags servers,synctests ./simulator -run 'OnServers/mysql/^mariadb$/^late-commit$'
+//
+// A subtest of the sweep is named by its story and its call, and on servers first by its engine and
+// server. There, also select the story's subtest "healthy", which finds the calls. A call fails at
+// its first occurrence. To fail it again at a later point, call mark there.
+//
+// The sweep fails if no story makes one of an engine's queries, unless unswept or unsweptOnServers
+// gives the reason. A failure that nothing reports needs a reason in silentCalls or
+// silentOnServers.
 package simulator

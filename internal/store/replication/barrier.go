@@ -15,6 +15,22 @@
 //
 // An operator can change synchronous_standby_names at any time, so every wait also reads that
 // setting, in the same round trip.
+//
+// Each kind of work has its own proof that the disk and the standby have a row:
+//
+//   - For a publish, a replayed response or result, a duplicate's acknowledgement and jobs.Wait,
+//     the barrier follows the read. If another server answers it, the pool is replaced and the read
+//     is repeated.
+//   - Outside a handler, the barrier's write joins the caller's transaction if that enqueues a
+//     duplicate job, or changes no job.
+//   - A job's claim has its own commit. If that took over 10 ms, the barrier follows, in case the
+//     wait was cancelled.
+//   - A handler's transaction and Transact have their own commit, which counts as uncertain if its
+//     context has ended.
+//
+// The server reports a cancelled wait only by a warning. The barrier sees that through pgx, but not
+// through lib/pq or a wrapped driver, where an operator's pg_cancel_backend passes for the
+// standby's answer.
 package replication
 
 import (

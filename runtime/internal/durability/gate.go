@@ -1,5 +1,9 @@
 // Package durability keeps a topic's events in the outbox while its broker has a setting that would
 // lose them. A publisher only describes such settings; see outbox.DurabilityChecker.
+//
+// The relay treats a held topic as unreachable, so it uses no attempts, and each probe repeats the
+// check. A topic waits for its first answer. After that, a check that fails leaves the topic as it
+// was, and a slow check delays a safe topic by at most a second.
 package durability
 
 import (

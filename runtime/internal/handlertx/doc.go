@@ -13,6 +13,12 @@
 // COMMIT, to its next waiting transaction together with the connection. A job's completion fails if
 // its fence matches no row, so the COMMIT behind it is skipped.
 //
+// # Handlers that ignore their context
+//
+// On database/sql, the store ends such a handler's session from a second connection of the pool. On
+// PostgreSQL it finds the session by an advisory lock that each handler's transaction holds, which
+// also works behind a pooler.
+//
 // # Conflicts
 //
 // If a handler replaces the driver's error, the store still finds a deadlock or serialisation

@@ -23,4 +23,7 @@
 // which it is about to work. Replicas therefore meet if their lists have any store in common. An
 // announcement found in one store counts in all, since the other replica may be about to open the
 // rest.
+//
+// A replica reads the rosters at most once a second. A replica with a further consumer therefore
+// waits a second after announcing it, before it delivers anything or is ready.
 package presence

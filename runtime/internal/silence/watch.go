@@ -10,6 +10,11 @@
 // connections.
 //
 // A transaction whose statements are quick pays only for a timer.
+//
+// A running statement, a query in a pooler's queue and a commit that waits for a standby are left
+// alone. If new connections fail too, the call waits for the handler's timeout, which then uses no
+// attempt. The store starts again if taking or opening a connection lasts 30 s. On database/sql, it
+// closes the socket of a COMMIT or ROLLBACK 2 s after the context has ended.
 package silence
 
 import (

@@ -27,6 +27,15 @@
 //     redelivered. Shortening it is safe, because subscribers extend their deadlines. An ordered
 //     subscriber with one partition reuses an existing durable with its AckWait.
 //
+// # Key order
+//
+// Key order does not rely on a lock. A partition's reader first collects all pending messages, and
+// then checks that the consumer's delivery sequence has no gaps. After a gap, it releases
+// everything and starts again. Heartbeats only spread the work. Pinned priority groups are not
+// used, because a pin neither detects lost deliveries nor balances partitions. A failed message
+// stays in memory until its retry, up to 1,000 of them, and at shutdown the unstarted messages are
+// returned in order.
+//
 // # How partitions move
 //
 //   - When a replica starts or stops, a partition moves once its running handlers have finished

@@ -1,7 +1,7 @@
 // Package outboxredis publishes outbox events to Redis Streams and passes their entries to an
 // inbox. It needs Redis 7.0 or later, or Valkey, as a single server, with Sentinel or as a Cluster.
 //
-// These notes supplement docs/transports/redis.md, and "Redis" in docs/internals/transports.md.
+// These notes supplement docs/transports/redis.md.
 //
 // # Stored data
 //
@@ -21,6 +21,34 @@
 //	{STREAM}:GROUP:known  shows that the group has existed, so that its absence is a loss
 //	{STREAM}::retention   the retention with which a relay trims the stream
 //	{STREAM}::replicas    the most replicas that the server has had
+//
+// # Order
+//
+// A consumer group spreads a key's entries over its members, so only the holder of the lease reads.
+// It remembers the last entry that it has received. Each read first claims the group's pending
+// entries after that one, and takes new entries only if there are none. A replica therefore sees
+// every unacknowledged entry in order, even if a reply is lost, a predecessor has died, or a
+// Watermill service has left entries pending under other members' names.
+//
+// The lease only keeps replicas from repeating each other's work. A replica therefore continues if
+// its lease has expired or been evicted, unless another replica has taken it.
+//
+// # Counting entries
+//
+// Redis counts the entries that a group has read, but that count is wrong after another program has
+// removed entries, and Redis 7.0 does not pass it to replicas or to the append-only file. Each read
+// therefore stores the count with XGROUP SETID. Comparing it with the number of entries that were
+// ever added gives the lag, and reveals entries that were removed before the group read them.
+//
+// # Restarts
+//
+// If a script writes more than once, the append-only file has its writes in a transaction. Redis
+// 7.0 and Valkey 9.1 replay a transaction with the rights of the default user, and drop it if that
+// user has none. Streams and groups are therefore created with single writes. A read always writes
+// more than once, because a position without its pending entries would lose those entries. Instead,
+// the position is saved separately when nothing is pending, and such a restart continues from
+// there. A consumer that has had pending entries for a whole retention period may then report a
+// false loss.
 //
 // # Limits
 //

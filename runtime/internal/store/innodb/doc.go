@@ -72,6 +72,11 @@
 // to the primary once, and again after any write is refused. It counts the changes of primary, so
 // that a relay notices one before it publishes what it has read.
 //
+// A commit that waits for a replica stays invisible. The runtime abandons it by closing the socket,
+// and never by KILL, which on MariaDB would end the wait. If the commit was a claim of jobs, the
+// runner keeps looking for those jobs until a later write has committed, and returns their
+// attempts.
+//
 // # Values
 //
 // Text is stored as bytes, and times as microseconds since 1970, so character sets, collations,

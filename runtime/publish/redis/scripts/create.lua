@@ -1,5 +1,5 @@
 -- Takes the next step towards an existing stream and group, and returns its name, or 'done'. Each
--- run writes at most once; see "Restarts" in docs/internals/transports.md.
+-- run writes at most once; see "Restarts" in ../doc.go.
 local known, mustExist = KEYS[4], ARGV[2] == '1'
 
 local info = streamInfo()

@@ -19,7 +19,7 @@ local function add(entry, deliveries)
 end
 
 -- finish makes a second write, so that a restart keeps either all of the group's moves or none of
--- them; see "Restarts" in docs/internals/transports.md.
+-- them; see "Restarts" in ../doc.go.
 local function finish(atEnd)
   redis.call('SET', lease, token, 'XX', 'KEEPTTL')
   if lost > 0 then
