@@ -55,7 +55,7 @@ var lists = []*list{
 		About: "Messages that a consumer has given up on.", filters: "consumer topic blocking",
 		Actions: []action{
 			{"inbox replay", "Replay", "Running consumers handle them again in seconds.", false},
-			{"inbox discard", "Discard", "They are deleted and recorded as handled.", true},
+			{"inbox discard", "Discard", "They are deleted, and a redelivery is ignored.", true},
 		},
 	}, {
 		Name: "jobs", Title: "Jobs", Group: "Queue", Time: "Enqueued",

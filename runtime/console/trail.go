@@ -12,7 +12,7 @@ import (
 
 // trail is the record of the attempts at an event or job, which can outlast its row.
 type trail struct {
-	HandledBy []string
+	HandledBy []history.Delivery
 	Attempts  []attempt // newest first
 }
 

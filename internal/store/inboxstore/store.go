@@ -129,7 +129,8 @@ type HandledParams struct {
 
 // HandledResult is the result of Store.Handled.
 type HandledResult struct {
-	Handled bool
+	Handled   bool
+	Discarded bool // an operator has discarded the message, which also sets Handled
 }
 
 // ClaimSetParams are the parameters of Store.ClaimSet.

@@ -58,6 +58,9 @@ func TestBulkActionsChangeMessagesAndJobs(t *testing.T) {
 		w.get("confirm?do=inbox+discard&row=" + row).submit().has("1 of 1")
 		id, _, _ := strings.Cut(row, ".")
 		w.want("audit", w.selections("inbox discard"), "[consumer=loyalty id="+id+"]")
+		w.get("event?id=" + id).has("discarded the message for loyalty")
+		w.want("history", w.get("key?key="+secret+"-parked").all(`loyalty <span[^>]*>(\w+)`),
+			"[discarded]")
 		w.get("confirm?do=inbox+replay").submit().has("1 of 1")
 		w.get("parked").has("<td>inventory", "replaying").lacks("<td>loyalty")
 

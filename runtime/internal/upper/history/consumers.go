@@ -13,9 +13,12 @@ import (
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
 
+// The states of a message of which only the inbox's record remains.
+const handled, discarded = "handled", "discarded"
+
 // HandledBy returns the consumers whose inbox records an event, by the id that they have received.
-// A discarded message counts as handled.
-func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (names []string, _ error) {
+// Each has handled the event, unless an operator has discarded its message.
+func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (all []Delivery, _ error) {
 	claims := contract.Of(r.Store).Claims
 	if claims == nil {
 		return nil, nil
@@ -25,11 +28,13 @@ func (r Reader) HandledBy(ctx context.Context, id outbox.ID) (names []string, _ 
 		if err != nil {
 			return nil, err
 		}
-		if found.Handled {
-			names = append(names, name)
+		if found.Discarded {
+			all = append(all, Delivery{name, Progress{State: discarded}})
+		} else if found.Handled {
+			all = append(all, Delivery{name, Progress{State: handled}})
 		}
 	}
-	return names, nil
+	return all, nil
 }
 
 // Consumers returns the progress of an event at each of the service's consumers.
@@ -70,12 +75,12 @@ func (s *search) addConsumers(ctx context.Context) {
 
 func (s *search) addHandled(ctx context.Context, e *Entry) error {
 	for _, id := range s.idsOf(e.ID) {
-		names, err := s.HandledBy(ctx, id)
+		recorded, err := s.HandledBy(ctx, id)
 		if err != nil {
 			return err
 		}
-		for _, name := range names {
-			e.addDelivery(Delivery{name, Progress{State: "handled"}})
+		for _, d := range recorded {
+			e.addDelivery(d)
 		}
 	}
 	return nil

@@ -50,7 +50,7 @@ func (s *search) takeHandled(ctx context.Context, id outbox.ID, keyField string)
 	if slices.ContainsFunc(s.Entries, func(e *Entry) bool { return e.ID == id }) {
 		return nil
 	}
-	var consumers []string
+	var consumers []Delivery
 	s.read(ctx, "inbox records", func(ctx context.Context) (err error) {
 		consumers, err = s.HandledBy(ctx, id)
 		return err
@@ -84,7 +84,7 @@ func (s *search) firstEffect(id outbox.ID, first time.Time) time.Time {
 
 // typesHandledBy returns the names of the events that all of some consumers handle. Unless keyField
 // is empty, it returns only those whose key has that field.
-func (s *search) typesHandledBy(consumers []string, keyField string) (names []string) {
+func (s *search) typesHandledBy(consumers []Delivery, keyField string) (names []string) {
 	catalogue := contract.Of(s.Store).Catalogue
 	if catalogue == nil || consumers == nil {
 		return nil
@@ -92,8 +92,8 @@ func (s *search) typesHandledBy(consumers []string, keyField string) (names []st
 	declared := catalogue.DeclaredHandlers()
 
 	for _, t := range declared.Types {
-		isUnhandled := func(consumer string) bool {
-			c := declared.Consumer(consumer)
+		isUnhandled := func(d Delivery) bool {
+			c := declared.Consumer(d.Consumer)
 			return c == nil || !handles(c, t.Name)
 		}
 		hasField := keyField == "" || s.keyFields[t.String()] == keyField

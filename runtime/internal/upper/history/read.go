@@ -56,7 +56,7 @@ const settleTime = time.Minute
 func (s *search) excuseBound() {
 	bound := fmt.Sprintf(stoppedAfter, maxScanned, "published events")
 	isOpen := func(e *Entry) bool {
-		isUnhandled := func(d Delivery) bool { return d.State != "handled" }
+		isUnhandled := func(d Delivery) bool { return d.State != handled && d.State != discarded }
 		return e.awaits != "" || slices.ContainsFunc(e.Consumers, isUnhandled) ||
 			s.scannedUntil.Sub(e.At) < settleTime
 	}
