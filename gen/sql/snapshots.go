@@ -14,7 +14,7 @@ import (
 var snapshots = map[string]map[catalogue.Feature]int{
 	"postgresql": {catalogue.FeatureOutbox: 6, catalogue.FeatureJobs: 3},
 	"mysql":      {catalogue.FeatureJobs: 4},
-	"sqlite":     {catalogue.FeatureOutbox: 3, catalogue.FeatureJobs: 3},
+	"sqlite":     {catalogue.FeatureOutbox: 4, catalogue.FeatureJobs: 3},
 }
 
 // Snapshots returns the snapshots of a database's features. A snapshot creates in one step the

@@ -4,9 +4,11 @@ package console_test
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"html"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +18,19 @@ import (
 	"github.com/outboxgen/outboxgen/internal/integration/feature/console/sample"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
+
+// failPatiently enqueues events that the broker refuses, and whose retries are far in the future.
+// Only the first event of each key is tried.
+func (w *world) failPatiently(sortedKeys ...string) {
+	patient := sample.Placed
+	patient.Retry = outbox.Retry{MinDelay: 1000 * time.Hour, MaxDelay: 1000 * time.Hour}
+	for _, key := range sortedKeys {
+		w.enqueue(patient, key)
+	}
+	want := len(slices.Compact(sortedKeys))
+	w.relay(func(context.Context, *outbox.Message) error { return errors.New("refused") },
+		func() bool { return len(w.get("pending").all(`(retrying in)`)) == want })
+}
 
 // fillEventsAndMessages stores events and messages in every state, with and without blocked keys.
 func (w *world) fillEventsAndMessages() {
@@ -27,13 +42,7 @@ func (w *world) fillEventsAndMessages() {
 	w.kill(sample.Placed, 52) // more than a page
 	w.kill(sample.Invoiced, 3)
 
-	patient := sample.Placed
-	patient.Retry = outbox.Retry{MinDelay: 1000 * time.Hour, MaxDelay: 1000 * time.Hour}
-	for _, key := range []string{"a", "a", "b"} {
-		w.enqueue(patient, key)
-	}
-	w.relay(func(context.Context, *outbox.Message) error { return errors.New("refused") },
-		func() bool { return len(w.get("pending").all(`(retrying in)`)) == 2 })
+	w.failPatiently("a", "a", "b")
 
 	for _, key := range []string{"-0", "a", "free"} {
 		w.enqueue(sample.Reserved, key)
@@ -122,4 +131,36 @@ func TestEveryCountEqualsItsList(t *testing.T) {
 		}
 		w.want("all jobs", len(w.listed("jobs?queue=billing")), listed)
 	})
+}
+
+func TestStatusViewHasTheStatesOfTheLists(t *testing.T) {
+	t.Parallel()
+	for _, fixture := range []string{ // MySQL has no view, and retention changes it
+		"postgresql/payments", "postgresql/personal", "sqlite/payments", "sqlite/personal",
+	} {
+		t.Run(fixture, func(t *testing.T) {
+			t.Parallel()
+			w := newWorld(t, fixture)
+			w.kill(sample.Placed, 1)
+			w.kill(sample.Invoiced, 2) // these stay in the outbox, and block their keys
+			w.failPatiently("a", "a", "b", "c", "d")
+			w.enqueue(sample.Placed, "e", outbox.After(time.Hour), outbox.HoldingKey())
+
+			db, err := sql.Open(strings.Replace(w.engine(), "postgresql", "pgx", 1), w.address)
+			w.must(err)
+			defer func() { _ = db.Close() }()
+			view := strings.TrimSuffix(w.table("outbox_dead"), "dead") + "status"
+
+			for state, want := range map[string]int{"dead": 3, "retrying": 4, "pending": 2} {
+				var got int
+				query := "SELECT count(*) FROM " + view + " WHERE status = '" + state + "'"
+				w.must(db.QueryRowContext(w.Context(), query).Scan(&got))
+				w.want(state+" in the view", got, want)
+
+				badge := `(class="badge ` + state + `")`
+				listed := len(w.get("pending").all(badge)) + len(w.get("dead").all(badge))
+				w.want(state+" in the lists", listed, want)
+			}
+		})
+	}
 }
