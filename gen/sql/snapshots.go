@@ -7,13 +7,14 @@ import (
 )
 
 // snapshots has, by engine and feature, the last version that a snapshot stands for. A feature
-// whose steps only add tables needs no snapshot.
+// whose steps only add tables needs no snapshot. On MySQL, a step that adds a column does need one,
+// because sqlc cannot read the prepared statement with which that step can run twice.
 //
 // A released snapshot is frozen like a step, because the generator must recognise the files that
 // contain it. Later versions of its feature follow it as steps.
 var snapshots = map[string]map[catalogue.Feature]int{
 	"postgresql": {catalogue.FeatureOutbox: 6, catalogue.FeatureJobs: 3},
-	"mysql":      {catalogue.FeatureJobs: 4},
+	"mysql":      {catalogue.FeatureInbox: 3, catalogue.FeatureJobs: 4},
 	"sqlite":     {catalogue.FeatureOutbox: 4, catalogue.FeatureJobs: 3},
 }
 
