@@ -29,13 +29,12 @@ func patternOf(publicError string) string {
 	return cmp.Or(strings.TrimSpace(pattern), gap)
 }
 
-// fixedText returns the longest text that every stored error of a pattern contains.
-func fixedText(pattern string) string {
+// fixedParts returns the texts that every stored error of a pattern contains, in their order.
+func fixedParts(pattern string) []string {
 	if pattern == outbox.Hidden { // the errors are masked, and can be any text
-		return ""
+		return nil
 	}
-	return slices.MaxFunc(strings.Split(pattern, gap),
-		func(a, b string) int { return len(a) - len(b) })
+	return slices.DeleteFunc(strings.Split(pattern, gap), func(s string) bool { return s == "" })
 }
 
 type failuresView struct {

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,9 +28,10 @@ func selectionOf(rows []operation.Row) (s selection) {
 }
 
 // stored returns the conditions that the database applies. For a group of failures, those include
-// the longest text that all of its errors have in common.
+// its whole pattern. The database lets a gap in the pattern stand for any text, so has also checks
+// that the gaps hold only values, such as numbers. Otherwise groups would overlap.
 func (s selection) stored() operation.Selection {
-	s.Error = cmp.Or(s.Error, fixedText(s.like))
+	s.ErrorParts = fixedParts(s.like)
 	return s.Selection
 }
 

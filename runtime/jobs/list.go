@@ -10,6 +10,7 @@ import (
 
 	"github.com/outboxgen/outboxgen/internal/store/jobstore"
 	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/sizing"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -21,6 +22,7 @@ type Filter struct {
 	Version          int
 	State            State
 	Error            string         // text within the last error
+	ErrorParts       []string       // texts within the last error, in this order
 	Header           storage.Header // one of Status.Headers
 	Since, Before    time.Time      // when the job died or, if it is not dead, was enqueued
 	Unfinished       bool           // only jobs that are waiting or running
@@ -40,7 +42,7 @@ func (f Filter) matches(j jobstore.Job) bool {
 	return allows(f.Queue, j.Queue) && allows(f.Type, j.Type) && allows(f.Version, j.Version) &&
 		allows(f.Key, j.Key) && allows(f.State, state) && strings.Contains(j.Error, f.Error) &&
 		!at.Before(f.Since) && (f.Before.IsZero() || at.Before(f.Before)) && j.Seq > f.After &&
-		(!f.Unfinished || state.Unfinished()) &&
+		logs.ContainsInOrder(j.Error, f.ErrorParts) && (!f.Unfinished || state.Unfinished()) &&
 		(f.Header == storage.Header{} || f.Header.Matches(statusOf(j).Headers)) &&
 		(!f.Retrying || statusOf(j).Retrying()) && (f.Cancelled == nil || *f.Cancelled == j.Cancel)
 }
@@ -174,8 +176,9 @@ func (f Filter) firstPage() jobstore.Page {
 	if f.Payloads {
 		p.Limit = 50
 	}
-	if storage.Storable(f.Key) && storage.Storable(f.Error) { // a database may refuse other text
-		p.Key, p.Error = f.Key, f.Error
+	terms := append([]string{f.Key, f.Error}, f.ErrorParts...)
+	if storage.Storable(strings.Join(terms, " ")) { // a database may refuse other text
+		p.Key, p.Error, p.ErrorParts = f.Key, f.Error, f.ErrorParts
 	}
 	if f.Cancelled != nil {
 		p.Cancelled, p.Uncancelled = *f.Cancelled, !*f.Cancelled

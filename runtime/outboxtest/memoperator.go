@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/outboxgen/outboxgen/internal/store/storage"
+	"github.com/outboxgen/outboxgen/runtime/internal/logs"
 	"github.com/outboxgen/outboxgen/runtime/internal/relayed"
 	"github.com/outboxgen/outboxgen/runtime/outbox"
 )
@@ -100,7 +101,7 @@ func matches(f storage.Filter, e *storage.EventStatus) bool {
 	return (len(f.IDs) == 0 || slices.Contains(f.IDs, e.ID)) &&
 		(f.Type == "" || f.Type == e.Type) && (f.Version == 0 || f.Version == e.Version) &&
 		(f.Topic == "" || f.Topic == e.Topic) && (f.Key == "" || f.Key == e.Key) &&
-		f.Header.Matches(e.Headers) &&
+		f.Header.Matches(e.Headers) && logs.ContainsInOrder(e.Error, f.ErrorParts) &&
 		strings.Contains(e.Error, f.Error) && !e.At.Before(since) && e.At.Before(before)
 }
 

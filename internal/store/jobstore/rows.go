@@ -150,8 +150,9 @@ type Page struct {
 
 	Through                   int64 // the last seq
 	Key, Error                string
-	Header                    string // text within Job.Headers
-	SinceMicros, BeforeMicros int64  // since 1970
+	ErrorParts                []string // texts within Job.Error, in this order
+	Header                    string   // text within Job.Headers
+	SinceMicros, BeforeMicros int64    // since 1970
 	Unfinished, Retrying      bool
 	Cancelled, Uncancelled    bool
 }

@@ -26,6 +26,9 @@ type Filter struct {
 	Key     string
 	Header  Header
 	Error   string // a case-sensitive substring of the last error
+	// ErrorParts are case-sensitive substrings that the last error has in this order. None may be
+	// empty.
+	ErrorParts []string
 	// Since (inclusive) and Before (exclusive) bound EventStatus.At. They use the database's clock;
 	// see InspectResult.Now.
 	Since, Before time.Time
@@ -59,7 +62,8 @@ func (f Filter) Times() (since, before time.Time) {
 	return f.Since, f.Before
 }
 
-// String describes the filter for the audit log. It masks Key and Error, which can be any text.
+// String describes the filter for the audit log. It masks the key and the error, which can be any
+// text.
 func (f Filter) String() string {
 	var words []string
 	add := func(name, value string) {
@@ -81,7 +85,8 @@ func (f Filter) String() string {
 	if f.Header != (Header{}) {
 		add("header", f.Header.Name+"="+f.Header.Value)
 	}
-	for _, term := range [][2]string{{"key", f.Key}, {"error", f.Error}} {
+	errorText := f.Error + strings.Join(f.ErrorParts, "")
+	for _, term := range [][2]string{{"key", f.Key}, {"error", errorText}} {
 		if term[1] != "" {
 			add(term[0], "[personal data]")
 		}

@@ -74,6 +74,8 @@ func (c *consuming[Tx]) testDeadFilters() {
 		}, 0},
 		{of(storage.Filter{Error: "no s"}), 8},
 		{of(storage.Filter{Error: "%"}), 0},
+		{of(storage.Filter{ErrorParts: []string{"no", "s"}}), 8},
+		{of(storage.Filter{ErrorParts: []string{"no s", "no s"}}), 0},
 		{of(storage.Filter{Before: all[0].DiedAt}), 0},
 		{of(storage.Filter{Since: all[0].DiedAt, Before: all[7].DiedAt.Add(time.Second)}), 8},
 		{of(storage.Filter{Since: all[7].DiedAt.Add(time.Second)}), 0},

@@ -134,6 +134,10 @@ func testFilters(w *world) {
 		{"a key and a type", storage.Filter{Key: "a", Type: "thing.happened"}, []int64{1}},
 		{"an error", storage.Filter{Error: "sed 2"}, []int64{2}},
 		{"an error with a wildcard", storage.Filter{Error: "%"}, nil},
+		{"parts of an error", storage.Filter{ErrorParts: []string{"ref", "d 2"}}, []int64{2}},
+		{"parts in another order", storage.Filter{ErrorParts: []string{"d 2", "ref"}}, nil},
+		{"a part in another case", storage.Filter{ErrorParts: []string{"SED 2"}}, nil},
+		{"parts and an error", storage.Filter{ErrorParts: []string{"2"}, Error: "3"}, nil},
 		{"before", storage.Filter{Before: all[0].At}, nil},
 		{"since", storage.Filter{Since: at.Add(time.Microsecond)}, nil},
 		{"since and before", storage.Filter{

@@ -73,6 +73,7 @@ func testFindPublished(w *world) {
 		{"a key", storage.Filter{Key: "b"}, nil},
 		{"a type", storage.Filter{Type: "thing.happened", Version: 1}, []int64{1, 2, 3, 4, 5}},
 		{"an error", storage.Filter{Error: "x"}, nil},
+		{"parts of an error", storage.Filter{ErrorParts: []string{"x"}}, nil},
 	} {
 		w.equal(test.name, w.found(storage.StatePublished, test.f), test.want)
 	}

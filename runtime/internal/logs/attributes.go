@@ -15,6 +15,18 @@ func Pattern(text string) string {
 	return variable.ReplaceAllString(strings.ToValidUTF8(text[:min(len(text), 500)], ""), "…")
 }
 
+// ContainsInOrder reports whether text contains each of parts after the previous one.
+func ContainsInOrder(text string, parts []string) bool {
+	for _, part := range parts {
+		_, rest, found := strings.Cut(text, part)
+		if !found {
+			return false
+		}
+		text = rest
+	}
+	return true
+}
+
 var traceparent = regexp.MustCompile(`^[0-9a-f]{2}-([0-9a-f]{32})-`)
 
 // TraceID returns the trace id in a W3C traceparent, or "".

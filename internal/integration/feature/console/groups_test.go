@@ -94,6 +94,54 @@ func TestFailureGroupsPageAndChangeInOneAction(t *testing.T) {
 	})
 }
 
+func TestDatabaseTakesThePartsOfAnErrorLiterally(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		// Each sign is a wildcard or an escape on some engine.
+		signs := []string{"%", "_", `\`, "!", "*", "?", "[x]", "x", "X", "é"}
+		var texts []string
+		for _, sign := range signs {
+			texts = append(texts, "got <"+sign+"> from 7 hosts")
+		}
+		ids := w.killWith(texts...)
+
+		for i, sign := range signs {
+			found, err := w.Store.FindEvents(w.Context(), storage.FindEventsParams{
+				State: storage.StateDead, Limit: 99,
+				Filter: storage.Filter{ErrorParts: []string{"<" + sign + ">", "hosts"}},
+			})
+			w.must(err)
+			if len(found.Events) != 1 || found.Events[0].ID.String() != ids[i] {
+				w.Errorf("%s: got %d dead letters, want only %s", sign, len(found.Events), ids[i])
+			}
+		}
+		w.want("groups", len(w.groups()), len(signs))
+		for _, group := range w.groups() {
+			w.want(group, len(w.listed(group)), 1)
+		}
+	})
+}
+
+func TestDatabaseAppliesTheWholePatternOfAGroup(t *testing.T) {
+	eachEngine(t, "payments", func(w *world) {
+		w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
+		w.addDoneJobs()
+		// The errors of both groups have the same longest part.
+		w.execute("UPDATE job SET state = 'dead', last_error = 'the server answered 550: full'")
+		rare := w.enqueueJob(events.ReceiptSendV1{ChargeID: uuid.Max})
+		w.execute("UPDATE job SET state = 'dead', last_error = 'the server answered 421: busy' " +
+			"WHERE state = 'ready'")
+		group := w.groups()[1]
+
+		var fetched int
+		w.serve(countingJobs{w.Store, &fetched})
+		w.want("rows", w.listed(group), []string{rare})
+		w.get(confirmation("jobs discard", group)).has("<b>1 ")
+		if fetched == 0 || fetched > 100 {
+			w.Errorf("the console fetched %d jobs, want none of the other group", fetched)
+		}
+	})
+}
+
 func TestGroupOfMaskedErrorsKeepsThemOutOfAddresses(t *testing.T) {
 	eachEngine(t, "payments", func(w *world) {
 		w.killWith("first", "second")

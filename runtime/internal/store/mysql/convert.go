@@ -3,6 +3,7 @@ package mysql
 import (
 	"cmp"
 	"math"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/mysql/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
@@ -27,3 +28,9 @@ func toJSON(text []byte) *string {
 func claimedPayload(r *outboxdb.ClaimJobsRow) (payload []byte, size int64) {
 	return r.Payload, int64(r.Size)
 }
+
+// anyText and literalText are the wildcard and the escapes of LIKE. The queries choose ! as the
+// escape character, because the default one depends on sql_mode.
+const anyText = "%"
+
+var literalText = strings.NewReplacer("!", "!!", "%", "!%", "_", "!_")

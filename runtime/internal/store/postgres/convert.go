@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
@@ -66,3 +67,8 @@ func pageOfSent(p erasestore.Page) outboxdb.ScanSentParams {
 func sentRow(r erasestore.Row) outboxdb.EraseSentParams {
 	return outboxdb.EraseSentParams{Seq: r.Seq, ID: toID(r.ID), SentAt: r.At}
 }
+
+// anyText and literalText are the wildcard and the escapes of LIKE.
+const anyText = "%"
+
+var literalText = strings.NewReplacer(`\`, `\\`, `%`, `\%`, `_`, `\_`)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"encoding/json"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/storedb/sqlite/outboxdb"
 	"github.com/outboxgen/outboxgen/runtime/internal/store/adapter"
@@ -50,3 +51,8 @@ func claimedPayload(r *outboxdb.ClaimJobsRow) (payload []byte, size int64) {
 }
 
 var listOwn = listVisible
+
+// anyText and literalText are the wildcard and the escapes of GLOB. SQLite's LIKE ignores case.
+const anyText = "*"
+
+var literalText = strings.NewReplacer("[", "[[]", "*", "[*]", "?", "[?]")

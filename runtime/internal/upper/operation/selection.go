@@ -41,7 +41,8 @@ func (s Selection) Messages() inbox.Filter {
 func (s Selection) Jobs() jobs.Filter {
 	f := jobs.Filter{
 		IDs: s.IDs, Queue: s.Queue, Type: s.Type, Version: int(s.Version), Key: s.Key,
-		State: s.State, Error: s.Error, Since: s.Since, Before: s.Before, Header: s.Header,
+		State: s.State, Since: s.Since, Before: s.Before, Header: s.Header,
+		Error: s.Error, ErrorParts: s.ErrorParts,
 	}
 	switch s.State {
 	case StateDelayed:
