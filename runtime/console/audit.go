@@ -68,7 +68,8 @@ func (r *request) progress() error {
 		return err
 	}
 	r.Section = v.List.Name
-	if v.Running = v.Changed < v.Total && v.Ended == ""; v.Running {
+	v.Running = v.Changed < v.Total && v.Ended == ""
+	if v.Running {
 		// A killed process records nothing, so the poll carries the time of the last change.
 		seen := strconv.Itoa(v.Changed)
 		since, err := time.Parse(time.RFC3339, r.form.Get("since"))

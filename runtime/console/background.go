@@ -71,7 +71,8 @@ type query struct {
 
 func (r *request) setDeadline() {
 	r.ticket, r.deadline = r.form.Get("wait"), time.Now().Add(pollBudget)
-	if r.form.Del("wait"); r.ticket == "" {
+	r.form.Del("wait")
+	if r.ticket == "" {
 		r.ticket, r.deadline = rand.Text(), time.Now().Add(pageBudget)
 	}
 }

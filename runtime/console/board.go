@@ -71,7 +71,8 @@ func (r *request) storesPage() error {
 	search := strings.ToLower(strings.TrimSpace(r.Param("q")))
 	for _, l := range all {
 		row := b.rows[l]
-		if row.Name = l.Name; row.Failed {
+		row.Name = l.Name
+		if row.Failed {
 			v.Failing++
 		}
 		if row.matches(search) {

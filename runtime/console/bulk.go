@@ -217,7 +217,8 @@ func (r *request) submit() error {
 	claimed := make(chan error, 1)
 	err = r.start(func() { // a double click cancels the first request, which must not stop this
 		won, err := r.claim(a, c.Rows)
-		if claimed <- err; won {
+		claimed <- err
+		if won {
 			r.apply(b, c, a, rate)
 		}
 	})

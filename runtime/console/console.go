@@ -108,7 +108,8 @@ func withoutStore(config Config) (*Handler, error) {
 // Close stops running queries and bulk actions, and waits until their progress is recorded. The
 // current batch of a park or discard may first take up to 20 seconds to finish.
 func (h *Handler) Close() {
-	if h.close(); h.directory != nil {
+	h.close()
+	if h.directory != nil {
 		h.directory.close()
 	}
 }
@@ -176,7 +177,8 @@ func (r *request) serve() (err error) {
 	if method == http.MethodHead {
 		method = http.MethodGet
 	}
-	if r.route = r.routeOf(method, r.Page); r.route.serve == nil {
+	r.route = r.routeOf(method, r.Page)
+	if r.route.serve == nil {
 		return problem{http.StatusNotFound, "Page not found",
 			"There is no such page in this console."}
 	}

@@ -66,7 +66,8 @@ func parseCount(text string) (c count, err error) {
 // list, so a large count is valid as long as its first rows are unchanged.
 func (c count) counted(rows []operation.Row) ([]operation.Row, error) {
 	if c.Rows > maxListed {
-		if rows, _ = first(rows, c.Rows); !bytes.Equal(digest(rows), c.Digest) {
+		rows, _ = first(rows, c.Rows)
+		if !bytes.Equal(digest(rows), c.Digest) {
 			return nil, errChanged
 		}
 		return rows, nil

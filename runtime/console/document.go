@@ -41,7 +41,8 @@ func (r *request) document(title string, data []byte, redact func([]byte) []byte
 		data = d.public
 	}
 	text := string(data[:min(len(data), maxDocument)])
-	if d.Cut = len(text) < len(data); json.Valid(data) {
+	d.Cut = len(text) < len(data)
+	if json.Valid(data) {
 		d.Tokens = highlight(text)
 	} else {
 		d.Tokens = []token{{Text: text}}

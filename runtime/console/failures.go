@@ -94,7 +94,8 @@ func (r *request) groupList(
 
 	s := selection{Selection: operation.Selection{State: state}}
 	err := r.visit(ctx, l, s, window{limit: scanSize}, func(row record) bool {
-		if examined++; examined > countLimit && !r.form.Has("all") {
+		examined++
+		if examined > countLimit && !r.form.Has("all") {
 			isCut = true
 			return false
 		}

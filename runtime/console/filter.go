@@ -60,7 +60,8 @@ func (f *filter) set(name, value string, r *request) (err error) {
 	case "like":
 		f.like = value
 	case "blocking":
-		if f.isBlocking = value == "yes"; !f.isBlocking {
+		f.isBlocking = value == "yes"
+		if !f.isBlocking {
 			err = errors.New("expected yes")
 		}
 	case "type":
@@ -76,7 +77,8 @@ func (f *filter) set(name, value string, r *request) (err error) {
 	case "queue":
 		f.Queue = value
 	case "state":
-		if f.State = jobs.State(value); !slices.Contains(operation.JobStates(), value) {
+		f.State = jobs.State(value)
+		if !slices.Contains(operation.JobStates(), value) {
 			err = fmt.Errorf("expected one of %v", operation.JobStates())
 		}
 	case "older":
@@ -99,7 +101,8 @@ func (f *filter) set(name, value string, r *request) (err error) {
 func (f *filter) addID(value string) error {
 	text, suffix, ticked := strings.Cut(value, ".")
 	id, err := uuid.Parse(text)
-	if f.IDs = append(f.IDs, id); ticked && err == nil {
+	f.IDs = append(f.IDs, id)
+	if ticked && err == nil {
 		var seq int64
 		seq, err = strconv.ParseInt(suffix, 10, 64)
 		f.seqs = append(f.seqs, seq)

@@ -108,7 +108,8 @@ func (r *request) readStored(
 		v.Error = scrub.Shown(v.Error, subject, r.isUnmasked())
 
 		v.Key = r.private(v.key)
-		if v.IsKeyPublic = v.hasPublicKey(); v.IsKeyPublic {
+		v.IsKeyPublic = v.hasPublicKey()
+		if v.IsKeyPublic {
 			v.Key = v.key
 		}
 	}
@@ -212,13 +213,17 @@ func (r *request) recordOf(m *outbox.Message, payload bool) record {
 	}
 	v.Facts = []fact{{"Size", strconv.Itoa(len(m.Payload)) + " bytes"}}
 	v.Headers = r.headersOf(m.Headers, r.types[v.Type].External)
+
 	var d document
-	if t, known := r.types[v.Type]; !known {
+	switch t, known := r.types[v.Type]; {
+	case !known:
 		d = r.document("Payload", m.Payload, nil)
 		d.Note = unknownType
-	} else if d = r.document("Payload", m.Payload, t.Redact); t.Check(m.Payload) != nil {
+	case t.Check(m.Payload) != nil:
 		d = r.document("Payload", m.Payload, nil) // its members may not mean what the type says
 		d.Note = "This release cannot decode the payload."
+	default:
+		d = r.document("Payload", m.Payload, t.Redact)
 	}
 	v.Documents = []document{d}
 	return v
@@ -255,7 +260,8 @@ func (r *request) readJobs(
 				v.AtLabel = "Cancelled"
 			}
 		}
-		if rows = append(rows, v); len(rows) == w.limit {
+		rows = append(rows, v)
+		if len(rows) == w.limit {
 			break
 		}
 	}

@@ -188,7 +188,9 @@ func (d *directory) route(r *request) error {
 	// Assets and the page of a failure need no database.
 	config := d.root.config
 	config.Logger = config.Logger.With("store", name)
-	if r.Handler, r.Page = (&Handler{config: config, name: name}), page; isAsset(page) {
+	r.Handler = &Handler{config: config, name: name}
+	r.Page = page
+	if isAsset(page) {
 		return nil
 	}
 	m, err := d.open(name)
@@ -216,7 +218,8 @@ func (d *directory) pause(r *request, v pauseView, reason string) error {
 	errs := make([]error, len(all))
 	// Leaving the page must not stop it halfway.
 	d.stores.Each(d.root.ctx, all, func(i int, st *offline.Store, err error) {
-		if errs[i] = err; err == nil {
+		errs[i] = err
+		if err == nil {
 			h := d.consoleOf(st)
 			defer h.Close()
 			ctx, cancel := context.WithTimeout(h.ctx, sampleTimeout)
