@@ -46,6 +46,14 @@ func (db countingDB) List(ctx context.Context, p jobstore.Page) ([]jobstore.Job,
 	return page, err
 }
 
+func (db countingDB) Find(
+	ctx context.Context, p jobstore.Page, queues, states []string,
+) ([]jobstore.Job, error) {
+	page, err := db.DB.Find(ctx, p, queues, states)
+	*db.fetched += len(page)
+	return page, err
+}
+
 // addDoneJobs adds 4,096 done jobs, which is more than a list reads before it uses an index.
 func (w *world) addDoneJobs() {
 	id := map[string]string{
