@@ -97,7 +97,7 @@ func TestWhatTodaysCodeNeedsOfTheNextTables(t *testing.T) {
 	want = append(want, "DeleteProcess", "ExpireRelays", "ListProcesses", "SaveProcess")
 	want = append(want, "ReadStoreList", "SaveStoreList")
 	want = append(want, "ClaimSet", "InsertEvents", "ReadShardsWithStatus", "Peek")
-	want = append(want, "InsertEvent", "InsertRepublishedCopy", "FindOldestDue")
+	want = append(want, "InsertEvent", "InsertRepublishedCopy", "FindOldestDue", "FindInboxRecord")
 	want = slices.Compact(slices.Sorted(slices.Values(want)))
 	if got := w.refused(); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)

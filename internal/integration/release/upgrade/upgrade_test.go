@@ -129,6 +129,8 @@ func TestDeadMessagesAreNotMigratedAway(t *testing.T) {
 		!strings.Contains(err.Error(), "replay_or_discard_the_dead_messages_first") {
 		t.Errorf("got %v, want a refusal", err)
 	}
+
+	w.migrate(latest) // the later steps were reverted, and this release needs them
 	_, err = w.store.DiscardDeadMessages(t.Context(),
 		inboxstore.DiscardDeadMessagesParams{Consumer: "c", IDs: []outbox.ID{id}})
 	w.must(err)
