@@ -13,7 +13,7 @@ import (
 // A released snapshot is frozen like a step, because the generator must recognise the files that
 // contain it. Later versions of its feature follow it as steps.
 var snapshots = map[string]map[catalogue.Feature]int{
-	"postgresql": {catalogue.FeatureOutbox: 6, catalogue.FeatureJobs: 3},
+	"postgresql": {catalogue.FeatureOutbox: 6, catalogue.FeatureInbox: 4, catalogue.FeatureJobs: 3},
 	"mysql":      {catalogue.FeatureInbox: 3, catalogue.FeatureJobs: 4},
 	"sqlite":     {catalogue.FeatureOutbox: 4, catalogue.FeatureJobs: 3},
 }
