@@ -70,6 +70,7 @@ func (s *Store) listDeadMessages(
 	rows, err := db.ListDeadMessages(ctx, outboxdb.ListDeadMessagesParams{
 		Consumer: f.Consumer, Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version),
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Since: toTime(since), Before: toTime(before),
+		ErrorPattern: toPattern(f.ErrorParts),
 		MessageState: toInt(int(f.State)), Header: f.Header.Member(),
 		After: p.After, Count: toInt(p.Limit),
 		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
@@ -87,6 +88,7 @@ func (s Inbox[Tx]) CountDeadMessages(
 	rows, err := s.search.CountDeadMessages(ctx, outboxdb.CountDeadMessagesParams{
 		Consumer: f.Consumer, Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version),
 		Topic: f.Topic, Key: f.Key, Error: f.Error, Since: toTime(since), Before: toTime(before),
+		ErrorPattern: toPattern(f.ErrorParts),
 		MessageState: toInt(int(f.State)), Header: f.Header.Member(),
 		Most: toOptionalLimit(p.Limit),
 	})

@@ -54,10 +54,11 @@ func (s Inbox[Tx]) Claim(
 func (s Inbox[Tx]) Handled(
 	ctx context.Context, p inboxstore.HandledParams,
 ) (inboxstore.HandledResult, error) {
-	handled, err := s.db.IsHandled(ctx,
-		outboxdb.IsHandledParams{Consumer: p.Consumer, EventID: toID(p.Event)})
-	return inboxstore.HandledResult{Handled: handled},
-		s.failed("inbox: look for an earlier delivery", err)
+	discarded, err := s.db.FindInboxRecord(ctx,
+		outboxdb.FindInboxRecordParams{Consumer: p.Consumer, EventID: toID(p.Event)})
+	result := inboxstore.HandledResult{Handled: len(discarded) > 0}
+	result.Discarded = result.Handled && fromBool(discarded[0])
+	return result, s.failed("inbox: look for an earlier delivery", err)
 }
 
 // Redispatch implements inbox.Store.

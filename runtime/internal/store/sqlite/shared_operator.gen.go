@@ -5,6 +5,7 @@ package sqlite
 import (
 	"cmp"
 	"context"
+	"strings"
 
 	"github.com/outboxgen/outboxgen/internal/store/inboxstore"
 	"github.com/outboxgen/outboxgen/internal/store/storage"
@@ -22,7 +23,8 @@ func (s *Store) FindEvents(
 	rows, err := findEvents(s.search, ctx, outboxdb.FindEventsParams{
 		State: string(p.State), AfterAt: toTime(p.After.At),
 		AfterSeq: p.After.Seq, Since: toTime(since), Before: toTime(before), Error: f.Error,
-		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
+		ErrorPattern: toPattern(f.ErrorParts),
+		Ids:          toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
 		Header: f.Header.Member(),
 		Key:    f.Key, Count: toInt(p.Limit),
 		MaxPayload: adapter.MaxPayload(p.Payloads, p.MaxPayload),
@@ -52,7 +54,8 @@ func (s *Store) CountEvents(
 	since, before := f.Times()
 	rows, err := s.search.CountEvents(ctx, outboxdb.CountEventsParams{
 		State: string(p.State), Since: toTime(since), Before: toTime(before), Error: f.Error,
-		Ids: toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
+		ErrorPattern: toPattern(f.ErrorParts),
+		Ids:          toIDFilter(f.IDs), Type: f.Type, Version: toInt(f.Version), Topic: f.Topic,
 		Header: f.Header.Member(),
 		Key:    f.Key, Most: toOptionalLimit(p.Limit),
 	})
@@ -269,4 +272,13 @@ func (s *Outbox[Tx]) readProblems(ctx context.Context) []string {
 		return []string{err.Error() + ": compare the table with schema.sql"}
 	}
 	return nil
+}
+
+// toPattern returns the pattern of the texts that contain some parts in order, or "" if there are
+// no parts.
+func toPattern(parts []string) string {
+	if len(parts) == 0 {
+		return ""
+	}
+	return anyText + strings.Join(adapter.Map(parts, literalText.Replace), anyText) + anyText
 }

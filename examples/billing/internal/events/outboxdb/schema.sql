@@ -81,7 +81,7 @@ CREATE TABLE "outbox_schema" (
     min_compatible INTEGER NOT NULL  -- the oldest version whose code still works here
 ) STRICT, WITHOUT ROWID;
 
-INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 3, 1);
+INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('outbox', 4, 1);
 
 -- The running relays. Each has a lease, which it renews for as long as it is alive. The processes
 -- of the service also leave their status reports here.
@@ -151,7 +151,9 @@ CREATE INDEX "outbox_action_began" ON "outbox_action" (began_at, id);
 
 -- The state of each pending event and dead letter, for operators.
 CREATE VIEW outbox_status AS
-SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
+SELECT CASE WHEN available_at = 9223372036854775807 THEN 'dead'
+            WHEN available_at > unixepoch('subsec') * 1000000 AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+            ELSE 'pending' END AS status,
        lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
        datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
 FROM "outbox"
@@ -255,6 +257,12 @@ CREATE TABLE "inbox_horizon" (
 ) STRICT, WITHOUT ROWID;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
+
+-- Records that an operator has discarded a message, so that its history does not say that a handler
+-- ran. The column is false for the messages that an earlier release discards.
+ALTER TABLE "inbox" ADD COLUMN discarded INTEGER NOT NULL DEFAULT 0;
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'inbox';
 
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.

@@ -165,6 +165,7 @@ CREATE TABLE IF NOT EXISTS `inbox` (
     consumer   VARBINARY(1024) NOT NULL,
     event_id   BINARY(16)      NOT NULL,
     handled_at BIGINT          NOT NULL DEFAULT (FLOOR(UNIX_TIMESTAMP() * 1000000 + MICROSECOND(NOW(6)))),
+    discarded  INT             NOT NULL DEFAULT 0, -- an operator has given the message up
     PRIMARY KEY (consumer, event_id)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
@@ -216,11 +217,6 @@ CREATE TABLE IF NOT EXISTS `inbox_dead` (
     INDEX inbox_dead_waiting (consumer, waiting, number)
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
-INSERT IGNORE INTO `outbox_schema` (feature, version, min_compatible) VALUES ('inbox', 1, 1);
-
--- Lets a consumer keep the order of a key while its messages wait, and recognise messages that are
--- older than the records in its inbox.
-
 -- The keys that have waiting messages in `inbox_dead`. A new message of such a key has to
 -- wait behind them.
 CREATE TABLE IF NOT EXISTS `inbox_hold` (
@@ -242,7 +238,7 @@ CREATE TABLE IF NOT EXISTS `inbox_horizon` (
     handled_at BIGINT          NOT NULL
 ) ENGINE = InnoDB ROW_FORMAT = DYNAMIC;
 
-UPDATE `outbox_schema` SET version = 2 WHERE feature = 'inbox';
+INSERT IGNORE INTO `outbox_schema` (feature, version, min_compatible) VALUES ('inbox', 3, 1);
 
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.

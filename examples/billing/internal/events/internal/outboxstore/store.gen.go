@@ -28,8 +28,8 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 	Tables: sqlitestore.Tables{
 		Migrations: "db/migrations",
 		Versions: []sqlitestore.Version{
-			{Feature: "outbox", Version: 3},
-			{Feature: "inbox", Version: 3},
+			{Feature: "outbox", Version: 4},
+			{Feature: "inbox", Version: 4},
 		},
 		Indexes: []string{
 			`outbox_retry`, `outbox_causation`, `outbox_delayed_due`, `outbox_dead_order`,

@@ -31,7 +31,7 @@ var catalogue = mysqlstore.NewCatalogue(mysqlstore.Settings{
 		Migrations: "db/migrations",
 		Versions: []mysqlstore.Version{
 			{Feature: "outbox", Version: 2},
-			{Feature: "inbox", Version: 2},
+			{Feature: "inbox", Version: 3},
 			{Feature: "retention", Version: 1},
 			{Feature: "idempotency", Version: 1},
 		},

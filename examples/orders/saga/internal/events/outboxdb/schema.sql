@@ -329,7 +329,9 @@ GRANT EXECUTE ON FUNCTION "outbox_text"(bytea) TO PUBLIC;
 
 -- The state of each pending event and dead letter, for operators.
 CREATE VIEW "outbox_status" AS
-SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
+SELECT CASE WHEN available_at = 'infinity' THEN 'dead'
+            WHEN available_at > now() AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+            ELSE 'pending' END AS status,
        id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
        available_at AS next_at
 FROM "outbox"

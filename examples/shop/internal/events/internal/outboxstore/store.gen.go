@@ -32,8 +32,8 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 	Tables: sqlitestore.Tables{
 		Migrations: "db/migrations",
 		Versions: []sqlitestore.Version{
-			{Feature: "outbox", Version: 3},
-			{Feature: "inbox", Version: 3},
+			{Feature: "outbox", Version: 4},
+			{Feature: "inbox", Version: 4},
 			{Feature: "jobs", Version: 3},
 			{Feature: "idempotency", Version: 1},
 		},

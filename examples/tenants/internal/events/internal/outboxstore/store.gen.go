@@ -34,7 +34,7 @@ var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 		Migrations: "",
 		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "inbox", Version: 3},
+			{Feature: "inbox", Version: 4},
 			{Feature: "jobs", Version: 3},
 			{Feature: "idempotency", Version: 1},
 		},

@@ -329,7 +329,9 @@ GRANT EXECUTE ON FUNCTION "outbox_text"(bytea) TO PUBLIC;
 
 -- The state of each pending event and dead letter, for operators.
 CREATE VIEW "outbox_status" AS
-SELECT CASE WHEN available_at IS NULL THEN 'pending' ELSE 'retrying' END AS status,
+SELECT CASE WHEN available_at = 'infinity' THEN 'dead'
+            WHEN available_at > now() AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+            ELSE 'pending' END AS status,
        id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
        available_at AS next_at
 FROM "outbox"
@@ -356,12 +358,9 @@ CREATE TABLE "inbox" (
     consumer   text        NOT NULL,
     event_id   uuid        NOT NULL,
     handled_at timestamptz NOT NULL DEFAULT now(),
+    discarded  boolean     NOT NULL DEFAULT false, -- an operator has given the message up
     PRIMARY KEY (consumer, event_id)
 );
-
-INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 1, 1);
-
--- Creates the tables for messages that a consumer could not handle at once.
 
 -- Counts the failed attempts of each consumer at each event. An event that is handled at the first
 -- attempt has no row. The table also records which consumers are running or paused.
@@ -416,11 +415,6 @@ CREATE INDEX "inbox_dead_event" ON "inbox_dead" (event_id);
 -- Finds the messages that block a key or await a replay.
 CREATE INDEX "inbox_dead_waiting" ON "inbox_dead" (consumer, number) WHERE replaying OR blocking;
 
-UPDATE "outbox_schema" SET version = 2 WHERE feature = 'inbox';
-
--- Lets a consumer keep the order of a key while its messages wait, and recognise messages that are
--- older than the records in its inbox.
-
 -- The keys that have waiting messages in "inbox_dead". A new message of such a key has to
 -- wait behind them.
 CREATE TABLE "inbox_hold" (
@@ -443,7 +437,7 @@ CREATE TABLE "inbox_horizon" (
     handled_at timestamptz NOT NULL
 );
 
-UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
+INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('inbox', 4, 1);
 
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.
@@ -654,6 +648,38 @@ INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('retentio
 CREATE INDEX "outbox_sent_order" ON ONLY "outbox_sent" (sent_at, seq);
 
 UPDATE "outbox_schema" SET version = 2 WHERE feature = 'retention';
+
+-- Gives the view for operators the states that the commands show. A dead letter that holds its key
+-- is dead, and an event is retrying only while it waits after a failure.
+
+DO $view$
+DECLARE
+    options CONSTANT text := (
+        SELECT pg_catalog.array_to_string(c.reloptions, ', ') FROM pg_catalog.pg_class c
+        WHERE c.oid = '"outbox_status"'::regclass);
+BEGIN
+    CREATE OR REPLACE VIEW "outbox_status" AS
+    SELECT CASE WHEN available_at = 'infinity' THEN 'dead'
+                WHEN available_at > now() AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+                ELSE 'pending' END AS status,
+           id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
+           available_at AS next_at
+    FROM "outbox"
+    UNION ALL
+    SELECT 'sent', id, type, version, topic, key, "outbox_text"(payload), attempts, NULL, created_at, sent_at
+    FROM "outbox_sent"
+    UNION ALL
+    SELECT 'dead', id, type, version, topic, key, "outbox_text"(payload), attempts, last_error, created_at, died_at
+    FROM "outbox_dead";
+
+    -- Replacing a view resets its options, such as security_invoker.
+    IF options <> '' THEN
+        EXECUTE pg_catalog.format('ALTER VIEW %s SET (%s)', '"outbox_status"', options);
+    END IF;
+END
+$view$;
+
+UPDATE "outbox_schema" SET version = 3 WHERE feature = 'retention';
 
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays
 -- empty in a service with one store.

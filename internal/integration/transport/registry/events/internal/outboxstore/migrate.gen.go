@@ -450,6 +450,39 @@ UPDATE "outbox_schema" SET version = 5 WHERE feature = 'outbox';
 -- seq at the commit, when the transaction holds all its row locks. Of two transactions that change
 -- the same row, the one that commits later therefore has the higher seq.
 
+-- Gives the view for operators the states that the commands show. A dead letter that holds its key
+-- is dead, and an event is retrying only while it waits after a failure.
+-- The view comes first, because its readers lock it before they lock its tables.
+DO $view$
+DECLARE
+    options CONSTANT text := (
+        SELECT pg_catalog.array_to_string(c.reloptions, ', ') FROM pg_catalog.pg_class c
+        WHERE c.oid = '"outbox_status"'::regclass);
+BEGIN
+    -- With relay.retention, the view also has the published events, and a migration of that feature
+    -- changes it.
+    IF pg_catalog.to_regclass('"outbox_sent"') IS NOT NULL THEN
+        RETURN;
+    END IF;
+
+    CREATE OR REPLACE VIEW "outbox_status" AS
+    SELECT CASE WHEN available_at = 'infinity' THEN 'dead'
+                WHEN available_at > now() AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+                ELSE 'pending' END AS status,
+           id, type, version, topic, key, "outbox_text"(payload) AS payload, attempts, last_error, created_at,
+           available_at AS next_at
+    FROM "outbox"
+    UNION ALL
+    SELECT 'dead', id, type, version, topic, key, "outbox_text"(payload), attempts, last_error, created_at, died_at
+    FROM "outbox_dead";
+
+    -- Replacing a view resets its options, such as security_invoker.
+    IF options <> '' THEN
+        EXECUTE pg_catalog.format('ALTER VIEW %s SET (%s)', '"outbox_status"', options);
+    END IF;
+END
+$view$;
+
 -- Whether the seq of the event is final. The generated code sets the column if it sends the event
 -- together with COMMIT, or if the event has no order. The trigger then has nothing to do.
 ALTER TABLE "outbox" ADD COLUMN placed boolean NOT NULL DEFAULT false;
@@ -654,6 +687,13 @@ CREATE TABLE "inbox_horizon" (
 );
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
+`},
+	{Feature: "inbox", Version: 4, SQL: `
+-- Records that an operator has discarded a message, so that its history does not say that a handler
+-- ran. The column is false for the messages that an earlier release discards.
+ALTER TABLE "inbox" ADD COLUMN discarded boolean NOT NULL DEFAULT false;
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'inbox';
 `},
 	{Feature: "stores", Version: 1, SQL: `
 -- Creates the list of stores, for a service that uses several databases or schemas. The table stays

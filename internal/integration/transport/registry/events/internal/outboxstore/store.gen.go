@@ -29,7 +29,7 @@ var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 		Migrations: "",
 		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "inbox", Version: 3},
+			{Feature: "inbox", Version: 4},
 		},
 		Names: []string{
 			`"inbox"`, `"inbox_attempt"`, `"inbox_dead"`, `"inbox_hold"`, `"inbox_horizon"`,

@@ -29,8 +29,8 @@ var catalogue = pgstore.NewCatalogue(pgstore.Settings{
 		Migrations: "",
 		Versions: []pgstore.Version{
 			{Feature: "outbox", Version: 6},
-			{Feature: "inbox", Version: 3},
-			{Feature: "retention", Version: 2},
+			{Feature: "inbox", Version: 4},
+			{Feature: "retention", Version: 3},
 		},
 		Names: []string{
 			`"inbox"`, `"inbox_attempt"`, `"inbox_dead"`, `"inbox_hold"`, `"inbox_horizon"`,

@@ -194,6 +194,25 @@ ALTER TABLE "outbox_relay" ADD COLUMN reported_at INTEGER NOT NULL DEFAULT 0;
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'outbox';
 `},
+	{Feature: "outbox", Version: 4, SQL: `
+-- Gives the view for operators the states that the commands show. A dead letter that holds its key
+-- is dead, and an event is retrying only while it waits after a failure.
+-- With relay.retention, a later migration of that feature adds the published events again.
+DROP VIEW outbox_status;
+CREATE VIEW outbox_status AS
+SELECT CASE WHEN available_at = 9223372036854775807 THEN 'dead'
+            WHEN available_at > unixepoch('subsec') * 1000000 AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+            ELSE 'pending' END AS status,
+       lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
+FROM "outbox"
+UNION ALL
+SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
+FROM "outbox_dead";
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'outbox';
+`},
 	{Feature: "inbox", Version: 1, SQL: `
 -- Creates the inbox. A consumer records each event here, in the transaction of its handler, so a
 -- second delivery of the event has no effect.
@@ -293,6 +312,13 @@ CREATE TABLE "inbox_horizon" (
 
 UPDATE "outbox_schema" SET version = 3 WHERE feature = 'inbox';
 `},
+	{Feature: "inbox", Version: 4, SQL: `
+-- Records that an operator has discarded a message, so that its history does not say that a handler
+-- ran. The column is false for the messages that an earlier release discards.
+ALTER TABLE "inbox" ADD COLUMN discarded INTEGER NOT NULL DEFAULT 0;
+
+UPDATE "outbox_schema" SET version = 4 WHERE feature = 'inbox';
+`},
 	{Feature: "retention", Version: 1, SQL: `
 -- Keeps published events for the period that relay.retention sets, so that operators can inspect
 -- them and publish them again.
@@ -340,6 +366,28 @@ SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT),
 FROM "outbox_dead";
 
 INSERT INTO "outbox_schema" (feature, version, min_compatible) VALUES ('retention', 1, 1);
+`},
+	{Feature: "retention", Version: 2, SQL: `
+-- Gives the view for operators the states that the commands show. A dead letter that holds its key
+-- is dead, and an event is retrying only while it waits after a failure.
+DROP VIEW outbox_status;
+CREATE VIEW outbox_status AS
+SELECT CASE WHEN available_at = 9223372036854775807 THEN 'dead'
+            WHEN available_at > unixepoch('subsec') * 1000000 AND (attempts > 0 OR last_error <> '') THEN 'retrying'
+            ELSE 'pending' END AS status,
+       lower(hex(id)) AS id, type, version, topic, key, CAST(payload AS TEXT) AS payload, attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch') AS created_at, datetime(available_at / 1000000, 'unixepoch') AS next_at
+FROM "outbox"
+UNION ALL
+SELECT 'sent', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, NULL,
+       datetime(created_at / 1000000, 'unixepoch'), datetime(sent_at / 1000000, 'unixepoch')
+FROM "outbox_sent"
+UNION ALL
+SELECT 'dead', lower(hex(id)), type, version, topic, key, CAST(payload AS TEXT), attempts, last_error,
+       datetime(created_at / 1000000, 'unixepoch'), datetime(died_at / 1000000, 'unixepoch')
+FROM "outbox_dead";
+
+UPDATE "outbox_schema" SET version = 2 WHERE feature = 'retention';
 `},
 	{Feature: "jobs", Version: 1, SQL: `
 -- Creates the tables for background jobs. Your service enqueues a job in the same transaction as

@@ -30,9 +30,9 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 	Tables: sqlitestore.Tables{
 		Migrations: "",
 		Versions: []sqlitestore.Version{
-			{Feature: "outbox", Version: 3},
-			{Feature: "inbox", Version: 3},
-			{Feature: "retention", Version: 1},
+			{Feature: "outbox", Version: 4},
+			{Feature: "inbox", Version: 4},
+			{Feature: "retention", Version: 2},
 			{Feature: "jobs", Version: 3},
 		},
 		Indexes: []string{
