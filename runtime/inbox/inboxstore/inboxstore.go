@@ -1,6 +1,5 @@
-// Package inboxstore has the types that a wrapper of a generated store needs to replace the method
-// InTx, which runs each transaction of a consumer. To run code inside those transactions, the
-// store's method Use is simpler.
+// Package inboxstore has the parameters of a generated store's methods for consumers. A wrapper of
+// the store needs them to replace InTx, and an operator's tool to manage dead messages.
 package inboxstore
 
 import "github.com/outboxgen/outboxgen/internal/store/inboxstore"
@@ -10,6 +9,13 @@ type InTxParams[Tx any] = inboxstore.InTxParams[Tx]
 
 // InTxResult is the result of InTx.
 type InTxResult = inboxstore.InTxResult
+
+// The parameters of the store's methods with the same names.
+type (
+	ListDeadMessagesParams    = inboxstore.ListDeadMessagesParams
+	ReplayDeadMessagesParams  = inboxstore.ReplayDeadMessagesParams
+	DiscardDeadMessagesParams = inboxstore.DiscardDeadMessagesParams
+)
 
 // Handler is the same type as inbox.Handler.
 type Handler = inboxstore.Handler

@@ -26,6 +26,9 @@ type (
 	Eraser[Tx sqlTx] = mysql.Eraser[Tx]
 )
 
+// Doorbell wakes the relay and the job runners that share a store.
+type Doorbell = storage.Doorbell
+
 // The description of a catalogue.
 type (
 	Settings  = adapter.Settings

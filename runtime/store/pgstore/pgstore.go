@@ -30,6 +30,9 @@ type (
 	Capture[Tx any] = postgres.Capture[Tx]
 )
 
+// Doorbell wakes the relay and the job runners that share a store.
+type Doorbell = storage.Doorbell
+
 // The description of a catalogue.
 type (
 	Settings  = adapter.Settings

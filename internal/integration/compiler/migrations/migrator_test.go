@@ -130,7 +130,7 @@ func TestMigrateCompletesAFailedUpgradeOfItsOwnTables(t *testing.T) {
 			}
 		}
 		other := p
-		other.Needs.Service = "shop/billing"
+		other.settings.Service = "shop/billing"
 		wantError(other, `belong to the service "shop/orders"`)
 
 		broken := storePlan(t, db, 1000)

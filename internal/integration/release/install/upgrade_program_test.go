@@ -5,6 +5,7 @@ package install_test
 import (
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,13 +32,7 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 	m.write(t, "outbox.yaml", strings.Replace(m.read(t, "outbox.yaml"),
 		"  inventory:\n", "  inventory:\n    on_failure: park\n", 1))
 	m.write(t, "outbox.yaml", m.read(t, "outbox.yaml")+"scope: none\n")
-
-	// The old code imports packages that are gone, so vendoring must ignore errors at first.
-	m.run(t, "go", "mod", "vendor", "-e")
 	m.run(t, "go", "generate", "./...")
-	m.run(t, "go", "mod", "vendor")
-	m.run(t, "go", "build", "-mod=vendor", "./internal/events")
-	check(t, os.RemoveAll(m.dir+"/vendor"))
 
 	m.checkCompiles(t, "./...")
 	out := m.run(t, "go", "test", "-count=1", "-vet=off", ".", "./example-sqlite")
@@ -45,6 +40,41 @@ func TestServersUpgradeKeepsDocumentedProgramsWorking(t *testing.T) {
 		t.Errorf("want the tests of the shop and of the example to pass, got:\n%s", out)
 	}
 	checkCompilerSaysToRegenerate(t, m)
+}
+
+// The previous release's code imports packages that are gone, so vendoring must first ignore them.
+func TestServersUpgradeOfAProjectThatVendors(t *testing.T) {
+	t.Parallel()
+	m := shell{dir: t.TempDir()}
+	m.write(t, "go.mod", "module shop.example/shop\n\ngo 1.26\n")
+	m.write(t, "generate.go", "package shop\n\n//go:generate go tool outboxgen generate\n")
+	m.write(t, "outbox.yaml", `outboxgen: 1
+service: shop
+go: {package: events, dir: events}
+database: {engine: postgresql}
+migrations: {dir: migrations, format: goose}
+events:
+  order.placed@1: {topic: orders, key: id, payload: {id: uuid}}
+consumers:
+  inventory: {handles: [order.placed@1], on_failure: park}
+`)
+	get := func(checkout string) {
+		dir, err := filepath.Abs(checkout)
+		check(t, err)
+		m.run(t, "go", "mod", "edit", "-replace", root+"="+dir)
+		m.run(t, "go", "get", "-tool", root+"/cmd/outboxgen")
+	}
+	get(previousCheckout(t))
+	m.run(t, "go", "generate", "./...")
+	m.run(t, "go", "mod", "tidy")
+	m.run(t, "go", "mod", "vendor")
+
+	get(today)
+	m.run(t, "go", "mod", "vendor", "-e")
+	m.run(t, "go", "generate", "./...")
+	m.run(t, "go", "mod", "tidy")
+	m.run(t, "go", "mod", "vendor")
+	m.run(t, "go", "build", "-mod=vendor", "./...")
 }
 
 // checkCompilerSaysToRegenerate makes the shop's generated code look like another release's. The
