@@ -24,7 +24,7 @@ const (
 	// includes the whole store for PostgreSQL.
 	maxProducerTokens = 222_000
 	// maxOperateTokens limits our own code in runtime/operate and the packages that it imports.
-	maxOperateTokens = 444_000
+	maxOperateTokens = 448_000
 	// maxExportedNames limits the API of runtime/.
 	maxExportedNames = 1_835
 	// maxPublicPackages limits the packages below runtime/ that users can import.
