@@ -6,6 +6,7 @@ package outboxstore
 import (
 	"context"
 	"database/sql"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/examples/orm/internal/events/internal/outboxstore/handshake"
@@ -55,30 +56,44 @@ var Consumers int
 // Tx is the driver's transaction.
 type Tx = *sql.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
+// Store has the parts of the runtime's store that the catalogue uses.
 type Store struct {
 	*pgstore.Outbox[Tx]
 	pgstore.Inbox[Tx]
 	pool *sql.DB
+	once sync.Once
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
-	s.Outbox = pgstore.New(catalogue, pool, Consumers)
-	s.Inbox.Outbox = s.Outbox
+	s.once.Do(func() { s.attach(pgstore.New(catalogue, pool, Consumers)) })
 	s.pool = pool
 }
 
+func (s *Store) attach(o *pgstore.Outbox[Tx]) {
+	s.Outbox = o
+	s.Inbox.Outbox = o
+}
+
+// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
+func (s *Store) ready() *Store {
+	s.once.Do(func() { s.attach(pgstore.Detached(catalogue)) })
+	return s
+}
+
+// Doorbell is what the runtime first asks of a store.
+func (s *Store) Doorbell() *pgstore.Doorbell { return s.ready().Outbox.Doorbell() }
+
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
+	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
+	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
 }
 
 // SetListenURL makes listeners open their own connections.
@@ -88,5 +103,5 @@ func SetListenURL(s *Store, url string) { pgstore.SetListenURL(s.Outbox, url) }
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: pgstore.Detached(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
 }

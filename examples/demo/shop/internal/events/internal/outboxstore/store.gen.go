@@ -6,6 +6,7 @@ package outboxstore
 import (
 	"context"
 	"database/sql"
+	"sync"
 	"time"
 
 	"github.com/outboxgen/outboxgen/examples/demo/shop/internal/events/internal/outboxstore/handshake"
@@ -47,36 +48,50 @@ var catalogue = sqlitestore.NewCatalogue(sqlitestore.Settings{
 // Tx is the driver's transaction.
 type Tx = *sql.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
+// Store has the parts of the runtime's store that the catalogue uses.
 type Store struct {
 	*sqlitestore.Outbox[Tx]
 	sqlitestore.Inbox[Tx]
 	sqlitestore.Keys[Tx]
 	idempotency.BaseStore
+	once sync.Once
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *sql.DB) {
-	s.Outbox = sqlitestore.New(catalogue, pool)
-	s.Inbox.Outbox = s.Outbox
-	s.Keys.Outbox = s.Outbox
+	s.once.Do(func() { s.attach(sqlitestore.New(catalogue, pool)) })
 }
+
+func (s *Store) attach(o *sqlitestore.Outbox[Tx]) {
+	s.Outbox = o
+	s.Inbox.Outbox = o
+	s.Keys.Outbox = o
+}
+
+// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
+func (s *Store) ready() *Store {
+	s.once.Do(func() { s.attach(sqlitestore.Detached(catalogue)) })
+	return s
+}
+
+// Doorbell is what the runtime first asks of a store.
+func (s *Store) Doorbell() *sqlitestore.Doorbell { return s.ready().Outbox.Doorbell() }
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
+	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
+	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: sqlitestore.Detached(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
 }

@@ -5,6 +5,7 @@ package outboxstore
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -59,40 +60,55 @@ var Consumers int
 // Tx is the driver's transaction.
 type Tx = pgx.Tx
 
-// Store has the parts of the runtime's store that the catalogue uses. Call Init before using it.
+// Store has the parts of the runtime's store that the catalogue uses.
 type Store struct {
 	*pgstore.Outbox[Tx]
 	pgstore.Inbox[Tx]
+	once sync.Once
 }
 
 // Init prepares s to use pool.
 func Init(s *Store, pool *pgxpool.Pool) {
-	s.Outbox = pgstore.NewPgx(catalogue, pool, Consumers)
-	s.Inbox.Outbox = s.Outbox
+	s.once.Do(func() { s.attach(pgstore.NewPgx(catalogue, pool, Consumers)) })
 }
+
+func (s *Store) attach(o *pgstore.Outbox[Tx]) {
+	s.Outbox = o
+	s.Inbox.Outbox = o
+}
+
+// ready prepares a zero Store, which has no pool, to work in its callers' transactions.
+func (s *Store) ready() *Store {
+	s.once.Do(func() { s.attach(pgstore.DetachedPgx(catalogue)) })
+	return s
+}
+
+// Doorbell is what the runtime first asks of a store.
+func (s *Store) Doorbell() *pgstore.Doorbell { return s.ready().Outbox.Doorbell() }
 
 // Enqueue inserts events in tx and wakes the relay.
 func Enqueue[E outbox.Event](ctx context.Context, s *Store, tx Tx, all []E) ([]outbox.ID, error) {
-	return outbox.Insert(ctx, s.InsertEvents, tx, shardCount, all)
+	return outbox.Insert(ctx, s.ready().InsertEvents, tx, shardCount, all)
 }
 
 // EnqueueVersions inserts versions of one fact in tx and wakes the relay.
 func EnqueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, s.InsertEvents, tx, shardCount, versions, opts)
+	return outbox.InsertVersions(ctx, s.ready().InsertEvents, tx, shardCount, versions, opts)
 }
 
 // QueueVersions adds versions of one fact to batch and wakes the relay.
 func QueueVersions[E outbox.Event](
 	ctx context.Context, s *Store, batch *pgx.Batch, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return outbox.InsertVersions(ctx, pgstore.Queue(s.Outbox), batch, shardCount, versions, opts)
+	queue := pgstore.Queue(s.ready().Outbox)
+	return outbox.InsertVersions(ctx, queue, batch, shardCount, versions, opts)
 }
 
 // Emit inserts versions of one fact in a handler's transaction, whose end wakes the relay.
 func Emit[E outbox.Event](
 	ctx context.Context, tx Tx, versions []E, opts []outbox.EnqueueOption,
 ) (outbox.ID, error) {
-	return EnqueueVersions(ctx, &Store{Outbox: pgstore.DetachedPgx(catalogue)}, tx, versions, opts)
+	return EnqueueVersions(ctx, new(Store), tx, versions, opts)
 }
