@@ -175,6 +175,29 @@ func TestStatusNamesTheCommandThatReleasesABlockedKey(t *testing.T) {
 	}
 }
 
+func TestStatusFirstNamesTheReplayThatKeepsTheOrderOfAKey(t *testing.T) {
+	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
+		store, r := w.Single(), blockingReader()
+		r.config = func(c *inbox.Config) { c.OnFailure, c.MaxAttempts = inbox.PolicyBlock, 1 }
+		enqueueTwo(w, store)
+		w.Start(direct, reading(r))
+		eventually.Equal(w, "blocked", func() int { return deadMessages(store) }, 1)
+		simulate.Pass(time.Second)
+
+		status := w.Status().Has(`(?s)inbox replay.*events park`)
+		commands := regexp.MustCompile(`inbox replay --consumer \w+|events (park|retry-now)`)
+		first := commands.FindString(status.Text)
+		if first != "inbox replay --consumer capturer" {
+			w.Fatalf("got the command %q first, want the replay:\n%s", first, status.Text)
+		}
+		status.Lacks("events retry-now")
+
+		r.failWith(nil)
+		w.Command(0, first+write)
+		awaitOrder(w, store, 12)
+	})
+}
+
 func TestReleasedMessageIsNoLongerShownAsBlocking(t *testing.T) {
 	withoutBroker(t, func(w *simulate.World, direct simulate.Change) {
 		store, r := w.Single(), blockingReader()

@@ -32,6 +32,7 @@ type EventCount struct {
 	Retrying bool
 
 	wasAnswered  bool      // see the function of that name; it holds for one of the refused events
+	parked       int       // the refused keys whose event a consumer has given up on
 	refusedEvent outbox.ID // the event whose error is Refusal
 	refusedKey   string    // its key
 }
@@ -177,8 +178,12 @@ func (r *Reader) countHeldKeys(
 				c.Refusal = operation.MessageError(&e.Message, e.Error, false)
 				c.refusedEvent, c.refusedKey = e.ID, e.Key
 			}
-			if strings.Contains(e.Error, relayed.HoldingText) ||
-				strings.Contains(e.Error, relayed.BlockedText) {
+
+			isParked := strings.Contains(e.Error, relayed.BlockedText)
+			if isParked {
+				c.parked++
+			}
+			if isParked || strings.Contains(e.Error, relayed.HoldingText) {
 				c.Blocked.add(BlockedKeys{1, e.Key, e.ID})
 			}
 		}

@@ -86,6 +86,9 @@ func (s *Survey) StoreProblems() (all []Problem) {
 	for _, c := range s.Consumers {
 		all = append(all, about("consumer "+c.Name, c.problems(isJobSuspected))...)
 	}
+	for _, t := range s.Topics {
+		all = append(all, about("topic "+t.Name, t.blockedProblems())...)
+	}
 	for _, q := range s.Queues {
 		all = append(all, about("queue "+q.Queue, q.problems())...)
 	}

@@ -48,12 +48,14 @@ type Totals struct {
 	refusedEvent           outbox.ID     // see EventCount
 	refusedKey             string        // see EventCount
 	wasAnswered            bool          // see EventCount
+	parked                 int           // see EventCount
 }
 
 // Add adds a count to the totals.
 func (t *Totals) Add(e EventCount, now time.Time) {
 	t.Held += e.Holding
 	t.Refused += e.Refused
+	t.parked += e.parked
 	t.wasAnswered = t.wasAnswered || e.wasAnswered
 	t.Blocked.add(e.Blocked)
 	t.Retrying = t.Retrying || e.Retrying
@@ -164,6 +166,8 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.Unreachable:
 		add(describeRefusal(t.refusal), "verify", "pending", true)
 		all[0].Error = t.refusal
+	case t.Refused > 0 && t.Refused == t.parked:
+		// A retry of these events would be refused again. The consumer's problem has the remedy.
 	case t.Refused > 0:
 		reason := "keys held by an undelivered event: "
 		if t.wasAnswered {
@@ -178,13 +182,6 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 	case t.Oldest > waitTimeout && t.NeedsRelease == "" && !t.behind.explainsWait:
 		add("events have been pending for up to "+operation.Age(t.Oldest), "events list"+topic,
 			"pending", true)
-	}
-	if b := t.Blocked; b.count > 0 {
-		reason := fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
-			"parked message, or park the event to release its key", b.count)
-		add(reason, "events park "+b.event.String(), "pending", false)
-		all[len(all)-1].Key, all[len(all)-1].Blocker = b.key, b.event
-		all[len(all)-1].Page += onlyBlocking
 	}
 	if t.behind.events > 0 {
 		all = append(all, t.behind.problem())
@@ -217,6 +214,21 @@ func (t Topic) problems(relayStarted bool) (all []Problem) {
 		all = append(all, t.heldByDead.heldProblem("dead letter", "dead", "", list))
 	}
 	return all
+}
+
+// blockedProblems reports the keys that a consumer blocks without a broker. Its command gives up
+// the order of a key, so it is listed after the consumer's problems, whose commands keep the order.
+func (t Topic) blockedProblems() []Problem {
+	b := t.Blocked
+	if b.count == 0 {
+		return nil
+	}
+	return []Problem{{
+		Reason: fmt.Sprintf("keys that a consumer blocks: %d; fix the handler and replay any "+
+			"parked message, or park the event to release its key", b.count),
+		Command: "events park " + b.event.String(), Key: b.key, Blocker: b.event,
+		Page: "pending?topic=" + url.QueryEscape(t.Name) + onlyBlocking,
+	}}
 }
 
 var plainWord = regexp.MustCompile(`^[\w./:@=+,-]+$`)
