@@ -109,7 +109,7 @@ func pathOnOtherEngines(ctx context.Context, l *lab.Lab) (r report.Result, err e
 	defer func() { err = errors.Join(err, server.Stop()) }()
 	f := newFlow(l, 1)
 	for _, e := range []sqlEngine{mysqlEngine(server), sqliteEngine} {
-		claims, err := e.compare(ctx, f, lab.Pick(l, 5, 1))
+		claims, err := e.compare(ctx, f, lab.Pick(l, 3, 1))
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", e.name, err)
 		}

@@ -36,6 +36,7 @@ var All = []Scenario{
 	{"idle-released", idleAgainstRelease},
 	{"sqlite-latency", sqliteLatency},
 	{"broker", broker},
+	{"slow-link", slowLink},
 	{"protobuf", plainProtobuf},
 	{"pubsub", pubSub},
 	{"redis", drainToRedis},
