@@ -66,7 +66,7 @@ func projectOf(n int) fstest.MapFS {
 	const fields = `{id: uuid, total: int64, note: "string?"}`
 	var events, consumers, jobs strings.Builder
 	for i := range n {
-		fmt.Fprintf(&events, "  order.placed%d@1: {key: id, payload: %s}\n", i, fields)
+		fmt.Fprintf(&events, "  order.placed%d@1: {doc: Sold., key: id, payload: %s}\n", i, fields)
 		if i%4 == 0 {
 			fmt.Fprintf(&consumers, "  reader%d: {handles: [order.placed%[1]d@1]}\n", i)
 			fmt.Fprintf(&jobs, "  order.ship%d@1: {args: %s}\n", i, fields)
