@@ -57,8 +57,9 @@ func (c *draft) requireScope(list *diag.List) {
 	list.Add(diag.New(diag.KeyMissing, c.propagateWords[0].pos,
 		"the catalogue needs the key \"scope\": if a header names a tenant, one tenant's %s "+
 			"can be dropped as a duplicate of another's", deduplicated[0]).
-		WithHelp("add scope: none to keep the stored ids and unique values, or name the " +
-			"tenant's header, as in scope: tenant"))
+		WithHelp("add scope: none to keep the stored ids and unique values; a new service can " +
+			"name the tenant's header, as in scope: tenant, and an existing one then also needs " +
+			"first_tenant"))
 }
 
 // lintKeysOfTenants reports the ordering keys that two tenants may both use. The scope is not part

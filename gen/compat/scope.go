@@ -22,6 +22,13 @@ func (c *comparer) compareScope() {
 		c.addCompatible(at, subject, text)
 		return
 	}
+	if c.old.Scope == "" && c.next.FirstTenant != "" {
+		c.addViolation(diag.ScopeSame, Topology, at, subject,
+			text+": old replicas would take another tenant's work for a duplicate",
+			"add an exception (breaking.allow), and admit the second tenant only after the last "+
+				"old replica has stopped")
+		return
+	}
 	c.addViolation(diag.ScopeSame, Topology, at, subject,
 		text+": derived ids and unique values change, so work enqueued by both releases runs twice",
 		"keep it; or, if the service had one tenant, name it under first_tenant and add an "+

@@ -50,6 +50,9 @@ func judgeRune(r rune, size int, rest []byte, pos diag.Pos) (diag.Diagnostic, bo
 		d, bad := reject("U+%04X changes the text direction, which can disguise the file's "+
 			"contents", r)
 		return d.WithHelp(`in a string, escape it inside double quotes: "\u%04X"`, r), bad
+	case r == 0:
+		d, bad := reject("U+%04X is not a printable character", r)
+		return d.WithHelp("save the file as UTF-8; UTF-16 needs a byte order mark"), bad
 	case unicode.IsControl(r) || r == 0xfeff || r == 0xfffe || r == 0xffff:
 		d, bad := reject("U+%04X is not a printable character", r)
 		return d.WithHelp("remove it"), bad
